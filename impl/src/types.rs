@@ -132,7 +132,7 @@ count_from_zero! {
     LeaderEpoch, i32
 }
 count_from_zero! {
-    /// A position in a log. From 0.
+    /// A position in a log, from 0, or a [committed offset](Offset::committed).
     Offset, i64
 }
 count_from_zero! {
@@ -172,6 +172,13 @@ impl ProducerEpoch {
 impl Offset {
     /// The start of an empty log.
     pub const ZERO: Self = Self(0);
+
+    /// A consumer's committed offset. Kafka stores it without interpreting it, so unlike a log position it can be
+    /// negative: KafkaJS commits -2 and -1 to reset a group to the earliest and the latest offset.
+    #[must_use]
+    pub const fn committed(raw: i64) -> Self {
+        Self(raw)
+    }
 
     /// The offset `records` further on, or `None` past the largest offset or when `records` is negative.
     #[must_use]

@@ -1,64 +1,18 @@
-//! What an operator deletes: groups, offsets, and with a topic the offsets of it.
-//!
-//! Each method appends and answers with the effects. Tell the operator once everything that was appended is replicated.
+//! DeleteGroups, OffsetDelete, and the offsets of deleted topics.
 
-use thiserror::Error;
+use std::collections::BTreeSet;
 
 use super::consumer::ConsumerGroup;
 use super::generation::{Group, GroupPhase};
 use super::offset_commit::new_batch;
-use super::{Effect, GroupCoordinator};
+use super::output::OffsetDeletions;
+use super::{GroupCoordinator, GroupError, Output};
 use crate::batch::NewRecord;
 use crate::error_code::ErrorCode;
 use crate::partition::CoordinatorAppend;
 use crate::records::group_metadata::GroupMetadataKey;
 use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::{GroupId, Offset, Timestamp, TopicName, TopicPartition};
-
-/// Why an operator's request about a group is refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
-pub enum GroupError {
-    /// A refusal that other requests know too.
-    #[error("{0:?}")]
-    Refused(ErrorCode),
-    /// There is no such group.
-    #[error("GROUP_ID_NOT_FOUND")]
-    NotFound,
-    /// The group has members.
-    #[error("NON_EMPTY_GROUP")]
-    NotEmpty,
-    /// The group's members read the topic whose offsets should go.
-    #[error("GROUP_SUBSCRIBED_TO_TOPIC")]
-    SubscribedToTopic,
-}
-
-impl GroupError {
-    /// The number on the wire.
-    #[must_use]
-    pub const fn code(self) -> i16 {
-        match self {
-            Self::Refused(code) => code.code(),
-            Self::NotEmpty => 68,
-            Self::NotFound => 69,
-            Self::SubscribedToTopic => 86,
-        }
-    }
-}
-
-impl From<ErrorCode> for GroupError {
-    fn from(code: ErrorCode) -> Self {
-        Self::Refused(code)
-    }
-}
-
-/// What OffsetDelete leads to.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct DeletedOffsets {
-    /// What must be done before the answer.
-    pub effects: Vec<Effect>,
-    /// What each partition is answered, in the order of the request.
-    pub results: Vec<(TopicPartition, Result<(), GroupError>)>,
-}
 
 /// A group without members whose tombstone may yet be taken back.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -74,11 +28,11 @@ impl GroupCoordinator {
     ///
     /// # Errors
     /// [`GroupError::NotFound`], [`GroupError::NotEmpty`], INVALID_GROUP_ID, or why nothing can be appended.
-    pub fn delete_group(
+    pub(super) fn delete_empty_group(
         &mut self,
         id: &GroupId,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, GroupError> {
+    ) -> Result<Vec<Output>, GroupError> {
         if id.as_str().is_empty() {
             return Err(ErrorCode::InvalidGroupId.into());
         }
@@ -101,23 +55,28 @@ impl GroupCoordinator {
     /// # Errors
     /// [`GroupError::NotFound`]; [`GroupError::NotEmpty`] for a group with members that are no consumers, as nobody can
     /// tell what they read; or why nothing can be appended.
-    pub fn delete_offsets(
+    pub(super) fn offset_delete(
         &mut self,
         id: &GroupId,
         partitions: &[TopicPartition],
         now: Timestamp,
-    ) -> Result<DeletedOffsets, GroupError> {
+    ) -> Result<(Vec<Output>, OffsetDeletions), GroupError> {
         let has_members = self.phase_of(id)? != GroupPhase::Empty;
         let group = self.groups.get(id).filter(|_| has_members);
         if group.is_some_and(|group| !group.is_of_consumers()) {
             return Err(GroupError::NotEmpty);
         }
-        let consumers = self.consumers.get(id).map(ConsumerGroup::topic_names);
+        // A group whose subscriptions are unknown counts as subscribed to everything.
+        let classic = || group.map_or(Some(BTreeSet::new()), Group::subscribed_topics);
+        let subscribed = self
+            .consumers
+            .get(id)
+            .map_or_else(classic, ConsumerGroup::topic_names);
         let result = |partition: &TopicPartition| {
-            let topic = &partition.topic;
-            let by_consumers = consumers.as_ref();
-            let is_read = by_consumers.map(|it| it.as_ref().is_none_or(|it| it.contains(topic)));
-            if is_read.unwrap_or_else(|| group.is_some_and(|group| group.reads(topic))) {
+            if subscribed
+                .as_ref()
+                .is_none_or(|it| it.contains(&partition.topic))
+            {
                 Err(GroupError::SubscribedToTopic)
             } else {
                 Ok(())
@@ -130,15 +89,15 @@ impl GroupCoordinator {
         let known = self.offsets.latest().partitions_of(id);
         let deleted = results
             .iter()
-            .filter(|(partition, result)| result.is_ok() && known.contains(partition));
+            .filter(|(partition, result)| result.is_ok() && known.binary_search(partition).is_ok());
         let keys: Vec<OffsetCommitKey> = deleted
             .map(|(partition, _)| OffsetCommitKey {
                 group: id.clone(),
                 partition: partition.clone(),
             })
             .collect();
-        let effects = self.append_tombstones(&keys, &[], now)?;
-        Ok(DeletedOffsets { effects, results })
+        let effects = self.delete_keys(&keys, now)?;
+        Ok((effects, results))
     }
 
     /// A topic was deleted: every group's offsets of it go, staged ones too (KAFKA-16168). Offsets that carry the id of
@@ -146,17 +105,33 @@ impl GroupCoordinator {
     ///
     /// # Errors
     /// Why nothing can be appended: come again once this coordinator has loaded.
-    pub fn topic_deleted(
+    pub(super) fn delete_topic_offsets(
         &mut self,
         name: &TopicName,
         id: Option<[u8; 16]>,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         self.serving()?;
         let keys = self.offsets.latest().keys_of_topic(name, |committed| {
             committed.is_none() || id.is_none() || committed == id
         });
-        self.append_tombstones(&keys, &[], now)
+        self.delete_keys(&keys, now)
+    }
+
+    /// Deletes offsets but not their groups. As in Kafka, a group that consisted of these offsets alone remains, empty,
+    /// until it is deleted or the next retention check expires it.
+    fn delete_keys(
+        &mut self,
+        keys: &[OffsetCommitKey],
+        now: Timestamp,
+    ) -> Result<Vec<Output>, ErrorCode> {
+        let outputs = self.append_tombstones(keys, &[], now)?;
+        for key in keys {
+            if !self.has_group(&key.group) {
+                self.groups.insert(key.group.clone(), Group::default());
+            }
+        }
+        Ok(outputs)
     }
 
     fn phase_of(&self, id: &GroupId) -> Result<GroupPhase, GroupError> {
@@ -180,7 +155,7 @@ impl GroupCoordinator {
         offsets: &[OffsetCommitKey],
         groups: &[GroupId],
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         let is_recorded = |id: &&GroupId| {
             let group = self.groups.get(*id);
             group.is_some_and(|group| group.record_offset.is_some())
@@ -206,7 +181,7 @@ impl GroupCoordinator {
             let batch = appended.map_err(ErrorCode::of_state_topic)?;
             self.follow(&batch);
             appended_to = Some(batch.next_offset());
-            effects.push(Effect::Append(batch));
+            effects.push(Output::Append(batch));
         }
         for id in groups {
             if let Some((group, end)) = self.groups.remove(id).zip(appended_to) {

@@ -184,10 +184,4 @@ impl Group {
         }
         Some(all)
     }
-
-    /// Whether its members read the topic; of consumers whose topics cannot be told, it is assumed.
-    pub(super) fn reads(&self, topic: &TopicName) -> bool {
-        self.subscribed_topics()
-            .map_or(self.is_of_consumers(), |topics| topics.contains(topic))
-    }
 }

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use super::deadlines::Deadlines;
 use super::generation::{Group, GroupPhase};
 use super::offsets::CommittedOffset;
-use super::{Effect, GroupCoordinator, storage};
+use super::{GroupCoordinator, Output, storage};
 use crate::partition;
 use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::{GroupId, MemberId, Timestamp, TopicName};
@@ -58,61 +59,72 @@ impl Retention {
 }
 
 impl GroupCoordinator {
-    pub(super) fn tick(&mut self, now: Timestamp) -> Vec<Effect> {
-        let ticked = self.partition.step(partition::Input::Tick, now);
+    pub(super) fn tick(&mut self, now: Timestamp) -> Vec<Output> {
+        let ticked = self.partition.handle(partition::Event::Tick, now);
         let mut effects = storage(ticked);
-        effects.extend(self.tick_members(now));
+        effects.extend(self.expire_members(now));
         if self.serving().is_ok() {
             effects.extend(self.expire_offsets(now));
         }
         effects
     }
 
-    /// The part of [`super::Input::Tick`] that sessions and rebalances wait for. It looks at the groups that have members; the
-    /// rest looks at every offset and every producer, so that whoever has many of them does it every ten minutes, as
-    /// Kafka does.
-    pub fn tick_members(&mut self, now: Timestamp) -> Vec<Effect> {
+    pub(super) fn expire_members(&mut self, now: Timestamp) -> Vec<Output> {
         let mut effects = Vec::new();
-        if self.serving().is_err() {
-            return effects;
-        }
         let config = self.config;
-        for id in self.waiting_groups() {
-            if let Some(group) = self.groups.get_mut(&id) {
+        let due: Vec<GroupId> = self.deadlines.due(now).into_iter().cloned().collect();
+        for id in &due {
+            if let Some(group) = self.groups.get_mut(id) {
                 let turn = group.tick(&config, now);
-                effects.extend(self.take(&id, turn, now));
+                effects.extend(self.take(id, turn, now));
             }
         }
         effects.extend(self.tick_consumers(now));
+        for id in &due {
+            self.schedule(id);
+        }
         effects
     }
 
-    /// The members that [`Self::tick_members`] drops at this time.
+    /// The members of classic groups that [`super::Event::ExpireMembers`] removes at this time.
     pub fn silent_members(&self, now: Timestamp) -> impl Iterator<Item = (&GroupId, &MemberId)> {
-        let serves = self.serving().is_ok();
-        let groups = self.groups.iter().filter(move |_| serves);
+        let due = self.deadlines.due(now).into_iter();
+        let groups = due.filter_map(|id| self.groups.get_key_value(id));
         groups.flat_map(move |(id, group)| group.silent(now).map(move |member| (id, member)))
     }
 
-    /// The clock behind `now` was set by so many milliseconds. Sessions and rebalances go on as if it had not been: nobody
-    /// was silent for longer than before. Retention goes by the new time.
-    pub fn clock_was_set(&mut self, by_ms: i64) {
-        for id in self.waiting_groups() {
+    pub(super) fn shift_deadlines(&mut self, by_ms: i64) {
+        let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
+        for id in ids {
             if let Some(group) = self.groups.get_mut(&id) {
                 group.put_off(by_ms);
             }
         }
         self.put_off_consumers(by_ms);
+        self.schedule_all();
     }
 
-    fn waiting_groups(&self) -> Vec<GroupId> {
-        let waiting = self.groups.iter().filter(|(_, group)| group.waits());
-        waiting.map(|(id, _)| id.clone()).collect()
+    /// Updates the deadline index after a change to this group.
+    pub(super) fn schedule(&mut self, id: &GroupId) {
+        let classic = self.groups.get(id).and_then(Group::next_deadline);
+        let consumer = self.consumers.get(id).and_then(|it| it.next_deadline());
+        self.deadlines
+            .set(id, classic.into_iter().chain(consumer).min());
+    }
+
+    /// Rebuilds the deadline index.
+    pub(super) fn schedule_all(&mut self) {
+        self.deadlines = Deadlines::default();
+        let consumers = self.consumers.iter().map(|(id, _)| id);
+        let ids: Vec<GroupId> = self.groups.keys().chain(consumers).cloned().collect();
+        for id in &ids {
+            self.schedule(id);
+        }
     }
 
     /// Appends tombstones for what is too old. An offset that some undecided transaction has staged stays, and so does
     /// its group: a tombstone would take the staged offset along (KAFKA-19163).
-    pub(super) fn expire_offsets(&mut self, now: Timestamp) -> Vec<Effect> {
+    pub(super) fn expire_offsets(&mut self, now: Timestamp) -> Vec<Output> {
         let offsets = self.expired_offsets(now);
         let groups = self.expired_groups(&offsets);
         // Where nothing can be appended now, they go next time.
@@ -160,13 +172,14 @@ impl GroupCoordinator {
         expired
     }
 
-    /// Groups without members that would have no offset left.
+    /// Groups without members that would have no offset left. `expired` is ordered by group.
     fn expired_groups(&self, expired: &[OffsetCommitKey]) -> Vec<GroupId> {
         self.groups
             .iter()
             .filter(|(id, group)| {
                 let left = self.offsets.latest().partitions_of(id);
-                let gone = expired.iter().filter(|key| key.group == **id).count();
+                let gone = expired.partition_point(|key| key.group <= **id)
+                    - expired.partition_point(|key| key.group < **id);
                 group.phase() == GroupPhase::Empty && group.pending.is_empty() && left.len() == gone
             })
             .map(|(id, _)| id.clone())

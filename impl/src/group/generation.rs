@@ -207,9 +207,15 @@ impl Group {
         }
     }
 
-    /// Whether anything here ends by itself.
-    pub(super) fn waits(&self) -> bool {
-        self.phase != GroupPhase::Empty || !self.members.is_empty() || !self.pending.is_empty()
+    /// The earliest time at which a timeout can change the group.
+    pub(super) fn next_deadline(&self) -> Option<Timestamp> {
+        // The join phase has several ways to end, and is short: it is checked on every tick.
+        if self.phase == GroupPhase::PreparingRebalance {
+            return Some(Timestamp::from_millis(i64::MIN));
+        }
+        let sessions = self.members.values().map(|it| it.session_deadline);
+        let pending = self.pending.values().copied();
+        sessions.chain(pending).chain(self.rebalance_deadline).min()
     }
 
     /// Moves whatever ends by itself.

@@ -1,7 +1,7 @@
 //! What the end of a transaction does to the offsets that it staged.
 
 use super::offsets::Offsets;
-use super::{Answer, Effect, GroupCoordinator};
+use super::{Answer, GroupCoordinator, Output};
 use crate::error_code::ErrorCode;
 use crate::partition::WriteTxnMarker;
 use crate::types::{ProducerId, Timestamp, TransactionResult};
@@ -35,22 +35,22 @@ impl GroupCoordinator {
         &mut self,
         marker: &WriteTxnMarker,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let mut effects = Vec::new();
         let appended = self
             .serving()
             .and_then(|()| self.partition.append_marker(marker, now));
         match appended {
-            Err(code) => effects.push(Effect::Reply {
-                request: marker.request,
-                answer: Answer::WriteTxnMarker(Err(marker_answer(code))),
-            }),
+            Err(code) => effects.push(Output::reply(
+                marker.request,
+                Answer::WriteTxnMarker(Err(marker_answer(code))),
+            )),
             Ok(batch) => {
                 let reached = batch.next_offset();
                 let mut offsets = self.offsets.latest().clone();
                 offsets.end_txn(marker.producer_id, marker.result);
                 self.offsets.push(reached, offsets);
-                effects.push(Effect::Append(batch));
+                effects.push(Output::Append(batch));
                 let answer = Answer::WriteTxnMarker(Ok(()));
                 self.reply_at(reached, marker.request, answer, &mut effects);
             }

@@ -3,21 +3,27 @@
 //! It owns that partition's log. A commit is checked, appended and followed in one step, so no check can grow old
 //! before its append; what it changes can be read by others once it is replicated.
 
+mod classic;
+mod compat;
 pub mod consumer;
+mod deadlines;
 mod delete;
 mod describe;
-mod effect;
+mod error;
+mod event;
 mod expiry;
 mod gathering;
 mod generation;
-mod input;
 mod load;
 mod markers;
 mod membership;
 mod offset_commit;
 mod offset_fetch;
 mod offsets;
+mod output;
 mod rebalance;
+mod requests;
+mod responses;
 mod returning;
 mod roles;
 mod timeline;
@@ -31,29 +37,31 @@ use std::collections::VecDeque;
 
 use im::OrdMap;
 
-pub use delete::{DeletedOffsets, GroupError};
+pub use compat::{DeletedOffsets, Effect, Input};
 pub use describe::{GroupDescription, GroupListing, MemberDescription};
-pub use effect::{Answer, Effect, Joined, JoinedMember, NotJoined, PartitionResult};
+pub use error::GroupError;
+pub use event::Event;
 pub use generation::{Group, GroupPhase, Member, MemberIdentity, may_commit};
-pub use input::{
-    Heartbeat, Input, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, OffsetToCommit, SyncGroup,
-    TxnOffsetCommit,
-};
 pub use load::LoadError;
 pub use offsets::{CommittedOffset, Offsets};
+pub use output::{Output, Response};
+pub use requests::{
+    Heartbeat, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, OffsetToCommit, SyncGroup,
+    TxnOffsetCommit,
+};
+pub use responses::{Answer, Joined, JoinedMember, NotJoined, PartitionResult};
 pub use topics::{Topic, Topics};
 pub use txn_offset_commit::ParkedCommit;
 
-use crate::batch::{NewRecord, RecordBatch, no_codecs};
+use crate::batch::{RecordBatch, no_codecs};
 use crate::error_code::ErrorCode;
 use crate::partition::waiting::Waiting;
-use crate::partition::{self, CoordinatorAppend, Partition, PartitionConfig};
-use crate::records::group_metadata::GroupMetadataKey;
+use crate::partition::{self, Partition, PartitionConfig};
 use crate::types::{GroupId, LeaderEpoch, Offset, RequestId, Timestamp};
 use consumer::{ConsumerGroupConfig, ConsumerGroups};
+use deadlines::Deadlines;
 use delete::Removed;
 use load::Loading;
-use membership::{Reply, Turn};
 use timeline::Timeline;
 
 /// The version of the group records that are written.
@@ -116,7 +124,8 @@ pub struct GroupCoordinator {
     /// Groups whose tombstones are not replicated yet, in the order of the log.
     removed: VecDeque<Removed>,
     parked: OrdMap<RequestId, ParkedCommit>,
-    waiting: Waiting<Answer>,
+    waiting: Waiting<Response>,
+    deadlines: Deadlines,
 }
 
 impl GroupCoordinator {
@@ -143,82 +152,85 @@ impl GroupCoordinator {
             removed: VecDeque::new(),
             parked: OrdMap::new(),
             waiting: Waiting::default(),
+            deadlines: Deadlines::default(),
         }
     }
 
-    /// Takes one input. `now` is the caller's clock; nothing here assumes that it moves forward.
-    pub fn step(&mut self, input: Input, now: Timestamp) -> Vec<Effect> {
-        match input {
-            Input::TxnOffsetCommit(commit) => self.txn_offset_commit(commit, now),
-            Input::CoordinatorAnswered { request, answer } => {
+    /// Applies one event and returns the outputs to carry out, in order. `now` need not be monotonic.
+    pub fn handle(&mut self, event: Event, now: Timestamp) -> Vec<Output> {
+        let group = event.group().cloned();
+        let outputs = self.dispatch(event, now);
+        if let Some(group) = group {
+            self.schedule(&group);
+        }
+        outputs
+    }
+
+    fn dispatch(&mut self, event: Event, now: Timestamp) -> Vec<Output> {
+        match event {
+            Event::TxnOffsetCommit(commit) => self.txn_offset_commit(commit, now),
+            Event::CoordinatorAnswered { request, answer } => {
                 self.coordinator_answered(request, answer, now)
             }
-            Input::OffsetCommit(commit) => self.offset_commit(&commit, None, now),
-            Input::OffsetFetch(fetch) => self.offset_fetch(fetch),
-            Input::WriteTxnMarker(marker) => self.write_txn_marker(&marker, now),
-            Input::JoinGroup(join) if self.has_consumers(&join.group) => {
-                self.join_consumers(&join, now)
+            Event::OffsetCommit {
+                commit,
+                retention_ms,
+            } => self.offset_commit(&commit, retention_ms.map(|it| now.plus_millis(it)), now),
+            Event::OffsetFetch(fetch) => self.offset_fetch(fetch),
+            Event::WriteTxnMarker(marker) => self.write_txn_marker(&marker, now),
+            Event::JoinGroup(join) => self.join_group(&join, now),
+            Event::SyncGroup(sync) => self.sync_group(&sync, now),
+            Event::Heartbeat(heartbeat) => self.heartbeat(&heartbeat, now),
+            Event::LeaveGroup(leave) => self.leave_group(&leave, now),
+            Event::ConsumerHeartbeat {
+                request,
+                heartbeat,
+                regexes,
+            } => {
+                let result = self.consumer_group_heartbeat(&heartbeat, &regexes, now);
+                self.respond(request, result, Response::ConsumerHeartbeat)
             }
-            Input::JoinGroup(join) => self.join_group(&join, now),
-            Input::SyncGroup(sync) if self.has_consumers(&sync.group) => {
-                self.sync_consumers(&sync, now)
+            Event::DeleteGroup { request, group } => {
+                let result = self.delete_empty_group(&group, now).map(|it| (it, ()));
+                self.respond(request, result, Response::DeleteGroup)
             }
-            Input::SyncGroup(sync) => {
-                let refused = Answer::SyncGroup(Err(ErrorCode::UnknownMemberId));
-                self.member_turn(
-                    &sync.group,
-                    sync.request,
-                    refused,
-                    |group, _| group.sync(&sync, now),
-                    now,
-                )
+            Event::DeleteOffsets {
+                request,
+                group,
+                partitions,
+            } => {
+                let result = self.offset_delete(&group, &partitions, now);
+                self.respond(request, result, Response::DeleteOffsets)
             }
-            Input::Heartbeat(beat) if self.has_consumers(&beat.group) => {
-                self.beat_consumers(&beat, now)
+            Event::TopicsChanged(topics) => {
+                self.topics = Some(topics);
+                Vec::new()
             }
-            Input::Heartbeat(beat) => {
-                let refused = Answer::Heartbeat(Err(ErrorCode::UnknownMemberId));
-                self.member_turn(
-                    &beat.group,
-                    beat.request,
-                    refused,
-                    |group, _| group.heartbeat(&beat, now),
-                    now,
-                )
-            }
-            Input::LeaveGroup(leave) if self.is_consumer_group(&leave.group) => {
-                self.dismiss_consumer(&leave, now)
-            }
-            Input::LeaveGroup(leave) => {
-                let refused = Answer::LeaveGroup(Err(ErrorCode::UnknownMemberId));
-                self.member_turn(
-                    &leave.group,
-                    leave.request,
-                    refused,
-                    |group, config| group.leave(&leave, config, now),
-                    now,
-                )
-            }
-            Input::Replicated { up_to } => {
+            Event::TopicDeleted { name, id } => self
+                .delete_topic_offsets(&name, id, now)
+                .unwrap_or_default(),
+            Event::Replicated { up_to } => {
                 let moved = self
                     .partition
-                    .step(partition::Input::Replicated { up_to }, now);
+                    .handle(partition::Event::Replicated { up_to }, now);
                 self.replicated(moved)
             }
-            Input::AppendFailed { from } => self.append_failed(from, now),
-            Input::BecomeLeader { leader_epoch } => self.become_leader(leader_epoch, now),
-            Input::Load { leader_epoch } => self.load(leader_epoch, now),
-            Input::BecomeFollower { leader_epoch } => self.become_follower(leader_epoch, now),
-            Input::Truncate { to } => {
-                let cut = self.partition.step(partition::Input::Truncate { to }, now);
+            Event::AppendFailed { from } => self.append_failed(from, now),
+            Event::BecomeLeader { leader_epoch } => self.become_leader(leader_epoch, now),
+            Event::Load { leader_epoch } => self.load(leader_epoch, now),
+            Event::BecomeFollower { leader_epoch } => self.become_follower(leader_epoch, now),
+            Event::Truncate { to } => {
+                let cut = self
+                    .partition
+                    .handle(partition::Event::Truncate { to }, now);
                 storage(cut)
             }
-            Input::Replicate {
+            Event::Replicate {
                 batches,
                 high_watermark,
             } => {
-                let followed = self.partition.step(
-                    partition::Input::Replicate {
+                let followed = self.partition.handle(
+                    partition::Event::Replicate {
                         batches,
                         high_watermark,
                     },
@@ -226,7 +238,12 @@ impl GroupCoordinator {
                 );
                 storage(followed)
             }
-            Input::Tick => self.tick(now),
+            Event::ExpireMembers => self.expire_members(now),
+            Event::Tick => self.tick(now),
+            Event::ClockSet { by_ms } => {
+                self.shift_deadlines(by_ms);
+                Vec::new()
+            }
         }
     }
 
@@ -280,8 +297,8 @@ impl GroupCoordinator {
         self.parked.iter().map(|(request, it)| (*request, it))
     }
 
-    /// The answers that wait for the high watermark, with the offset that it must reach.
-    pub fn waiting(&self) -> impl Iterator<Item = (Offset, RequestId, &Answer)> {
+    /// The responses that wait for the high watermark, with the offset that it must reach.
+    pub fn pending_responses(&self) -> impl Iterator<Item = (Offset, RequestId, &Response)> {
         self.waiting.iter()
     }
 
@@ -291,103 +308,6 @@ impl GroupCoordinator {
             Status::Loading(_) => Err(ErrorCode::CoordinatorLoadInProgress),
             Status::Serving => Ok(()),
         }
-    }
-
-    fn join_group(&mut self, join: &JoinGroup, now: Timestamp) -> Vec<Effect> {
-        let mut effects = Vec::new();
-        let admitted = if join.group.as_str().is_empty() {
-            Err(ErrorCode::InvalidGroupId)
-        } else {
-            self.serving()
-                .and_then(|()| self.make_classic(&join.group, now))
-                .map(|made| effects = made)
-        };
-        let is_new = !self.groups.contains_key(&join.group);
-        let refused = match admitted {
-            Err(code) => Some(code),
-            Ok(()) if is_new && !join.member_id.as_str().is_empty() => {
-                Some(ErrorCode::UnknownMemberId)
-            }
-            Ok(()) => None,
-        };
-        if let Some(code) = refused {
-            return vec![Effect::Reply {
-                request: join.request,
-                answer: membership::not_joined(code, join.member_id.clone()),
-            }];
-        }
-        let config = self.config;
-        let group = self.groups.entry(join.group.clone()).or_default();
-        let turn = group.join(join, &config, now);
-        if is_new && group.members.is_empty() && group.pending.is_empty() {
-            self.groups.remove(&join.group);
-        }
-        effects.extend(self.take(&join.group, turn, now));
-        effects
-    }
-
-    fn member_turn(
-        &mut self,
-        id: &GroupId,
-        request: RequestId,
-        unknown: Answer,
-        decide: impl FnOnce(&mut Group, &GroupConfig) -> Turn,
-        now: Timestamp,
-    ) -> Vec<Effect> {
-        let config = self.config;
-        let answer = match self.serving() {
-            Err(code) => unknown.refused(code),
-            Ok(()) => match self.groups.get_mut(id) {
-                Some(group) => {
-                    let turn = decide(group, &config);
-                    return self.take(id, turn, now);
-                }
-                None => unknown,
-            },
-        };
-        vec![Effect::Reply { request, answer }]
-    }
-
-    /// Carries out what a group has decided.
-    fn take(&mut self, id: &GroupId, turn: Turn, now: Timestamp) -> Vec<Effect> {
-        let mut effects: Vec<Effect> = turn.replies.into_iter().map(reply).collect();
-        let Some(after) = turn.record else {
-            return effects;
-        };
-        match self.append_group(id, now) {
-            Ok(batch) => {
-                let reached = batch.next_offset();
-                effects.push(Effect::Append(batch));
-                for (request, answer) in after {
-                    self.reply_at(reached, request, answer, &mut effects);
-                }
-            }
-            Err(code) => {
-                let refused =
-                    |(request, answer): Reply| (request, answer.refused(code.of_state_topic()));
-                effects.extend(after.into_iter().map(refused).map(reply));
-            }
-        }
-        effects
-    }
-
-    fn append_group(&mut self, id: &GroupId, now: Timestamp) -> Result<RecordBatch, ErrorCode> {
-        let group = self.groups.get(id).ok_or(ErrorCode::UnknownServerError)?;
-        let key = GroupMetadataKey { group: id.clone() };
-        let value = load::metadata(group).encode(GROUP_VALUE_VERSION);
-        let (Ok(key), Ok(value)) = (key.encode(), value) else {
-            return Err(ErrorCode::InvalidRequest);
-        };
-        let batch =
-            offset_commit::new_batch(vec![NewRecord::new(now, Some(key), Some(value))], None);
-        let batch = self
-            .partition
-            .append_records(CoordinatorAppend { batch, guard: None })?;
-        self.follow(&batch);
-        if let Some(group) = self.groups.get_mut(id) {
-            group.record_offset = Some(batch.base_offset());
-        }
-        Ok(batch)
     }
 
     /// Brings the offsets to where a batch that was just appended takes them.
@@ -403,38 +323,56 @@ impl GroupCoordinator {
         batch: RecordBatch,
         request: RequestId,
         answer: Answer,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         self.follow(&batch);
         let reached = batch.next_offset();
-        let mut effects = vec![Effect::Append(batch)];
+        let mut effects = vec![Output::Append(batch)];
         self.reply_at(reached, request, answer, &mut effects);
         effects
+    }
+
+    /// Responds to a rejected request at once, and to a successful one when the whole log is replicated: even without an
+    /// append of its own, the response may reflect earlier ones.
+    fn respond<T, E>(
+        &mut self,
+        request: RequestId,
+        result: Result<(Vec<Output>, T), E>,
+        response: fn(Result<T, E>) -> Response,
+    ) -> Vec<Output> {
+        match result {
+            Ok((mut outputs, value)) => {
+                let log_end = self.partition.log().end_offset();
+                self.reply_at(log_end, request, response(Ok(value)), &mut outputs);
+                outputs
+            }
+            Err(error) => vec![Output::reply(request, response(Err(error)))],
+        }
     }
 
     fn reply_at(
         &mut self,
         reached: Offset,
         request: RequestId,
-        answer: Answer,
-        effects: &mut Vec<Effect>,
+        answer: impl Into<Response>,
+        effects: &mut Vec<Output>,
     ) {
         if self.partition.high_watermark() >= reached {
-            effects.push(Effect::Reply { request, answer });
+            effects.push(Output::reply(request, answer));
         } else {
-            self.waiting.insert(reached, request, answer);
+            self.waiting.insert(reached, request, answer.into());
         }
     }
 }
 
-fn reply((request, answer): Reply) -> Effect {
-    Effect::Reply { request, answer }
+fn reply((request, answer): (RequestId, impl Into<Response>)) -> Output {
+    Output::reply(request, answer)
 }
 
 /// What the partition asks of its storage. It asks nothing else here: its requests are the coordinator's.
-fn storage(effects: Vec<partition::Effect>) -> Vec<Effect> {
+fn storage(effects: Vec<partition::Effect>) -> Vec<Output> {
     let own = |effect| match effect {
-        partition::Effect::Append(batch) => Some(Effect::Append(batch)),
-        partition::Effect::Truncate { to } => Some(Effect::Truncate { to }),
+        partition::Effect::Append(batch) => Some(Output::Append(batch)),
+        partition::Effect::Truncate { to } => Some(Output::Truncate { to }),
         partition::Effect::AskCoordinator { .. } | partition::Effect::Reply { .. } => None,
     };
     effects.into_iter().filter_map(own).collect()

@@ -1,7 +1,7 @@
 //! OffsetCommit: a consumer commits offsets, and the records that any commit writes.
 
 use super::generation::{Group, GroupPhase, may_commit};
-use super::{Answer, Effect, GroupCoordinator, OffsetCommit, OffsetToCommit, PartitionResult};
+use super::{Answer, GroupCoordinator, OffsetCommit, OffsetToCommit, Output, PartitionResult};
 use crate::batch::{BatchProducer, NewBatch, NewRecord};
 use crate::error_code::ErrorCode;
 use crate::partition::CoordinatorAppend;
@@ -24,29 +24,18 @@ pub(super) struct Commit<'a> {
 }
 
 impl GroupCoordinator {
-    /// OffsetCommit of the versions 2 to 4 with a retention time: the offsets go so many milliseconds after this
-    /// commit, whatever the group does. As [`super::Input::OffsetCommit`] otherwise.
-    pub fn commit_with_retention(
-        &mut self,
-        commit: &OffsetCommit,
-        retention_ms: i64,
-        now: Timestamp,
-    ) -> Vec<Effect> {
-        self.offset_commit(commit, Some(now.plus_millis(retention_ms)), now)
-    }
-
     pub(super) fn offset_commit(
         &mut self,
         commit: &OffsetCommit,
         expire_timestamp: Option<Timestamp>,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         match self.append_commit(commit, expire_timestamp, now) {
             Ok(effects) => effects,
-            Err(code) => vec![Effect::Reply {
-                request: commit.request,
-                answer: Answer::OffsetCommit(self.refused(&commit.offsets, code.of_state_topic())),
-            }],
+            Err(code) => vec![Output::reply(
+                commit.request,
+                Answer::OffsetCommit(self.refused(&commit.offsets, code.of_state_topic())),
+            )],
         }
     }
 
@@ -55,7 +44,7 @@ impl GroupCoordinator {
         commit: &OffsetCommit,
         expire_timestamp: Option<Timestamp>,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         if commit.group.as_str().is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
@@ -67,10 +56,7 @@ impl GroupCoordinator {
         let (kept, results) = self.checked(&commit.offsets);
         let answer = Answer::OffsetCommit(results);
         if kept.is_empty() {
-            return Ok(vec![Effect::Reply {
-                request: commit.request,
-                answer,
-            }]);
+            return Ok(vec![Output::reply(commit.request, answer)]);
         }
         let about = Commit {
             group: &commit.group,

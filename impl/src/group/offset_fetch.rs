@@ -1,6 +1,6 @@
 //! OffsetFetch: a consumer asks where its group is.
 
-use super::{Answer, Effect, GroupCoordinator, OffsetFetch};
+use super::{Answer, GroupCoordinator, OffsetFetch, Output};
 use crate::error_code::ErrorCode;
 use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::TopicPartition;
@@ -8,14 +8,11 @@ use crate::types::TopicPartition;
 impl GroupCoordinator {
     /// A stable answer is taken from the log end and waits until that is replicated: it must not miss a commit that is
     /// on its way (KAFKA-9346). A plain one is taken from what is replicated.
-    pub(super) fn offset_fetch(&mut self, fetch: OffsetFetch) -> Vec<Effect> {
+    pub(super) fn offset_fetch(&mut self, fetch: OffsetFetch) -> Vec<Output> {
         let request = fetch.request;
         let mut effects = Vec::new();
         if let Err(code) = self.serving() {
-            effects.push(Effect::Reply {
-                request,
-                answer: Answer::OffsetFetch(Err(code)),
-            });
+            effects.push(Output::reply(request, Answer::OffsetFetch(Err(code))));
             return effects;
         }
         let offsets = if fetch.require_stable {

@@ -7,14 +7,14 @@ use super::membership::Turn;
 use super::offsets::Offsets;
 use super::rebalance::Cause;
 use super::timeline::Timeline;
-use super::{Answer, Effect, GroupCoordinator, Status, reply, storage};
+use super::{Answer, GroupCoordinator, Output, Status, reply, storage};
 use crate::batch::{Decompress, RecordBatch, no_codecs};
 use crate::error_code::ErrorCode;
 use crate::partition::{self, Role};
 use crate::types::{GroupId, LeaderEpoch, Offset, Timestamp};
 
 impl GroupCoordinator {
-    pub(super) fn replicated(&mut self, moved: Vec<partition::Effect>) -> Vec<Effect> {
+    pub(super) fn replicated(&mut self, moved: Vec<partition::Effect>) -> Vec<Output> {
         let high_watermark = self.partition.high_watermark();
         self.offsets.replicate(high_watermark);
         self.forget_removed(high_watermark);
@@ -30,15 +30,15 @@ impl GroupCoordinator {
     }
 
     /// What was appended last is taken back: its offsets, its answers, and the generations that it made.
-    pub(super) fn append_failed(&mut self, from: Offset, now: Timestamp) -> Vec<Effect> {
+    pub(super) fn append_failed(&mut self, from: Offset, now: Timestamp) -> Vec<Output> {
         let failed = self
             .partition
-            .step(partition::Input::AppendFailed { from }, now);
+            .handle(partition::Event::AppendFailed { from }, now);
         let mut effects = storage(failed);
         let log_end = self.partition.log().end_offset();
         self.offsets.truncate(log_end);
         for (request, answer) in self.waiting.take_beyond(log_end) {
-            effects.push(reply((request, answer.refused(ErrorCode::NotCoordinator))));
+            effects.push(reply((request, answer.rejected(ErrorCode::NotCoordinator))));
         }
         // Who has joined a group since then whose change of protocol is taken back joins again.
         for id in self.consumers.truncate(log_end) {
@@ -72,6 +72,7 @@ impl GroupCoordinator {
             }
         }
         self.restore_removed(log_end);
+        self.schedule_all();
         effects
     }
 
@@ -81,10 +82,10 @@ impl GroupCoordinator {
         &mut self,
         leader_epoch: LeaderEpoch,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let before = self.partition.role();
         self.partition
-            .step(partition::Input::BecomeLeader { leader_epoch }, now);
+            .handle(partition::Event::BecomeLeader { leader_epoch }, now);
         if self.partition.role() == before {
             return Vec::new();
         }
@@ -100,7 +101,7 @@ impl GroupCoordinator {
     }
 
     /// Reads the log from memory, where all of it is there.
-    pub(super) fn load(&mut self, leader_epoch: LeaderEpoch, now: Timestamp) -> Vec<Effect> {
+    pub(super) fn load(&mut self, leader_epoch: LeaderEpoch, now: Timestamp) -> Vec<Output> {
         let log = self.partition.log();
         if log.held_from() == log.start_offset() {
             let batches: Vec<RecordBatch> = log.batches_from(log.start_offset()).cloned().collect();
@@ -112,7 +113,7 @@ impl GroupCoordinator {
     }
 
     /// Takes the next batches of the log, from its start on and in order, in as many pieces as whoever reads the
-    /// segments likes; [`Self::loaded`] ends them. Instead of [`super::Input::Load`], which needs the whole log in
+    /// segments likes; [`Self::loaded`] ends them. Instead of [`super::Event::Load`], which needs the whole log in
     /// memory. Batches for another leadership than the one that is loading are ignored.
     ///
     /// # Errors
@@ -157,6 +158,7 @@ impl GroupCoordinator {
         self.groups = loaded.groups;
         self.consumers = loaded.consumers;
         self.removed.clear();
+        self.schedule_all();
         self.status = Status::Serving;
         Some(loaded.skipped_records)
     }
@@ -171,11 +173,11 @@ impl GroupCoordinator {
         &mut self,
         leader_epoch: LeaderEpoch,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let before = self.partition.role();
         let resigned = self
             .partition
-            .step(partition::Input::BecomeFollower { leader_epoch }, now);
+            .handle(partition::Event::BecomeFollower { leader_epoch }, now);
         let mut effects = storage(resigned);
         if self.partition.role() == before {
             return effects;
@@ -192,11 +194,12 @@ impl GroupCoordinator {
             effects.push(reply((request, Answer::TxnOffsetCommit(results))));
         }
         for (request, answer) in self.waiting.take_all() {
-            effects.push(reply((request, answer.refused(code))));
+            effects.push(reply((request, answer.rejected(code))));
         }
         for (_, mut group) in std::mem::take(&mut self.groups) {
             effects.extend(group.dismiss_all(code).into_iter().map(reply));
         }
+        self.schedule_all();
         effects
     }
 }

@@ -1,7 +1,8 @@
 //! The topics that exist, as far as a group coordinator is told: offsets of other partitions are refused, and offsets
 //! of a topic that was deleted are not those of its namesake.
 
-use im::OrdMap;
+use im::ordmap::DiffItem;
+use im::{OrdMap, OrdSet};
 
 use super::GroupCoordinator;
 use super::offsets::CommittedOffset;
@@ -16,21 +17,27 @@ pub struct Topic {
     pub partitions: i32,
 }
 
-/// The topics of the cluster, by name. Cheap to clone: each coordinator gets a copy of every change.
+/// The topics of the cluster. A persistent map: keep one, update it in O(log n) per topic, and pass O(1) clones to the
+/// coordinators.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Topics {
     by_name: OrdMap<TopicName, Topic>,
+    by_id: OrdSet<([u8; 16], TopicName)>,
 }
 
 impl Topics {
     /// Adds a topic, or gives it more partitions.
     pub fn insert(&mut self, name: TopicName, topic: Topic) {
+        self.remove(&name);
+        self.by_id.insert((topic.id, name.clone()));
         self.by_name.insert(name, topic);
     }
 
     /// Takes a topic out.
     pub fn remove(&mut self, name: &TopicName) {
-        self.by_name.remove(name);
+        if let Some(topic) = self.by_name.remove(name) {
+            self.by_id.remove(&(topic.id, name.clone()));
+        }
     }
 
     /// The topic of this name.
@@ -47,8 +54,18 @@ impl Topics {
     /// The name of the topic with this id.
     #[must_use]
     pub fn name_of(&self, id: &[u8; 16]) -> Option<&TopicName> {
-        let found = self.by_name.iter().find(|(_, topic)| topic.id == *id);
-        found.map(|(name, _)| name)
+        let (found, name) = self.by_id.range((*id, TopicName::new(""))..).next()?;
+        (found == id).then_some(name)
+    }
+
+    /// The topics created, deleted or changed since `earlier`, by name. If `self` is an updated clone of `earlier`, the
+    /// parts that they still share are skipped.
+    pub fn changed_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a TopicName> {
+        earlier.by_name.diff(&self.by_name).map(|item| match item {
+            DiffItem::Add(name, _)
+            | DiffItem::Remove(name, _)
+            | DiffItem::Update { new: (name, _), .. } => name,
+        })
     }
 
     /// Whether the other one is a copy of this one, with no change since. May say no although the topics are the same.
@@ -65,10 +82,10 @@ impl Topics {
 }
 
 impl GroupCoordinator {
-    /// Says which topics exist. From then on offsets of others are refused with UNKNOWN_TOPIC_OR_PARTITION, and each
-    /// committed offset keeps its topic's id. Without it every partition is taken to exist.
-    pub fn set_topics(&mut self, topics: Topics) {
-        self.topics = Some(topics);
+    /// The topics of the last [`super::Event::TopicsChanged`].
+    #[must_use]
+    pub fn topics(&self) -> Option<&Topics> {
+        self.topics.as_ref()
     }
 
     pub(super) fn topic_id(&self, name: &TopicName) -> Option<[u8; 16]> {

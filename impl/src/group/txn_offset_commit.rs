@@ -5,7 +5,7 @@
 
 use super::generation::{Group, MemberIdentity, may_commit};
 use super::offset_commit::Commit;
-use super::{Answer, Effect, GroupCoordinator, PartitionResult, TxnOffsetCommit};
+use super::{Answer, GroupCoordinator, Output, PartitionResult, TxnOffsetCommit};
 use crate::batch::BatchProducer;
 use crate::error_code::ErrorCode;
 use crate::partition::{
@@ -27,7 +27,7 @@ impl GroupCoordinator {
         &mut self,
         commit: TxnOffsetCommit,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         if let Err(code) = self.admit(&commit) {
             return vec![self.refusal(&commit, code)];
         }
@@ -49,7 +49,7 @@ impl GroupCoordinator {
             Ok(None) => return self.stage(&commit, None, now),
             Ok(Some(guard)) => guard,
         };
-        let effect = Effect::AskCoordinator {
+        let effect = Output::AskCoordinator {
             request: commit.request,
             transactional_id: commit.transactional_id.clone(),
             producer,
@@ -76,7 +76,7 @@ impl GroupCoordinator {
         request: RequestId,
         answer: Result<(), ErrorCode>,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let Some(ParkedCommit { commit, guard }) = self.parked.remove(&request) else {
             return Vec::new();
         };
@@ -94,7 +94,7 @@ impl GroupCoordinator {
         commit: &TxnOffsetCommit,
         guard: Option<VerificationGuard>,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         if let Err(code) = self.may_stage(commit) {
             return vec![self.refusal(commit, code)];
         }
@@ -124,7 +124,7 @@ impl GroupCoordinator {
         }
     }
 
-    fn refusal(&self, commit: &TxnOffsetCommit, code: ErrorCode) -> Effect {
+    fn refusal(&self, commit: &TxnOffsetCommit, code: ErrorCode) -> Output {
         let code = txn_offset_commit_answer(code, commit.version);
         reply(commit.request, self.refused(&commit.offsets, code))
     }
@@ -161,11 +161,8 @@ fn may_stage_in(group: &Group, member: &MemberIdentity) -> Result<(), ErrorCode>
     }
 }
 
-fn reply(request: RequestId, results: Vec<PartitionResult<()>>) -> Effect {
-    Effect::Reply {
-        request,
-        answer: Answer::TxnOffsetCommit(results),
-    }
+fn reply(request: RequestId, results: Vec<PartitionResult<()>>) -> Output {
+    Output::reply(request, Answer::TxnOffsetCommit(results))
 }
 
 /// What a producer of this version understands. A lost answer of the transaction coordinator says nothing about the

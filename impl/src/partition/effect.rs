@@ -15,7 +15,7 @@ pub enum Effect {
         to: Offset,
     },
     /// Ask the coordinator of this transactional id about this partition, by AddPartitionsToTxn version 4 or later, and
-    /// bring the answer back as [`super::Input::CoordinatorAnswered`].
+    /// bring the answer back as [`super::Event::CoordinatorAnswered`].
     AskCoordinator {
         /// The request that waits for it.
         request: RequestId,

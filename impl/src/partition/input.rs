@@ -1,7 +1,6 @@
-//! What a partition is told.
+//! The inputs of a partition.
 
-use bytes::Bytes;
-
+use super::CheckedRecords;
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{
@@ -63,19 +62,40 @@ impl TransactionSupport {
     }
 }
 
-/// The part of a Produce request that is about one partition.
+/// One partition's batch of a Produce request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Produce {
-    /// Finds the answer's way back.
+#[non_exhaustive]
+pub struct ProduceBatch {
+    /// Correlates the response.
     pub request: RequestId,
-    /// The request's transactional id.
+    /// The request's transactional ID.
     pub transactional_id: Option<TransactionalId>,
-    /// What the request's version allows.
+    /// What the request's version supports.
     pub support: TransactionSupport,
-    /// When to answer.
+    /// When to respond.
     pub acks: Acks,
-    /// The raw records: exactly one batch.
-    pub records: Bytes,
+    /// The outcome of validation. Only a leader reports a failure; a follower returns NOT_LEADER_OR_FOLLOWER.
+    pub(super) batch: Result<RecordBatch, ErrorCode>,
+}
+
+impl ProduceBatch {
+    /// A request to append validated records. Validation needs no partition, so any thread can do it.
+    #[must_use]
+    pub fn new(
+        request: RequestId,
+        transactional_id: Option<TransactionalId>,
+        support: TransactionSupport,
+        acks: Acks,
+        records: CheckedRecords,
+    ) -> Self {
+        Self {
+            request,
+            transactional_id,
+            support,
+            acks,
+            batch: Ok(records.into_batch()),
+        }
+    }
 }
 
 /// The part of a WriteTxnMarkers request that is about one producer in one partition.
@@ -95,44 +115,46 @@ pub struct WriteTxnMarker {
     pub transaction_version: TransactionVersion,
 }
 
-/// What a partition is told, one at a time.
+/// An input of [`Partition::handle`](super::Partition::handle).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Input {
-    /// A producer writes.
-    Produce(Produce),
-    /// The transaction coordinator has answered [`super::Effect::AskCoordinator`], or could not be reached
-    /// (NETWORK_EXCEPTION, COORDINATOR_NOT_AVAILABLE). A coordinator too old to be asked counts as `Ok`.
+#[non_exhaustive]
+pub enum Event {
+    /// A Produce request.
+    Produce(ProduceBatch),
+    /// The transaction coordinator responded to [`super::Effect::AskCoordinator`], or was unreachable
+    /// (NETWORK_EXCEPTION, COORDINATOR_NOT_AVAILABLE). A coordinator too old to verify counts as `Ok`.
     CoordinatorAnswered {
-        /// The request that was asked about.
+        /// The request that awaits verification.
         request: RequestId,
-        /// Its answer for this partition, in the coordinator's own words.
+        /// The coordinator's result for this partition, untranslated.
         answer: Result<(), ErrorCode>,
     },
-    /// The transaction coordinator ends a transaction.
+    /// A WriteTxnMarkers request.
     WriteTxnMarker(WriteTxnMarker),
-    /// Every replica that must have the log has it up to here; where there is only one, it is durable up to here.
+    /// The log is replicated (with a single replica: durable) up to this offset.
     Replicated {
-        /// The offset after the last such record.
+        /// The new high watermark.
         up_to: Offset,
     },
-    /// A durable append failed: everything from its first offset on is taken back.
+    /// An append failed. It and all later appends are rolled back.
     AppendFailed {
         /// The first offset that is not durable.
         from: Offset,
     },
-    /// This replica leads. The same or an older leadership changes nothing.
+    /// This replica was elected leader. Ignored unless the epoch is new.
     BecomeLeader {
-        /// The leadership.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
-    /// Another replica leads. The same or an older leadership changes nothing.
+    /// Another replica was elected leader. Ignored unless the epoch is new.
     BecomeFollower {
-        /// The leadership.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
-    /// A follower cuts its log to where it agrees with the leader's, if [`super::Partition::can_truncate`].
+    /// A follower truncates its log to where it diverges from the leader's, if
+    /// [`Partition::can_truncate`](crate::partition::Partition::can_truncate).
     Truncate {
-        /// The first offset that goes.
+        /// The first offset to remove.
         to: Offset,
     },
     /// A follower has fetched batches from the leader.
@@ -142,8 +164,27 @@ pub enum Input {
         /// The leader's high watermark.
         high_watermark: Offset,
     },
-    /// Time passes: what is too old is forgotten.
+    /// Expires idle producers and verification guards.
     Tick,
+}
+
+impl Event {
+    /// The request that this event starts or resumes, if any.
+    #[must_use]
+    pub fn request(&self) -> Option<RequestId> {
+        match self {
+            Self::Produce(produce) => Some(produce.request),
+            Self::WriteTxnMarker(marker) => Some(marker.request),
+            Self::CoordinatorAnswered { request, .. } => Some(*request),
+            Self::Replicated { .. }
+            | Self::AppendFailed { .. }
+            | Self::BecomeLeader { .. }
+            | Self::BecomeFollower { .. }
+            | Self::Truncate { .. }
+            | Self::Replicate { .. }
+            | Self::Tick => None,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ mod aborted_index;
 mod append;
 mod checked_records;
 mod checkpoint;
+mod compat;
 mod effect;
 mod expiry;
 mod fetch;
@@ -35,9 +36,10 @@ pub use checked_records::{
     CheckedRecords, RecordRules, RecordsRefused, TimestampType, rejected_records,
 };
 pub use checkpoint::{Checkpoint, Recovery};
+pub use compat::{Input, Produce};
 pub use effect::{Answer, Effect, Produced};
 pub use fetch::{FetchData, Fetched};
-pub use input::{Acks, Input, Produce, TransactionSupport, WriteTxnMarker};
+pub use input::{Acks, Event, ProduceBatch, TransactionSupport, WriteTxnMarker};
 pub use log::Log;
 pub use produce::Parked;
 pub(crate) use produce::verification_answer;
@@ -119,24 +121,24 @@ impl Partition {
         }
     }
 
-    /// Takes one input. `now` is the caller's clock; nothing here assumes that it moves forward.
-    pub fn step(&mut self, input: Input, now: Timestamp) -> Vec<Effect> {
-        match input {
-            Input::Produce(produce) => self.produce(produce, now),
-            Input::CoordinatorAnswered { request, answer } => {
+    /// Applies one event and returns the effects to carry out, in order. `now` need not be monotonic.
+    pub fn handle(&mut self, event: Event, now: Timestamp) -> Vec<Effect> {
+        match event {
+            Event::Produce(produce) => self.produce(produce, now),
+            Event::CoordinatorAnswered { request, answer } => {
                 self.coordinator_answered(request, answer)
             }
-            Input::WriteTxnMarker(marker) => self.write_txn_marker(&marker, now),
-            Input::Replicated { up_to } => self.replicated(up_to),
-            Input::AppendFailed { from } => self.append_failed(from),
-            Input::BecomeLeader { leader_epoch } => self.become_leader(leader_epoch),
-            Input::BecomeFollower { leader_epoch } => self.become_follower(leader_epoch),
-            Input::Truncate { to } => self.truncate_follower(to),
-            Input::Replicate {
+            Event::WriteTxnMarker(marker) => self.write_txn_marker(&marker, now),
+            Event::Replicated { up_to } => self.replicated(up_to),
+            Event::AppendFailed { from } => self.append_failed(from),
+            Event::BecomeLeader { leader_epoch } => self.become_leader(leader_epoch),
+            Event::BecomeFollower { leader_epoch } => self.become_follower(leader_epoch),
+            Event::Truncate { to } => self.truncate_follower(to),
+            Event::Replicate {
                 batches,
                 high_watermark,
             } => self.replicate(batches, high_watermark),
-            Input::Tick => {
+            Event::Tick => {
                 self.expire(now);
                 Vec::new()
             }

@@ -3,8 +3,7 @@
 use super::append::Row;
 use super::verification::Question;
 use super::{
-    Acks, Answer, CheckedRecords, Effect, Partition, Produce, Produced, TransactionSupport,
-    VerificationGuard,
+    Acks, Answer, Effect, Partition, ProduceBatch, Produced, TransactionSupport, VerificationGuard,
 };
 use crate::batch::{BatchError, RecordBatch};
 use crate::error_code::ErrorCode;
@@ -31,55 +30,40 @@ impl Parked {
 }
 
 impl Partition {
-    pub(super) fn produce(&mut self, mut produce: Produce, now: Timestamp) -> Vec<Effect> {
-        let admitted = self.admit(&mut produce);
-        self.produce_admitted(produce, admitted, now)
-    }
-
-    /// As [`super::Input::Produce`], with records that were checked before, by whatever thread has the time for it;
-    /// those in the request are not looked at.
-    pub fn produce_checked(
-        &mut self,
-        produce: Produce,
-        records: CheckedRecords,
-        now: Timestamp,
-    ) -> Vec<Effect> {
-        let admitted = self
-            .leading()
-            .and_then(|_| admit_batch(records.into_batch(), &produce));
-        self.produce_admitted(produce, admitted, now)
-    }
-
-    fn produce_admitted(
-        &mut self,
-        produce: Produce,
-        admitted: Result<RecordBatch, ErrorCode>,
-        now: Timestamp,
-    ) -> Vec<Effect> {
-        let request = produce.request;
-        match admitted {
-            Err(code) => refusal(request, produce.acks, code),
-            Ok(batch) => match self.question(&batch, &produce) {
-                Err(code) => refusal(request, produce.acks, code),
-                Ok(None) => self.append_and_answer(request, produce.acks, batch, None),
-                Ok(Some((question, transactional_id))) => {
-                    self.park(produce, batch, question, transactional_id, now)
-                }
-            },
-        }
-    }
-
-    /// The checks that need no state: one whole batch of data, with what its producer must say.
-    fn admit(&self, produce: &mut Produce) -> Result<RecordBatch, ErrorCode> {
-        self.leading()?;
-        // The batch becomes the only holder of its bytes, so that placing it in the log need not copy them.
-        let records = std::mem::take(&mut produce.records);
-        if records.is_empty() {
-            return Err(ErrorCode::InvalidRecord);
-        }
-        let batch = RecordBatch::parse(records).map_err(BatchError::code)?;
-        batch.check_records().map_err(BatchError::code)?;
-        admit_batch(batch, produce)
+    pub(super) fn produce(&mut self, produce: ProduceBatch, now: Timestamp) -> Vec<Effect> {
+        let ProduceBatch {
+            request,
+            transactional_id,
+            support,
+            acks,
+            batch,
+        } = produce;
+        let admitted = self.leading().and(batch).and_then(|batch| {
+            admit_batch(&batch, transactional_id.as_ref())?;
+            Ok((self.question(&batch, support)?, batch))
+        });
+        let (question, batch) = match admitted {
+            Ok(admitted) => admitted,
+            Err(code) => return refusal(request, acks, code),
+        };
+        let Some((question, transactional_id)) = question.zip(transactional_id) else {
+            return self.append_and_answer(request, acks, batch, None);
+        };
+        let guard = self.verifications.hold(question, now);
+        let parked = Parked {
+            batch,
+            acks,
+            support,
+            guard,
+        };
+        self.parked.insert(request, parked);
+        vec![Effect::AskCoordinator {
+            request,
+            transactional_id,
+            producer_id: question.producer_id,
+            producer_epoch: question.epoch,
+            verify_only: !question.supports_epoch_bump,
+        }]
     }
 
     /// What the coordinator must be asked before this batch: nothing for plain data (KAFKA-14916: a request's id does
@@ -88,49 +72,22 @@ impl Partition {
     fn question(
         &self,
         batch: &RecordBatch,
-        produce: &Produce,
-    ) -> Result<Option<(Question, TransactionalId)>, ErrorCode> {
-        let (Some(producer), Some(transactional_id)) =
-            (batch.producer(), produce.transactional_id.clone())
-        else {
+        support: TransactionSupport,
+    ) -> Result<Option<Question>, ErrorCode> {
+        let Some(producer) = batch.producer() else {
             return Ok(None);
         };
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        if !batch.header().is_transactional || !self.must_ask(id, epoch, produce.support)? {
+        if !batch.header().is_transactional || !self.must_ask(id, epoch, support)? {
             return Ok(None);
         }
         let question = Question {
             producer_id: id,
             epoch,
             sequence: producer.base_sequence,
-            supports_epoch_bump: produce.support.supports_epoch_bump(),
+            supports_epoch_bump: support.supports_epoch_bump(),
         };
-        Ok(Some((question, transactional_id)))
-    }
-
-    fn park(
-        &mut self,
-        produce: Produce,
-        batch: RecordBatch,
-        question: Question,
-        transactional_id: TransactionalId,
-        now: Timestamp,
-    ) -> Vec<Effect> {
-        let guard = self.verifications.hold(question, now);
-        let parked = Parked {
-            batch,
-            acks: produce.acks,
-            support: produce.support,
-            guard,
-        };
-        self.parked.insert(produce.request, parked);
-        vec![Effect::AskCoordinator {
-            request: produce.request,
-            transactional_id,
-            producer_id: question.producer_id,
-            producer_epoch: question.epoch,
-            verify_only: !question.supports_epoch_bump,
-        }]
+        Ok(Some(question))
     }
 
     /// The coordinator's word on a parked write. An answer to a write that is no longer parked says nothing.
@@ -201,7 +158,10 @@ impl Partition {
 }
 
 /// What a client's batch must say of itself.
-fn admit_batch(batch: RecordBatch, produce: &Produce) -> Result<RecordBatch, ErrorCode> {
+fn admit_batch(
+    batch: &RecordBatch,
+    transactional_id: Option<&TransactionalId>,
+) -> Result<(), ErrorCode> {
     let header = batch.header();
     let counts_agree = header
         .last_offset_delta
@@ -215,10 +175,10 @@ fn admit_batch(batch: RecordBatch, produce: &Produce) -> Result<RecordBatch, Err
         return Err(ErrorCode::InvalidRecord);
     }
     // As in Kafka 4.4, a batch that names no producer is nobody's transaction, whatever it says of itself.
-    if header.is_transactional && produce.transactional_id.is_none() {
+    if header.is_transactional && transactional_id.is_none() {
         return Err(ErrorCode::TransactionalIdAuthorizationFailed);
     }
-    Ok(batch)
+    Ok(())
 }
 
 fn refusal(request: RequestId, acks: Acks, code: ErrorCode) -> Vec<Effect> {

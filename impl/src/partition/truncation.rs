@@ -83,7 +83,7 @@ impl Partition {
         Some(snapshot.offset)
     }
 
-    /// Whether [`super::Input::Truncate`] to this offset can be carried out from memory. Below the high watermark,
+    /// Whether [`super::Event::Truncate`] to this offset can be carried out from memory. Below the high watermark,
     /// where only an unclean election leads, that needs every batch of the log; otherwise the step changes nothing, and
     /// the caller cuts the segments and builds the replica anew by [`super::Recovery`].
     #[must_use]

@@ -24,6 +24,11 @@ impl<A: Clone> Waiting<A> {
         self.answers.insert((reached, request), answer);
     }
 
+    /// Withdraws one response.
+    pub(crate) fn remove(&mut self, reached: Offset, request: RequestId) -> Option<A> {
+        self.answers.remove(&(reached, request))
+    }
+
     /// Every answer, by the offset that it waits for.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Offset, RequestId, &A)> {
         self.answers

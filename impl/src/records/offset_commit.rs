@@ -103,7 +103,7 @@ impl OffsetCommitValue {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;
         let form = form_of(version)?;
-        let offset = Offset::from_wire(value.i64()?).ok_or(RecordError::InvalidField("offset"))?;
+        let offset = Offset::committed(value.i64()?);
         let leader_epoch = if version >= 3 {
             LeaderEpoch::from_wire(value.i32()?)
         } else {

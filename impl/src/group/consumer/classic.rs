@@ -1,14 +1,16 @@
 //! Members of the classic protocol in a group of KIP-848: JoinGroup is a step towards what the coordinator has assigned,
 //! SyncGroup asks what that is, and Heartbeat whether there is a next step. Nobody leads, and nobody waits for the others.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
 use super::upgrade::by_id;
-use super::{ConsumerGroup, ConsumerGroupConfig, ConsumerMember};
+use super::{ConsumerGroup, ConsumerGroupConfig, ConsumerMember, ResolvedRegexes};
 use crate::error_code::ErrorCode;
 use crate::group::membership::not_joined;
 use crate::group::{
-    Answer, Effect, GroupCoordinator, Heartbeat, Input, JoinGroup, Joined, SyncGroup, Topics,
+    Answer, GroupCoordinator, Heartbeat, JoinGroup, Joined, Output, SyncGroup, Topics,
 };
 use crate::records::classic_member::ClassicMember;
 use crate::records::consumer_group::{MemberState, MemberValue};
@@ -27,7 +29,7 @@ impl GroupCoordinator {
         &mut self,
         join: &JoinGroup,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let joined = match self.joined_as_classic(join, now) {
             Ok(Some(effects)) => return effects,
             Ok(None) => self.joined_to_consumers(join, now),
@@ -46,10 +48,7 @@ impl GroupCoordinator {
                 } else {
                     &join.member_id
                 };
-                vec![Effect::Reply {
-                    request: join.request,
-                    answer: not_joined(code, id.clone()),
-                }]
+                vec![Output::reply(join.request, not_joined(code, id.clone()))]
             }
         }
     }
@@ -60,7 +59,7 @@ impl GroupCoordinator {
         &mut self,
         join: &JoinGroup,
         now: Timestamp,
-    ) -> Result<Option<Vec<Effect>>, ErrorCode> {
+    ) -> Result<Option<Vec<Output>>, ErrorCode> {
         let Some(group) = self.consumers.get(&join.group) else {
             return Ok(None);
         };
@@ -78,7 +77,7 @@ impl GroupCoordinator {
             return Ok(None);
         };
         let mut effects = self.downgrade(&join.group, classic, now)?;
-        effects.extend(self.step(Input::JoinGroup(join.clone()), now));
+        effects.extend(self.join_group(join, now));
         Ok(Some(effects))
     }
 
@@ -102,7 +101,7 @@ impl GroupCoordinator {
         &mut self,
         join: &JoinGroup,
         now: Timestamp,
-    ) -> Result<(Vec<Effect>, Joined), ErrorCode> {
+    ) -> Result<(Vec<Output>, Joined), ErrorCode> {
         let subscription = self.check_classic(join)?;
         let is_new = join.member_id.as_str().is_empty();
         if is_new && join.instance_id.is_none() && join.require_known_member_id {
@@ -139,7 +138,7 @@ impl GroupCoordinator {
         &mut self,
         sync: &SyncGroup,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let answer = self.assigned_to_classic(sync, now);
         let (mut effects, written) = (Vec::new(), self.partition.log().end_offset());
         let answer = Answer::SyncGroup(answer);
@@ -173,7 +172,7 @@ impl GroupCoordinator {
         &mut self,
         beat: &Heartbeat,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let (mut effects, answer) = match self.called(beat, now) {
             Ok((effects, false)) => (effects, Ok(())),
             Ok((effects, true)) => (effects, Err(ErrorCode::RebalanceInProgress)),
@@ -194,7 +193,7 @@ impl GroupCoordinator {
         &mut self,
         beat: &Heartbeat,
         now: Timestamp,
-    ) -> Result<(Vec<Effect>, bool), ErrorCode> {
+    ) -> Result<(Vec<Output>, bool), ErrorCode> {
         let group = self.consumers.get(&beat.group);
         let mut group = group.cloned().ok_or(ErrorCode::UnknownMemberId)?;
         group.check_classic(&beat.member_id, beat.instance_id.as_ref(), beat.generation)?;
@@ -268,16 +267,12 @@ impl ConsumerGroup {
         config: &ConsumerGroupConfig,
         now: Timestamp,
     ) {
-        let mut members = self.members.values();
-        let by_name = members.all(|it| it.value.topic_regex.is_none());
-        let has_seen = self.seen.as_ref().is_some_and(|it| it.is_same(topics));
-        if !by_name && !has_seen {
+        if !self.has_seen(topics) && !self.regexes().is_empty() {
             self.value.epoch += i32::from(reads_others);
             return;
         }
-        let matched = self.matched.clone();
-        let matches = |it: &str, _: &Topics| matched.get(it).cloned().unwrap_or_default();
-        let topics_differ = self.look_at(topics, &matches, reads_others);
+        let refreshed = self.refresh_subscriptions(topics, &ResolvedRegexes::new(), reads_others);
+        let topics_differ = refreshed == Ok(true);
         self.value.epoch += i32::from(reads_others || topics_differ);
         self.assign_if_due(topics, config, now);
     }
@@ -308,12 +303,12 @@ impl ConsumerGroup {
         let Some(member) = self.members.get(id) else {
             return false;
         };
-        let reads = self.topics_of(member, topics);
         let is_taken = |topic, partition| {
             let mut others = self.members.iter().filter(|(other, _)| *other != id);
             others.any(|(_, other)| other.holds(topic, partition))
         };
         let still_waits = || {
+            let reads = self.topics_of(member, topics);
             let awaited = member
                 .target
                 .iter()
@@ -340,7 +335,7 @@ impl ConsumerMember {
     /// Takes over what JoinGroup says. Answers whether the member reads other topics.
     fn update_classic(&mut self, join: &JoinGroup, subscription: Subscription) -> bool {
         let before = std::mem::take(&mut self.value);
-        self.value = MemberValue {
+        self.value = Arc::new(MemberValue {
             instance_id: join.instance_id.clone(),
             rack_id: subscription.rack_id,
             client_id: join.client_id.clone(),
@@ -349,7 +344,7 @@ impl ConsumerMember {
             topic_regex: None,
             rebalance_timeout_ms: join.rebalance_timeout_ms,
             assignor: None,
-        };
+        });
         let protocols = join.protocols.clone();
         self.classic = Some(ClassicMember::new(join.session_timeout_ms, protocols));
         self.value.topics != before.topics || before.topic_regex.is_some()

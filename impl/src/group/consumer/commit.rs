@@ -2,7 +2,7 @@
 
 use super::{ConsumerGroup, ConsumerGroupError};
 use crate::error_code::ErrorCode;
-use crate::group::{Effect, GroupCoordinator, MemberIdentity, OffsetToCommit, Topics};
+use crate::group::{GroupCoordinator, MemberIdentity, OffsetToCommit, Output, Topics};
 use crate::types::{GenerationId, GroupId, MemberId, Timestamp};
 
 impl ConsumerGroup {
@@ -46,7 +46,7 @@ impl GroupCoordinator {
         &mut self,
         id: &GroupId,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         self.write_consumer_group(id, None, now)
     }
 

@@ -124,7 +124,7 @@ impl GroupCoordinator {
         let member = |(id, member): (&MemberId, &ConsumerMember)| ConsumerMemberDescription {
             member_id: id.clone(),
             epoch: member.current.epoch,
-            member: member.value.clone(),
+            member: (*member.value).clone(),
             speaks_classic: member.speaks_classic(),
             assignment: {
                 let held = [&member.current.assigned, &member.current.revoking];

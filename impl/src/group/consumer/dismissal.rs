@@ -2,7 +2,7 @@
 
 use super::ConsumerGroup;
 use crate::error_code::ErrorCode;
-use crate::group::{Answer, Effect, GroupCoordinator, LeaveGroup};
+use crate::group::{Answer, GroupCoordinator, LeaveGroup, Output};
 use crate::types::{MemberId, Timestamp};
 
 impl ConsumerGroup {
@@ -29,7 +29,7 @@ impl GroupCoordinator {
         &mut self,
         leave: &LeaveGroup,
         now: Timestamp,
-    ) -> Vec<Effect> {
+    ) -> Vec<Output> {
         let request = leave.request;
         match self.without_consumer(leave, now) {
             Ok(mut effects) => {
@@ -37,10 +37,7 @@ impl GroupCoordinator {
                 self.reply_at(written, request, Answer::LeaveGroup(Ok(())), &mut effects);
                 effects
             }
-            Err(code) => vec![Effect::Reply {
-                request,
-                answer: Answer::LeaveGroup(Err(code)),
-            }],
+            Err(code) => vec![Output::reply(request, Answer::LeaveGroup(Err(code)))],
         }
     }
 
@@ -48,7 +45,7 @@ impl GroupCoordinator {
         &mut self,
         leave: &LeaveGroup,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         self.serving()?;
         let group = self.consumers.get(&leave.group);
         let id = group.ok_or(ErrorCode::UnknownMemberId)?.who_leaves(leave)?;

@@ -1,7 +1,7 @@
 //! Members of consumer groups that are silent, or do not give up what they should.
 
 use super::ConsumerGroup;
-use crate::group::{Effect, GroupCoordinator};
+use crate::group::{GroupCoordinator, Output};
 use crate::types::{GroupId, MemberId, Timestamp};
 
 /// Why a member is dropped.
@@ -17,6 +17,13 @@ pub enum DroppedFor {
 }
 
 impl ConsumerGroup {
+    /// The earliest time at which a member can time out.
+    pub(in crate::group) fn next_deadline(&self) -> Option<Timestamp> {
+        let members = self.members.values();
+        let deadlines = members.flat_map(|it| [it.session_deadline, it.rebalance_deadline]);
+        deadlines.flatten().min()
+    }
+
     fn late(&self, now: Timestamp) -> impl Iterator<Item = (&MemberId, DroppedFor)> {
         self.members.iter().filter_map(move |(id, member)| {
             let is_over = |deadline: Option<Timestamp>| deadline.is_some_and(|it| now >= it);
@@ -37,20 +44,20 @@ impl ConsumerGroup {
 }
 
 impl GroupCoordinator {
-    /// The members of consumer groups that [`Self::tick_members`] drops at this time.
+    /// The members of consumer groups that [`Event::ExpireMembers`](crate::group::Event::ExpireMembers) drops at this time.
     pub fn late_consumers(
         &self,
         now: Timestamp,
     ) -> impl Iterator<Item = (&GroupId, &MemberId, DroppedFor)> {
-        let serves = self.serving().is_ok();
-        let groups = self.consumers.iter().filter(move |_| serves);
+        let due = self.deadlines.due(now).into_iter();
+        let groups = due.filter_map(|id| Some((id, self.consumers.get(id)?)));
         groups.flat_map(move |(id, group)| {
             let late = group.late(now);
             late.map(move |(member, reason)| (id, member, reason))
         })
     }
 
-    pub(in crate::group) fn tick_consumers(&mut self, now: Timestamp) -> Vec<Effect> {
+    pub(in crate::group) fn tick_consumers(&mut self, now: Timestamp) -> Vec<Output> {
         let mut late: Vec<(GroupId, Vec<MemberId>)> = Vec::new();
         for (group, member, _) in self.late_consumers(now) {
             match late.last_mut().filter(|(id, _)| id == group) {
@@ -67,7 +74,7 @@ impl GroupCoordinator {
         effects
     }
 
-    /// As [`Self::clock_was_set`], for the members of consumer groups.
+    /// Shifts the deadlines of all consumer group members.
     pub(in crate::group) fn put_off_consumers(&mut self, by_ms: i64) {
         let ids: Vec<GroupId> = self.consumers.iter().map(|(id, _)| id.clone()).collect();
         for id in ids {

@@ -1,14 +1,16 @@
 //! ConsumerGroupHeartbeat: a member joins, says what it reads and what it has, and leaves, and is told what it is to have.
 
+use std::sync::Arc;
+
 use super::member::{AWAY, Goal};
 use super::request::{JOINS, LEAVES};
-use super::subscription::MatchTopics;
+use super::subscription::ResolvedRegexes;
 use super::{
     ConsumerGroup, ConsumerGroupConfig, ConsumerGroupError, ConsumerHeartbeat, ConsumerMember,
-    HeartbeatAnswer, HeartbeatTurn,
+    HeartbeatAnswer,
 };
 use crate::error_code::ErrorCode;
-use crate::group::{GroupCoordinator, Topics};
+use crate::group::{GroupCoordinator, Output, Topics};
 use crate::records::consumer_group::{CurrentValue, HeldPartitions, MemberState, TopicPartitions};
 use crate::types::{MemberId, Timestamp};
 
@@ -18,16 +20,13 @@ impl GroupCoordinator {
         self.consumer_config = config;
     }
 
-    /// ConsumerGroupHeartbeat. Tell the member once everything that was appended is replicated.
-    ///
-    /// # Errors
-    /// Why the member is refused; nothing has changed then.
-    pub fn consumer_heartbeat(
+    /// A rejected heartbeat changes nothing.
+    pub(in crate::group) fn consumer_group_heartbeat(
         &mut self,
         beat: &ConsumerHeartbeat,
-        matches: MatchTopics<'_>,
+        regexes: &ResolvedRegexes,
         now: Timestamp,
-    ) -> Result<HeartbeatTurn, ConsumerGroupError> {
+    ) -> Result<(Vec<Output>, HeartbeatAnswer), ConsumerGroupError> {
         let config = self.consumer_config.clone();
         beat.check(&config)?;
         self.serving()?;
@@ -40,31 +39,32 @@ impl GroupCoordinator {
             None => self.new_consumers(&beat.group, joins, now)?,
         };
         let topics = self.topics.clone().unwrap_or_default();
-        let answer = group.beat(beat, &config, (&topics, matches), now)?;
+        let answer = group.beat(beat, &config, (&topics, regexes), now)?;
         let effects = if self.groups.contains_key(&beat.group) {
             self.upgrade(&beat.group, group, now)?
         } else {
             self.write_consumer_group(&beat.group, Some(group), now)?
         };
-        Ok(HeartbeatTurn { effects, answer })
+        Ok((effects, answer))
     }
 
     fn leave(
         &mut self,
         beat: &ConsumerHeartbeat,
         now: Timestamp,
-    ) -> Result<HeartbeatTurn, ConsumerGroupError> {
+    ) -> Result<(Vec<Output>, HeartbeatAnswer), ConsumerGroupError> {
         let group = self.consumers.get(&beat.group);
         let mut group = group.cloned().ok_or(ConsumerGroupError::NotFound)?;
         let id = group.find(beat)?;
         let effects = match group.members.get_mut(&id) {
             Some(member) if beat.epoch == AWAY => {
-                member.current.epoch = AWAY;
+                let current = Arc::make_mut(&mut member.current);
+                current.epoch = AWAY;
                 // Whoever comes back for it commits at any epoch what it had before.
-                let held = member.current.assigned.values_mut();
+                let held = current.assigned.values_mut();
                 held.flat_map(|it| it.values_mut())
                     .for_each(|since| *since = 0);
-                member.current.revoking = HeldPartitions::new();
+                current.revoking = HeldPartitions::new();
                 member.rebalance_deadline = None;
                 self.write_consumer_group(&beat.group, Some(group), now)?
             }
@@ -76,7 +76,7 @@ impl GroupCoordinator {
             heartbeat_interval_ms: 0,
             assignment: None,
         };
-        Ok(HeartbeatTurn { effects, answer })
+        Ok((effects, answer))
     }
 }
 
@@ -86,14 +86,14 @@ impl ConsumerGroup {
         &mut self,
         beat: &ConsumerHeartbeat,
         config: &ConsumerGroupConfig,
-        (topics, matches): (&Topics, MatchTopics<'_>),
+        (topics, regexes): (&Topics, &ResolvedRegexes),
         now: Timestamp,
     ) -> Result<HeartbeatAnswer, ConsumerGroupError> {
         let assignor = self.assignor(config);
         let id = self.admit(beat, config)?;
         let before = self.members.get(&id).cloned().unwrap_or_default();
         let reads_others = self.members.get_mut(&id).is_some_and(|it| it.update(beat));
-        let topics_differ = self.look_at(topics, matches, reads_others);
+        let topics_differ = self.refresh_subscriptions(topics, regexes, reads_others)?;
         if reads_others || topics_differ || self.assignor(config) != assignor {
             self.value.epoch += 1;
         }
@@ -105,7 +105,9 @@ impl ConsumerGroup {
             && (beat.topics.is_some() || beat.topic_regex.is_some())
             && beat.owned.is_some();
         let current = &member.current;
-        let is_told = beat.epoch == JOINS || is_full || current.assigned != before.current.assigned;
+        let is_reassigned =
+            !Arc::ptr_eq(current, &before.current) && current.assigned != before.current.assigned;
+        let is_told = beat.epoch == JOINS || is_full || is_reassigned;
         Ok(HeartbeatAnswer {
             member_id: id,
             epoch: current.epoch,
@@ -174,11 +176,11 @@ impl ConsumerGroup {
     pub(super) fn replace(&mut self, holder: &MemberId, id: &MemberId) {
         let held = self.members.remove(holder).unwrap_or_default();
         let returned = ConsumerMember {
-            current: CurrentValue {
+            current: Arc::new(CurrentValue {
                 epoch: 0,
                 previous_epoch: 0,
-                ..held.current
-            },
+                ..Arc::unwrap_or_clone(held.current)
+            }),
             ..held
         };
         self.members.insert(id.clone(), returned);
@@ -210,6 +212,9 @@ impl ConsumerGroup {
         now: Timestamp,
     ) -> ConsumerMember {
         let mut member = self.members.get(id).cloned().unwrap_or_default();
+        if !reads_others && member.is_reconciled_to(self.assignment.epoch) {
+            return member;
+        }
         let before = member.current.clone();
         member.reconcile(&Goal {
             epoch: self.assignment.epoch,
@@ -266,9 +271,12 @@ impl ConsumerMember {
 
     /// Takes over what the heartbeat says. Answers whether the member reads other topics.
     fn update(&mut self, beat: &ConsumerHeartbeat) -> bool {
-        let before = self.value.clone();
         self.classic = None;
-        let value = &mut self.value;
+        if !beat.updates(&self.value) {
+            return false;
+        }
+        let before = self.value.clone();
+        let value = Arc::make_mut(&mut self.value);
         fn take<T: Clone>(known: &mut T, said: Option<&T>) {
             if let Some(said) = said {
                 known.clone_from(said);

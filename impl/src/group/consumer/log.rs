@@ -10,7 +10,7 @@ use crate::batch::NewRecord;
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::group::offset_commit::new_batch;
-use crate::group::{Effect, GroupCoordinator};
+use crate::group::{GroupCoordinator, Output};
 use crate::partition::CoordinatorAppend;
 use crate::records::RecordError;
 use crate::records::classic_member::ClassicMember;
@@ -90,7 +90,7 @@ impl ConsumerGroups {
     ) {
         let member = self.groups.entry(group).or_default().members.entry(id);
         let member = member.or_default();
-        member.value = value;
+        member.value = value.into();
         member.classic = classic;
     }
 
@@ -107,10 +107,10 @@ impl ConsumerGroups {
         let members = &mut group.members;
         match (key, value) {
             (ConsumerGroupKey::Target(_, id), ConsumerGroupValue::Target(it)) => {
-                members.entry(id).or_default().target = it;
+                members.entry(id).or_default().target = it.into();
             }
             (ConsumerGroupKey::Current(_, id), ConsumerGroupValue::Current(it)) => {
-                members.entry(id).or_default().current = it;
+                members.entry(id).or_default().current = it.into();
             }
             (_, ConsumerGroupValue::Group(it)) => group.value = it,
             (_, ConsumerGroupValue::Assignment(it)) => group.assignment = it,
@@ -168,7 +168,7 @@ impl GroupCoordinator {
         id: &GroupId,
         next: Option<ConsumerGroup>,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         let changes = changes(id, self.consumers.get(id), next.as_ref());
         if changes.is_empty() {
             self.consumers.set(id, next);
@@ -176,7 +176,7 @@ impl GroupCoordinator {
         }
         let batch = self.append_groups(records(changes, now)?)?;
         self.consumers.written(id, next, batch.next_offset());
-        Ok(vec![Effect::Append(batch)])
+        Ok(vec![Output::Append(batch)])
     }
 
     /// Appends records of groups in one batch: no crash leaves some of them.
@@ -271,11 +271,11 @@ fn member_changes(
         add(ConsumerGroupKey::Member, value);
     }
     if before.is_none_or(|it| it.target != after.target) {
-        let value = ConsumerGroupValue::Target(after.target.clone());
+        let value = ConsumerGroupValue::Target((*after.target).clone());
         add(ConsumerGroupKey::Target, value.encode());
     }
     if before.is_none_or(|it| it.current != after.current) {
-        let value = ConsumerGroupValue::Current(after.current.clone());
+        let value = ConsumerGroupValue::Current((*after.current).clone());
         add(ConsumerGroupKey::Current, value.encode());
     }
     changes

@@ -1,6 +1,7 @@
 //! A member of a consumer group, and its way from what it has to what it is to have.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use crate::records::classic_member::ClassicMember;
 use crate::records::consumer_group::{
@@ -14,11 +15,12 @@ pub(super) const AWAY: i32 = -2;
 /// A member of a consumer group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ConsumerMember {
-    pub(super) value: MemberValue,
+    // The three records are shared, so that a heartbeat that changes nothing neither copies nor compares them.
+    pub(super) value: Arc<MemberValue>,
     /// What it said as it joined, if it speaks the classic protocol.
     pub(super) classic: Option<ClassicMember>,
-    pub(super) target: TopicPartitions,
-    pub(super) current: CurrentValue,
+    pub(super) target: Arc<TopicPartitions>,
+    pub(super) current: Arc<CurrentValue>,
     /// When it counts as gone, unless it is heard from.
     pub(super) session_deadline: Option<Timestamp>,
     /// While it has partitions to give up, or as a classic member to join again or to ask for its assignment: when it counts as
@@ -72,9 +74,6 @@ impl ConsumerMember {
     /// The next step towards the target. Partitions are given up first; then the member goes to the assignment's epoch, and
     /// gets what nobody else has. Source: `CurrentAssignmentBuilder`.
     pub(super) fn reconcile(&mut self, goal: &Goal<'_>) {
-        if !goal.reads_others && self.is_reconciled_to(goal.epoch) {
-            return;
-        }
         let still_has = |given_up: &HeldPartitions| {
             goal.owned.is_none_or(|owned| {
                 let mut all = owned.iter();
@@ -110,7 +109,7 @@ impl ConsumerMember {
             return;
         }
         let mut waits = false;
-        for (topic, partitions) in &self.target {
+        for (topic, partitions) in self.target.iter() {
             if !goal.topics.contains(topic) {
                 continue;
             }
@@ -167,13 +166,13 @@ impl ConsumerMember {
         assigned: HeldPartitions,
         revoking: HeldPartitions,
     ) {
-        self.current = CurrentValue {
+        self.current = Arc::new(CurrentValue {
             epoch,
             previous_epoch: self.current.epoch,
             state,
             assigned,
             revoking,
-        };
+        });
     }
 }
 

@@ -7,7 +7,7 @@ use crate::error_code::ErrorCode;
 use crate::group::generation::Group;
 use crate::group::load::metadata;
 use crate::group::rebalance::Cause;
-use crate::group::{Effect, GROUP_VALUE_VERSION, GroupCoordinator};
+use crate::group::{GROUP_VALUE_VERSION, GroupCoordinator, Output};
 use crate::records::group_metadata::GroupMetadataKey;
 use crate::types::{GroupId, MemberId, Timestamp};
 
@@ -113,7 +113,7 @@ impl GroupCoordinator {
         id: &GroupId,
         next: ConsumerGroup,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         let recorded = self.groups.get(id).filter(|it| it.record_offset.is_some());
         let mut all = Vec::new();
         if recorded.is_some() {
@@ -125,7 +125,7 @@ impl GroupCoordinator {
         let batch = self.append_groups(all)?;
         let end = batch.next_offset();
         self.consumers.written(id, Some(next), end);
-        let mut effects = vec![Effect::Append(batch)];
+        let mut effects = vec![Output::Append(batch)];
         if let Some(mut classic) = self.groups.remove(id) {
             let called = classic.call_members(ErrorCode::RebalanceInProgress);
             effects.extend(called.into_iter().map(crate::group::reply));
@@ -140,7 +140,7 @@ impl GroupCoordinator {
         id: &GroupId,
         leaving: &[MemberId],
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         let Some(mut group) = self.consumers.get(id).cloned() else {
             return Ok(Vec::new());
         };
@@ -172,7 +172,7 @@ impl GroupCoordinator {
         id: &GroupId,
         mut next: Group,
         now: Timestamp,
-    ) -> Result<Vec<Effect>, ErrorCode> {
+    ) -> Result<Vec<Output>, ErrorCode> {
         let gone = changes(id, self.consumers.get(id), None);
         let mut all = records(gone, now)?;
         let key = GroupMetadataKey { group: id.clone() }.encode();
@@ -189,6 +189,6 @@ impl GroupCoordinator {
             let _ = next.rebalance(Cause::Other, &self.config, now);
         }
         self.groups.insert(id.clone(), next);
-        Ok(vec![Effect::Append(batch)])
+        Ok(vec![Output::Append(batch)])
     }
 }

@@ -23,6 +23,7 @@ mod upgrade;
 
 use im::OrdMap;
 
+pub use super::compat::{HeartbeatTurn, MatchTopics};
 pub use assignor::Assignor;
 pub use describe::{
     ConsumerGroupDescription, ConsumerGroupState, ConsumerMemberDescription, NamedPartitions,
@@ -31,8 +32,8 @@ pub use error::ConsumerGroupError;
 pub use expiry::DroppedFor;
 pub use member::ConsumerMember;
 pub use migration::MigrationPolicy;
-pub use request::{ConsumerHeartbeat, HeartbeatAnswer, HeartbeatTurn};
-pub use subscription::MatchTopics;
+pub use request::{ConsumerHeartbeat, HeartbeatAnswer};
+pub use subscription::ResolvedRegexes;
 
 use super::Topics;
 use crate::records::consumer_group::{AssignmentValue, GroupValue};

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use super::member::AWAY;
 use super::{Assignor, ConsumerGroupConfig, ConsumerGroupError};
-use crate::group::Effect;
-use crate::records::consumer_group::TopicPartitions;
+use crate::records::consumer_group::{MemberValue, TopicPartitions};
 use crate::types::{GroupId, GroupInstanceId, MemberId, TopicName};
 
 /// The epoch of a heartbeat that joins.
@@ -58,15 +57,6 @@ pub struct HeartbeatAnswer {
     pub assignment: Option<TopicPartitions>,
 }
 
-/// What a heartbeat leads to.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct HeartbeatTurn {
-    /// What must be done before the answer.
-    pub effects: Vec<Effect>,
-    /// The answer.
-    pub answer: HeartbeatAnswer,
-}
-
 impl ConsumerHeartbeat {
     /// A heartbeat in which nothing has changed.
     #[must_use]
@@ -86,6 +76,23 @@ impl ConsumerHeartbeat {
             assignor: None,
             owned: None,
         }
+    }
+
+    /// Whether the heartbeat may change the member's metadata.
+    pub(super) fn updates(&self, known: &MemberValue) -> bool {
+        fn differs<T: PartialEq>(sent: Option<&T>, known: Option<&T>) -> bool {
+            sent.is_some() && sent != known
+        }
+        differs(
+            self.rebalance_timeout_ms.as_ref(),
+            Some(&known.rebalance_timeout_ms),
+        ) || differs(self.topics.as_ref(), Some(&known.topics))
+            || differs(self.topic_regex.as_ref(), known.topic_regex.as_ref())
+            || differs(self.instance_id.as_ref(), known.instance_id.as_ref())
+            || differs(self.rack_id.as_ref(), known.rack_id.as_ref())
+            || differs(self.assignor.as_ref(), known.assignor.as_ref())
+            || self.client_id != known.client_id
+            || self.client_host != known.client_host
     }
 
     /// Source: `GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid`.

@@ -1,19 +1,22 @@
 //! Which topics a consumer group reads: by name, or by an expression for names.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use im::OrdMap;
 
 use super::{ConsumerGroup, ConsumerMember};
+use crate::error_code::ErrorCode;
 use crate::group::Topics;
 use crate::records::consumer_group::TopicId;
 use crate::types::TopicName;
 
-/// Which of these topics an expression matches. The caller has it, since the cores know no expressions.
-pub type MatchTopics<'a> = &'a dyn Fn(&str, &Topics) -> BTreeSet<TopicName>;
+/// The topics that each regex matches. The caller resolves them; while it passes the same [`Arc`], the comparison with the
+/// previous result takes constant time.
+pub type ResolvedRegexes = BTreeMap<String, Arc<BTreeSet<TopicName>>>;
 
-/// The topics that match each expression.
-pub(super) type Matched = OrdMap<String, BTreeSet<TopicName>>;
+/// The latest resolution of each regex of a group.
+pub(super) type Matched = OrdMap<String, Arc<BTreeSet<TopicName>>>;
 
 impl ConsumerMember {
     /// The names of the topics that it reads, and that match its expression.
@@ -26,34 +29,50 @@ impl ConsumerMember {
         self.value
             .topics
             .iter()
-            .chain(by_regex.into_iter().flatten())
+            .chain(by_regex.into_iter().flat_map(|it| it.iter()))
     }
 }
 
 impl ConsumerGroup {
-    /// Looks at the topics again, if they or the members' subscriptions have changed. Answers whether the group reads other
-    /// topics, or other partitions of them, than at its epoch.
-    pub(super) fn look_at(
+    /// The regexes that the members subscribe to.
+    #[must_use]
+    pub fn regexes(&self) -> BTreeSet<&str> {
+        let members = self.members.values();
+        members
+            .filter_map(|it| it.value.topic_regex.as_deref())
+            .collect()
+    }
+
+    /// Whether the subscriptions were last refreshed against these topics.
+    pub(in crate::group) fn has_seen(&self, topics: &Topics) -> bool {
+        self.seen.as_ref().is_some_and(|seen| seen.is_same(topics))
+    }
+
+    /// Refreshes the subscribed topics, and returns whether they or their partition counts differ from the group epoch's.
+    ///
+    /// # Errors
+    /// COORDINATOR_LOAD_IN_PROGRESS if a regex has never been resolved: treating it as empty would revoke partitions
+    /// after every restart.
+    pub(super) fn refresh_subscriptions(
         &mut self,
         topics: &Topics,
-        matches: MatchTopics<'_>,
+        resolved: &ResolvedRegexes,
         reads_others: bool,
-    ) -> bool {
-        if !reads_others && self.seen.as_ref().is_some_and(|seen| seen.is_same(topics)) {
-            return false;
+    ) -> Result<bool, ErrorCode> {
+        let is_known = |(regex, names): (&String, _)| self.matched.get(regex) == Some(names);
+        if !reads_others && self.has_seen(topics) && resolved.iter().all(is_known) {
+            return Ok(false);
         }
-        let expressions = self.members.values();
-        let expressions = expressions.filter_map(|it| it.value.topic_regex.clone());
-        let expressions: BTreeSet<String> = expressions.collect();
-        let matched = expressions.into_iter().map(|it| {
-            let found = matches(&it, topics);
-            (it, found)
+        let matched = self.regexes().into_iter().map(|regex| {
+            let names = resolved.get(regex).or_else(|| self.matched.get(regex))?;
+            Some((regex.to_owned(), Arc::clone(names)))
         });
-        self.matched = matched.collect();
+        let matched: Option<Matched> = matched.collect();
+        self.matched = matched.ok_or(ErrorCode::CoordinatorLoadInProgress)?;
         self.seen = Some(topics.clone());
         let before = self.value.topics_hash;
         self.value.topics_hash = self.topics_hash(topics);
-        self.value.topics_hash != before
+        Ok(self.value.topics_hash != before)
     }
 
     /// Somebody has left, and its topics with it: that is no news of the topics.

@@ -1,6 +1,7 @@
 //! What a group of the classic protocol is in that of KIP-848. Source: `ConsumerGroup.fromClassicGroup`.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::{ConsumerGroup, ConsumerMember};
 use crate::group::Topics;
@@ -46,7 +47,7 @@ impl ConsumerGroup {
             let mut translated = translated(member, classic.protocol.as_deref(), epoch, topics)?;
             // An assignor of the members' own may give a partition to two of them. Here it has one, and the other gives it up
             // with the next assignment.
-            for (topic, partitions) in &mut translated.current.assigned {
+            for (topic, partitions) in &mut Arc::make_mut(&mut translated.current).assigned {
                 partitions.retain(|partition, _| taken.insert((*topic, *partition)));
             }
             translated.session_deadline =
@@ -78,7 +79,7 @@ fn translated(
     };
     let assigned: HeldPartitions = target.iter().map(since).collect();
     Ok(ConsumerMember {
-        value: MemberValue {
+        value: Arc::new(MemberValue {
             instance_id: member.instance_id.clone(),
             rack_id: subscription.rack_id,
             client_id: member.client_id.clone(),
@@ -86,19 +87,19 @@ fn translated(
             topics: subscription.topics,
             rebalance_timeout_ms: member.rebalance_timeout_ms,
             ..MemberValue::default()
-        },
+        }),
         classic: Some(ClassicMember::new(
             member.session_timeout_ms,
             member.protocols.clone(),
         )),
-        target,
-        current: CurrentValue {
+        target: Arc::new(target),
+        current: Arc::new(CurrentValue {
             epoch,
             previous_epoch: epoch,
             state: MemberState::Stable,
             assigned,
             revoking: HeldPartitions::new(),
-        },
+        }),
         session_deadline: None,
         rebalance_deadline: None,
     })

@@ -52,7 +52,9 @@ impl Host {
     }
 
     pub(super) fn step(&mut self, input: Input) -> Vec<Effect> {
-        self.group.step(input, Timestamp::from_millis(self.now))
+        let effects = self.group.step(input, Timestamp::from_millis(self.now));
+        assert_deadlines_indexed(&self.group);
+        effects
     }
 
     pub(super) fn request(&mut self) -> RequestId {
@@ -192,6 +194,13 @@ impl Host {
     }
 }
 
+/// The incrementally maintained deadline index equals one built from scratch.
+pub(super) fn assert_deadlines_indexed(coordinator: &GroupCoordinator) {
+    let mut rebuilt = coordinator.clone();
+    rebuilt.schedule_all();
+    assert_eq!(coordinator.deadlines, rebuilt.deadlines);
+}
+
 pub(super) fn producer(id: i64, epoch: i16) -> ProducerIdAndEpoch {
     ProducerIdAndEpoch {
         producer_id: ProducerId::new(id),
@@ -202,7 +211,7 @@ pub(super) fn producer(id: i64, epoch: i16) -> ProducerIdAndEpoch {
 pub(super) fn to_commit(offsets: &[(i32, i64)]) -> Vec<OffsetToCommit> {
     let one = |(partition, offset): &(i32, i64)| OffsetToCommit {
         partition: TopicPartition::new("in", *partition),
-        offset: Offset::new(*offset),
+        offset: Offset::committed(*offset),
         leader_epoch: None,
         metadata: String::new(),
     };

@@ -379,3 +379,57 @@ fn an_offset_keeps_to_the_retention_that_it_was_committed_with() {
     host.step(Input::Tick);
     assert_eq!(host.committed(), []);
 }
+
+#[test]
+fn negative_offsets_are_stored() {
+    let mut host = Host::new();
+    host.commit(&[(0, -1), (1, -2)]);
+    host.stage(1, 0, &[(2, i64::MIN)]);
+    host.mark(1, 0, TransactionResult::Commit).unwrap();
+    reload(&mut host);
+    assert_eq!(host.committed(), [(0, -1), (1, -2), (2, i64::MIN)]);
+    assert_eq!(host.fetch(1, true), Ok(Some(-2)));
+}
+
+#[test]
+fn a_group_outlives_the_deletion_of_its_last_offset() {
+    let mut host = Host::new();
+    host.commit(&[(0, 5)]);
+    let (group, now) = (GroupId::new(G), now(&host));
+    let mut by_topic = host.clone();
+    host.group
+        .delete_offsets(&group, &[key(0).partition], now)
+        .unwrap();
+    by_topic
+        .group
+        .topic_deleted(&"in".into(), None, now)
+        .unwrap();
+    for mut host in [host, by_topic] {
+        assert_eq!(host.committed(), []);
+        let mut expired = host.clone();
+        assert!(host.group.delete_group(&group, now).is_ok());
+        assert!(!host.group.has_group(&group));
+        expired.step(Input::Tick);
+        assert!(!expired.group.has_group(&group));
+    }
+}
+
+#[test]
+fn a_recreated_topic_is_found_by_its_new_id_only() {
+    let (before, name) = (topics(OLD, 1), TopicName::new("in"));
+    let mut after = before.clone();
+    after.insert(
+        name.clone(),
+        Topic {
+            id: NEW,
+            partitions: 1,
+        },
+    );
+    assert_eq!(
+        [after.name_of(&OLD), after.name_of(&NEW)],
+        [None, Some(&name)]
+    );
+    assert_eq!(after.changed_since(&before).collect::<Vec<_>>(), [&name]);
+    after.remove(&name);
+    assert_eq!(after, Topics::default());
+}

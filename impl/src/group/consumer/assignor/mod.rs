@@ -69,7 +69,7 @@ impl ConsumerGroup {
                 id: id.clone(),
                 instance_id: member.value.instance_id.clone(),
                 topics: self.topics_of(member, topics),
-                target: member.target.clone(),
+                target: (*member.target).clone(),
             })
             .collect();
         let partitions = self.partitions(topics);
@@ -81,7 +81,7 @@ impl ConsumerGroup {
             if target != member.target
                 && let Some(known) = self.members.get_mut(&member.id)
             {
-                known.target = target;
+                known.target = target.into();
             }
         }
         self.assignment.epoch = self.value.epoch;

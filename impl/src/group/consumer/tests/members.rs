@@ -94,7 +94,7 @@ fn a_static_member_comes_back_to_its_place() {
     host.send(&static_join("m")).expect("joins");
     host.join("n", "a");
     host.settle();
-    let had = host.member("m").current.assigned.into_iter();
+    let had = host.member("m").current.assigned.clone().into_iter();
     let had: TopicPartitions = had
         .map(|(topic, it)| (topic, it.into_keys().collect()))
         .collect();
@@ -115,7 +115,7 @@ fn a_static_member_comes_back_to_its_place() {
         "nobody else is moved"
     );
     assert_eq!(back.assignment, Some(had));
-    let held = host.member("m2").current.assigned;
+    let held = host.member("m2").current.assigned.clone();
     let mut since = held.values().flat_map(|it| it.values());
     assert!(
         since.all(|it| *it == 0),

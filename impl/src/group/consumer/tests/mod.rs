@@ -1,6 +1,7 @@
 //! Consumer groups: each rule by name, then random lives.
 
 mod assignors;
+mod events;
 mod lives;
 mod members;
 mod migration;
@@ -12,6 +13,7 @@ mod records;
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::group::tests::assert_deadlines_indexed;
 use crate::group::{Effect, GroupConfig, GroupCoordinator, Input, Topic};
 use crate::partition::PartitionConfig;
 use crate::records::consumer_group::TopicPartitions;
@@ -75,7 +77,9 @@ impl Host {
     }
 
     fn step(&mut self, input: Input) -> Vec<Effect> {
-        self.group.step(input, Timestamp::from_millis(self.now))
+        let effects = self.group.step(input, Timestamp::from_millis(self.now));
+        assert_deadlines_indexed(&self.group);
+        effects
     }
 
     fn replicate_all(&mut self) {
@@ -109,7 +113,7 @@ impl Host {
         for _ in 0..20 {
             let before = self.group.consumer_group(&GroupId::new(G)).cloned();
             for member in self.members() {
-                let has = self.member(&member).current.assigned;
+                let has = self.member(&member).current.assigned.clone();
                 let has = has
                     .into_iter()
                     .map(|(topic, it)| (topic, it.into_keys().collect()));

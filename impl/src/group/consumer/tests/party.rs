@@ -190,7 +190,13 @@ impl Party {
     /// A member of KIP-848 gives up what it is told to.
     pub(super) fn gives_up(&mut self, member: &str) {
         for _ in 0..2 {
-            let has = self.host.member(member).current.assigned.into_iter();
+            let has = self
+                .host
+                .member(member)
+                .current
+                .assigned
+                .clone()
+                .into_iter();
             let has = has.map(|(topic, it)| (topic, it.into_keys().collect()));
             self.host.beat(member, has.collect());
         }

@@ -1,45 +1,10 @@
-//! What a group coordinator asks for.
+//! The responses to offset requests, markers, and membership requests of the classic protocol.
 
 use bytes::Bytes;
 
 use super::offsets::CommittedOffset;
-use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
-use crate::types::{
-    GenerationId, GroupInstanceId, MemberId, Offset, ProducerIdAndEpoch, RequestId, TopicPartition,
-    TransactionalId,
-};
-
-/// What must be done, in this order.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Effect {
-    /// Write the batch after all that was written before.
-    Append(RecordBatch),
-    /// Cut what was written.
-    Truncate {
-        /// The first offset that goes.
-        to: Offset,
-    },
-    /// Ask the coordinator of this transactional id about this `__consumer_offsets` partition, and bring the answer
-    /// back as [`super::Input::CoordinatorAnswered`].
-    AskCoordinator {
-        /// The request that waits for it.
-        request: RequestId,
-        /// Whose transaction.
-        transactional_id: TransactionalId,
-        /// The producer of the write.
-        producer: ProducerIdAndEpoch,
-        /// Whether the partition must already be in the transaction (TV1), or is added to it (TV2).
-        verify_only: bool,
-    },
-    /// Answer a request.
-    Reply {
-        /// Which.
-        request: RequestId,
-        /// With what.
-        answer: Answer,
-    },
-}
+use crate::types::{GenerationId, GroupInstanceId, MemberId, TopicPartition};
 
 /// A member of a generation, as the leader is told.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,11 +1,8 @@
-//! What a group coordinator is told.
+//! The offset requests, and the membership requests of the classic protocol.
 
 use bytes::Bytes;
 
 use super::generation::MemberIdentity;
-use crate::batch::RecordBatch;
-use crate::error_code::ErrorCode;
-use crate::partition::WriteTxnMarker;
 use crate::types::{
     GenerationId, GroupId, GroupInstanceId, LeaderEpoch, MemberId, Offset, ProducerIdAndEpoch,
     RequestId, TopicPartition, TransactionalId,
@@ -142,71 +139,4 @@ pub struct LeaveGroup {
     pub member_id: MemberId,
     /// The member's static id.
     pub instance_id: Option<GroupInstanceId>,
-}
-
-/// What a group coordinator is told, one at a time.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Input {
-    /// A producer commits offsets in its transaction.
-    TxnOffsetCommit(TxnOffsetCommit),
-    /// The transaction coordinator has answered [`super::Effect::AskCoordinator`], or could not be reached.
-    CoordinatorAnswered {
-        /// The request that was asked about.
-        request: RequestId,
-        /// Its answer, in the coordinator's own words.
-        answer: Result<(), ErrorCode>,
-    },
-    /// A consumer commits offsets.
-    OffsetCommit(OffsetCommit),
-    /// A consumer asks for offsets.
-    OffsetFetch(OffsetFetch),
-    /// The transaction coordinator ends a transaction.
-    WriteTxnMarker(WriteTxnMarker),
-    /// A member joins.
-    JoinGroup(JoinGroup),
-    /// A member asks for its assignment.
-    SyncGroup(SyncGroup),
-    /// A member lives.
-    Heartbeat(Heartbeat),
-    /// A member leaves.
-    LeaveGroup(LeaveGroup),
-    /// Every replica that must have the log has it up to here.
-    Replicated {
-        /// The offset after the last such record.
-        up_to: Offset,
-    },
-    /// A durable append failed: everything from its first offset on is taken back.
-    AppendFailed {
-        /// The first offset that is not durable.
-        from: Offset,
-    },
-    /// This replica leads, and must read its log before it serves. The same or an older leadership changes nothing.
-    BecomeLeader {
-        /// The leadership.
-        leader_epoch: LeaderEpoch,
-    },
-    /// Read the whole log and begin to serve. Not for this leadership: nothing happens.
-    Load {
-        /// The leadership to load for.
-        leader_epoch: LeaderEpoch,
-    },
-    /// Another replica leads. The same or an older leadership changes nothing.
-    BecomeFollower {
-        /// The leadership.
-        leader_epoch: LeaderEpoch,
-    },
-    /// A follower cuts its log to where it agrees with the leader's.
-    Truncate {
-        /// The first offset that goes.
-        to: Offset,
-    },
-    /// A follower has fetched batches from the leader.
-    Replicate {
-        /// The batches, in order.
-        batches: Vec<RecordBatch>,
-        /// The leader's high watermark.
-        high_watermark: Offset,
-    },
-    /// Time passes: silent members are dropped, rebalances end, old offsets go.
-    Tick,
 }
