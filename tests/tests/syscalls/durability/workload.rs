@@ -1,0 +1,112 @@
+//! A client whose write requests each carry a unique tag that the broker must store verbatim.
+
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use fencepost_conformance::wire::{
+    Batch, Connection, ErrorCode, GroupMember, InitProducerId, Producer, TopicPartition, TopicSpec,
+    TransactionResult, read_batches,
+};
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use kafka_protocol::messages::{FetchRequest, TopicName};
+
+const TIMEOUT: Duration = Duration::from_secs(300);
+const PREFIX: &str = "tag-";
+const DIGITS: usize = 6;
+
+fn next_tag() -> String {
+    static NEXT: AtomicU32 = AtomicU32::new(0);
+    format!("{PREFIX}{:0DIGITS$}", NEXT.fetch_add(1, Ordering::Relaxed))
+}
+
+/// The tags in a buffer, in order.
+pub fn tags(text: &str) -> impl Iterator<Item = &str> {
+    let starts = text.match_indices(PREFIX);
+    starts.filter_map(|(start, _)| text.get(start..start + PREFIX.len() + DIGITS))
+}
+
+pub struct Client(Connection);
+
+impl Client {
+    pub fn connect(address: SocketAddr) -> Self {
+        Self(Connection::open(address, TIMEOUT).expect("the broker listens"))
+    }
+
+    /// Creates the topic for the other calls. Its name recurs in their requests, so a second topic carries the tag.
+    pub fn create_topic(&mut self, configs: &[(&str, &str)]) -> TopicPartition {
+        for name in ["orders", &next_tag()] {
+            let mut topic = TopicSpec::one_partition(name);
+            topic.configs.extend(
+                configs
+                    .iter()
+                    .map(|&(key, value)| (key.into(), value.into())),
+            );
+            assert_eq!(
+                self.0.create_topic(&topic).expect("a response"),
+                ErrorCode::NONE
+            );
+        }
+        TopicPartition::new("orders", 0)
+    }
+
+    /// Commits one record under a new transactional ID.
+    pub fn transact(&mut self, partition: &TopicPartition) {
+        let id = next_tag();
+        let init = self.0.init_producer_id(5, InitProducerId::plain(&id));
+        let producer = init.expect("a response").producer;
+        let batch = Batch::transactional(producer, 0, &next_tag());
+        let produced = self.0.produce(12, Some(&id), partition, &batch);
+        assert_eq!(produced.expect("a response").error, ErrorCode::NONE);
+        let ended = self.0.end_txn(5, &id, producer, TransactionResult::Commit);
+        assert_eq!(ended.expect("a response").error, ErrorCode::NONE);
+    }
+
+    /// Commits an offset for a new group.
+    pub fn commit_offset(&mut self, partition: &TopicPartition) {
+        let committed = self
+            .0
+            .offset_commit(&next_tag(), &GroupMember::unknown(), partition, 1);
+        assert_eq!(committed.expect("a response"), ErrorCode::NONE);
+    }
+
+    /// Produces up to `count` records, one at a time. Returns how many were acknowledged.
+    pub fn produce_until_failure(&mut self, partition: &TopicPartition, count: usize) -> usize {
+        let acknowledged = (0..count).take_while(|_| {
+            let mut batch = Batch::transactional(Producer::NONE, -1, &next_tag());
+            batch.transactional = false;
+            let produced = self.0.produce(12, None, partition, &batch);
+            produced.is_ok_and(|it| it.error == ErrorCode::NONE)
+        });
+        acknowledged.count()
+    }
+
+    /// Long-polls the end of the log until it has read `count` records.
+    pub fn consume(&mut self, partition: &TopicPartition, count: usize) {
+        let (started, mut offset, mut read) = (Instant::now(), 0, 0);
+        while read < count {
+            assert!(
+                started.elapsed() < TIMEOUT,
+                "read {read} of {count} records"
+            );
+            let from = FetchPartition::default()
+                .with_fetch_offset(offset)
+                .with_partition_max_bytes(1 << 20);
+            let topic = FetchTopic::default()
+                .with_topic(TopicName(partition.topic.clone().into()))
+                .with_partitions(vec![from]);
+            let request = FetchRequest::default()
+                .with_min_bytes(1)
+                .with_max_wait_ms(1000)
+                .with_topics(vec![topic]);
+            let response = self.0.call(12, &request).expect("a response");
+            let records = response.responses[0].partitions[0]
+                .records
+                .clone()
+                .unwrap_or_default();
+            read += tags(&String::from_utf8_lossy(&records)).count();
+            let batches = read_batches(&records).expect("valid batches");
+            offset = batches.last().map_or(offset, |it| it.last_offset + 1);
+        }
+    }
+}

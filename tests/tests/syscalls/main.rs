@@ -1,0 +1,32 @@
+//! Durability of the real `fencepost serve` binary, observed with strace.
+//!
+//! `kill -9` preserves the page cache and the simulator replaces the disk, so neither notices a missing fsync.
+//! `conformance/faults/syscalls.txt` lists bugs that these checks must detect.
+
+mod durability;
+
+use fencepost_tests::program::program;
+
+use durability::{Check, has_strace};
+
+fn run(check: Check) {
+    if has_strace() {
+        let program = program().to_str().expect("a UTF-8 path");
+        assert_eq!(check(&[program, "serve", "--orders"]), Ok(()));
+    }
+}
+
+#[test]
+fn responses_and_checkpoints_wait_for_fsync_by_default() {
+    run(durability::default_settings);
+}
+
+#[test]
+fn the_fsync_setting_selects_what_a_response_waits_for() {
+    run(durability::fsync_setting);
+}
+
+#[test]
+fn a_failed_journal_fsync_stops_the_broker() {
+    run(durability::failed_journal_fsync);
+}
