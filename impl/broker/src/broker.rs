@@ -11,10 +11,11 @@ use fencepost_storage::{MetadataImage, OpenError, Options, RealDisk, RecoveredPa
 use thiserror::Error;
 use tracing::{info, warn};
 
-use crate::metrics::{Listener, Metrics};
-use crate::node::{Node, NodeConfig, OFFSETS_TOPIC, StartError, TRANSACTIONS_TOPIC, Unwatched};
+use crate::metrics::{Listener, Measured, Metrics};
+use crate::node::{Node, NodeConfig, StartError, Unwatched};
 use crate::server::{Server, ServerConfig};
 use crate::settings::{KEYS, Settings};
+use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 /// Why a broker does not start.
 #[derive(Debug, Error)]
@@ -93,7 +94,7 @@ impl Broker {
             let config = node(settings, address);
             let records: i64 = recovered.partitions.values().map(records).sum();
             let opened = Node::open(config, clock, Box::new(Unwatched), ends, recovered)?;
-            let found = opened.measure();
+            let found = Measured::of(opened.state());
             info!(
                 directory = %directory.display(),
                 topics = found.topics,

@@ -1,18 +1,36 @@
-//! A broker around the pure cores of [`fencepost`]: the protocol's bytes, the node that owns every core, and the server
-//! that brings it requests.
+//! A Kafka-compatible broker around the model-checked state machines of [`fencepost`].
 //!
-//! For tests of a client there is a broker inside the test: [`testing::TestBroker`].
+//! [`Broker`] starts a broker from [`Settings`]. [`testing::TestBroker`] runs one inside a test, with fault injection.
 //!
-//! The cores decide; nothing here decides again. [`node::Node`] is one stepped state machine without socket, thread or
-//! clock, so that a server, a test and a simulator run the same broker.
+//! A request passes through these modules in order:
+//!
+//! | module | job |
+//! |---|---|
+//! | [`server`] | sockets and threads |
+//! | [`node`] | the broker as one deterministic state machine |
+//! | [`protocol`] | framing, schemas and size limits |
+//! | `api` | one handler for each Kafka API |
+//! | `state` | the node's parts, and the routing of effects between the state machines |
+//! | `commit` | holds each response until its journal position is committed |
 
+mod api;
 mod broker;
+mod clock;
+mod compat;
+mod faults;
 mod metrics;
 pub mod node;
 pub mod protocol;
 pub mod server;
 pub mod settings;
+mod state;
 pub mod testing;
+
+// Public for the simulator only, and not covered by the compatibility promise.
+#[doc(hidden)]
+pub mod commit;
+#[doc(hidden)]
+pub mod maintenance;
 
 pub use broker::{Broker, BrokerError};
 pub use settings::Settings;

@@ -3,7 +3,6 @@
 //! The server's threads take turns here. A turn is one call of what its thread would call, so that a process can end, and the
 //! power fail, between any two of them; inside a turn it is at an operation of the disk.
 
-mod answers;
 mod process;
 
 use std::rc::Rc;
@@ -134,7 +133,7 @@ impl Machine {
         };
         let disk = (storage.writer, storage.background);
         let around = (self.flush, Rc::clone(&self.observer));
-        self.process = Some(Process::new(self.starts, node, disk, around));
+        self.process = Some(Process::new(self.starts, node, disk, around, now));
         Ok(leader_epoch)
     }
 

@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
+use fencepost_broker::commit::{CommitGate, Journal};
+use fencepost_broker::maintenance::{Host, Report, Schedule, Scheduler};
 use fencepost_broker::node::{
     Clock, ConnectionId, Event, Job, JobDone, Node, Outgoing, Position, Reply,
 };
 use fencepost_storage::{Background, Group, Random, Writer};
 
-use super::answers::Answers;
 use crate::agenda::Turn;
 use crate::observer::SharedObserver;
 
@@ -24,11 +25,9 @@ pub(crate) struct Process {
     node: Node,
     writer: Writer,
     background: Background,
-    /// What the journal's thread is to write next.
-    group: Option<Group>,
-    is_writing: bool,
+    scheduler: Scheduler,
     written_at: Duration,
-    answers: Answers,
+    gate: CommitGate<SimulatedJournal, ConnectionId, Reply>,
     /// What the workers are to do, and what they have done.
     jobs: VecDeque<Job>,
     done: VecDeque<JobDone>,
@@ -53,18 +52,18 @@ impl Process {
         node: Node,
         (writer, background): (Writer, Background),
         (flush, observer): (Duration, SharedObserver),
+        now: Duration,
     ) -> Self {
         Self {
             number,
             flush: u64::try_from(flush.as_micros()).unwrap_or(u64::MAX).max(1),
             observer,
             appended: node.recovered(),
-            answers: Answers::new(node.recovered()),
+            gate: CommitGate::new(SimulatedJournal::default(), node.recovered()),
             node,
             writer,
             background,
-            group: None,
-            is_writing: false,
+            scheduler: Scheduler::new(schedule(), now),
             written_at: Duration::ZERO,
             jobs: VecDeque::new(),
             done: VecDeque::new(),
@@ -89,14 +88,15 @@ impl Process {
     fn after(&mut self, outgoing: Vec<Outgoing>, clock: Clock, random: &mut Random) -> Step {
         let replies = outgoing.into_iter();
         let mut step = Step {
-            replies: replies.filter_map(|it| self.answers.take(it)).collect(),
+            replies: replies
+                .filter_map(|it| self.gate.submit(it.connection, it.after, it.reply))
+                .collect(),
             turns: Vec::new(),
         };
-        if !self.is_writing {
-            self.group = self.node.take_group();
-            if let Some(group) = &self.group {
+        if !self.gate.is_in_flight() {
+            self.gate.propose(|| self.node.take_group());
+            if let Some(group) = &self.gate.journal().0 {
                 self.appended = group.last();
-                self.is_writing = true;
                 step.turns.push((soon(random, self.flush), Turn::Write));
             }
             self.observer.borrow_mut().appended(self.appended);
@@ -130,7 +130,7 @@ impl Process {
         match turn {
             Turn::Wake => {}
             Turn::Write => {
-                let group = self.group.take();
+                let group = self.gate.journal().0.take();
                 let up_to = self.writer.write(group.as_slice())?;
                 self.written_at = clock.elapsed;
                 return Ok(Step {
@@ -142,15 +142,14 @@ impl Process {
                 });
             }
             Turn::Written(up_to) => {
-                self.is_writing = false;
                 self.observer.borrow_mut().written(up_to);
-                let replies = self.answers.written(up_to);
+                let replies = self.gate.commit(up_to);
                 let mut step = self.after(Vec::new(), clock, random);
                 step.replies.extend(replies);
                 return Ok(step);
             }
             Turn::Rest => {
-                if !self.is_writing && clock.elapsed >= self.written_at + REST {
+                if !self.gate.is_in_flight() && clock.elapsed >= self.written_at + REST {
                     self.writer.rest()?;
                 }
                 return Ok(Step::default());
@@ -169,7 +168,12 @@ impl Process {
                 }
             }
             Turn::Keep => {
-                self.keep(clock, random)?;
+                let mut host = MaintenanceTurn {
+                    node: &mut self.node,
+                    clock,
+                };
+                self.scheduler.tick(&mut self.background, &mut host)?;
+                self.node.take_problems();
                 let mut step = self.after(Vec::new(), clock, random);
                 step.turns.push((soon(random, 700_000), Turn::Keep));
                 return Ok(step);
@@ -177,30 +181,46 @@ impl Process {
         }
         Ok(self.step(Event::Wake, clock, random))
     }
+}
 
-    /// A round of the thread behind. What fails is done again by the next one, unless nobody knows any more what the disk
-    /// holds.
-    fn keep(&mut self, clock: Clock, random: &mut Random) -> io::Result<()> {
-        let done = match random.below(100) {
-            0..50 => self.background.checkpoint(clock.now).map(|stored| {
-                self.node.stored(stored.below);
-            }),
-            50..70 => self.background.compact(clock.now),
-            _ => Ok(()),
-        };
-        if let Err(error) = done {
-            if self.background.is_in_doubt() {
-                return Err(error);
-            }
-            self.node.report(format!("writing segments: {error}"));
-        }
-        if let Ok(is_low) = self.background.is_low_on_space() {
-            self.node.low_on_space(is_low);
-        }
-        // There is nobody who would read them.
-        self.node.take_problems();
-        Ok(())
+/// Holds the proposed group until the writer's turn.
+#[derive(Debug, Default)]
+struct SimulatedJournal(Option<Group>);
+
+impl Journal for SimulatedJournal {
+    fn propose(&mut self, group: Group) {
+        self.0 = Some(group);
     }
+}
+
+/// One turn of the maintenance thread, during which time stands still.
+struct MaintenanceTurn<'a> {
+    node: &'a mut Node,
+    clock: Clock,
+}
+
+impl Host for MaintenanceTurn<'_> {
+    fn clock(&self) -> Clock {
+        self.clock
+    }
+
+    fn report(&mut self, report: Report) {
+        self.node.maintained(report);
+    }
+
+    fn is_stopping(&self) -> bool {
+        false
+    }
+}
+
+/// Short intervals, so that a run of some seconds has many checkpoints and compactions.
+fn schedule() -> Schedule {
+    let mut schedule = Schedule::default();
+    schedule.checkpoint_age = Duration::from_millis(100);
+    schedule.checkpoint_bytes = 16 << 10;
+    schedule.retention = Duration::from_secs(1);
+    schedule.compaction = Some(Duration::from_millis(800));
+    schedule
 }
 
 fn soon(random: &mut Random, micros: u64) -> Duration {

@@ -4,6 +4,7 @@ mod answers;
 mod http;
 mod labels;
 mod process;
+mod snapshot;
 
 #[cfg(test)]
 mod tests;
@@ -24,10 +25,10 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Metric, Registry};
 
-use crate::node::Measured;
 use labels::{Failed, Partition, Request, State};
 
 pub(crate) use http::serve;
+pub(crate) use snapshot::Measured;
 
 type Seconds = Gauge<f64, AtomicU64>;
 

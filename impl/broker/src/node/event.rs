@@ -1,57 +1,35 @@
-//! What a node is told, and what it wants done.
+//! The inputs of a node.
 
 use std::net::IpAddr;
 
-use bytes::Bytes;
+use crate::state::checks::Request;
+use crate::state::connections::ConnectionId;
+use crate::state::jobs::JobDone;
 
-use super::{ConnectionId, JobDone, Position, Request};
-
-/// One thing that happened.
+/// An input of [`super::Node::step`].
 #[derive(Debug)]
 pub enum Event {
-    /// Somebody connected.
+    /// A client connected.
     Opened {
         /// The connection.
         connection: ConnectionId,
-        /// Where it comes from.
+        /// The client's address.
         host: IpAddr,
     },
-    /// A request came.
+    /// A request arrived.
     Request {
         /// The connection.
         connection: ConnectionId,
-        /// Its frame, or what was made of it.
+        /// The request.
         request: Request,
     },
-    /// A connection ended: whoever waited there waits no more.
+    /// A connection was closed.
     Closed {
         /// The connection.
         connection: ConnectionId,
     },
-    /// Another thread has done what the node had asked for: see [`super::Node::take_jobs`].
+    /// A job from [`super::Node::take_jobs`] finished.
     Done(JobDone),
     /// Time has passed.
     Wake,
-}
-
-/// What a connection is to do next.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reply {
-    /// Write this.
-    Frame(Bytes),
-    /// Read on: the request wants no answer.
-    Nothing,
-    /// Close: the request cannot be understood or answered.
-    Close,
-}
-
-/// Something for a connection.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outgoing {
-    /// Which.
-    pub connection: ConnectionId,
-    /// What it is to do.
-    pub reply: Reply,
-    /// Not before everything up to here is durable: the answer speaks of it, or may.
-    pub after: Position,
 }

@@ -1,428 +1,396 @@
-//! The broker as one stepped state machine: it owns every core, brings each request to the cores that decide it, carries
-//! out what they ask for, and puts the answer together.
+//! The broker as one deterministic state machine.
 //!
-//! [`Node::step`] takes one event and the time, and says what is to be sent. It has no socket, thread or clock of its own,
-//! so that a server, the cases, a simulator and somebody's test run the same broker. It decides nothing that a core
-//! decides.
+//! [`Node::step`] takes an event and the time, and returns responses together with the journal positions that they depend on. The
+//! node has no socket, thread or clock, so the server, the simulator and tests run the same broker.
 
-mod answer;
-mod away;
-mod checks;
-mod clock;
-mod config;
-mod controller;
-mod damage;
-mod desk;
-mod effects;
 mod event;
-mod fetches;
-mod group_log;
-mod ids;
-mod index;
-mod jobs;
-mod lookup;
-mod measure;
-mod operator;
-mod peers;
-mod refusals;
-mod replicas;
-mod requests;
-mod store;
-mod sweep;
-mod tamper;
-mod topic_settings;
-mod topics;
-mod txn_log;
-mod watch;
+#[cfg(test)]
+mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
-use bytes::Bytes;
-use fencepost::coordinator::{self, Coordinator};
-use fencepost::group::{self, GroupCoordinator, OffsetCommit};
-use fencepost::partition::{self, CheckedRecords, Partition, Produce};
-use fencepost::types::{Offset, Timestamp, TopicPartition, TransactionVersion};
+use fencepost::types::Offset;
+use fencepost::{coordinator, group};
+use fencepost_storage::{Group, Journal, PartitionId, Reader, Recovered};
 
+use crate::api;
+use crate::faults::injector::Injector;
+use crate::faults::{self, Fault};
+use crate::maintenance::Report;
+use crate::state::fetches::Progress;
+use crate::state::fetches::read::Logs;
+use crate::state::jobs::{SegmentRead, Task, TaskResult};
+use crate::state::leadership::lead_all;
+use crate::state::offset_search::Lookup;
+use crate::state::pending::Outcome;
+use crate::state::router::Router;
+use crate::state::store::Store;
+use crate::state::topic_admin::TopicAdmin;
+use crate::state::{State, recovery};
+
+pub use crate::clock::{Clock, timestamp};
+pub use crate::compat::Tamper;
+pub use crate::faults::order::{Blocks, Order};
+pub use crate::faults::refusals::Refusal;
+pub use crate::state::checks::{Checks, Request, Unchecked};
+pub use crate::state::config::NodeConfig;
+pub use crate::state::connections::{ConnectionId, Outgoing, Reply};
+pub use crate::state::hooks::Rights;
+pub use crate::state::jobs::{Job, JobDone};
+pub use crate::state::recovery::StartError;
+pub use crate::state::watch::{Unwatched, Watch};
+pub use event::Event;
 pub use fencepost_storage::Position;
-use uuid::Uuid;
 
-use crate::protocol::{Head, WireError, lengths, malformed, split};
-use answer::{Asker, Call, Part, Waiter, reply};
-use checks::Writes;
-pub use checks::{Checks, Request, Unchecked};
-use clock::Shift;
-pub use clock::{Clock, timestamp};
-pub use config::NodeConfig;
-pub use controller::Blocks;
-use desk::Desk;
-pub use event::{Event, Outgoing, Reply};
-use fetches::Fetches;
-pub use jobs::{Job, JobDone};
-pub(crate) use measure::Measured;
-use operator::Held;
-pub use operator::{Order, Rights};
-pub use peers::ConnectionId;
-use peers::Peers;
-pub use refusals::Refusal;
-use refusals::Refusals;
-use requests::{Plan, api, speaks_of_the_log};
-pub use store::StartError;
-use store::Store;
-use sweep::SWEEP;
-pub use tamper::Tamper;
-use topics::Topics;
-use txn_log::TxnLog;
-pub use watch::{Unwatched, Watch};
-
-/// The topic that holds committed offsets.
-pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
-/// The topic that holds the states of transactions.
-pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
-/// This broker's id.
-pub(crate) const BROKER_ID: i32 = 1;
-
-/// Something for a core.
-#[derive(Debug)]
-enum Work {
-    Coordinator(coordinator::Input),
-    Data(TopicPartition, partition::Input),
-    /// A write without its records, and these.
-    Write(TopicPartition, Box<(Produce, CheckedRecords)>),
-    Group(i32, group::Input),
-    /// Offsets that are kept for so many milliseconds.
-    Commit(i32, OffsetCommit, i64),
-}
-
-/// The broker: the cores, and what they wait for.
+/// A broker that leads every partition and coordinates every transaction and group.
 pub struct Node {
-    config: NodeConfig,
-    clock: Clock,
-    /// The clock when the time of day was last found to be set.
-    set: Clock,
-    topics: Topics,
-    txn_log: TxnLog,
-    coordinator: Coordinator,
-    groups: Vec<GroupCoordinator>,
-    /// The id of `__consumer_offsets`.
-    offsets_id: Uuid,
-    /// Where the logs of the coordinators' topics ended when this leadership began.
-    began: BTreeMap<TopicPartition, Offset>,
-    /// The cluster's id.
-    cluster: Uuid,
-    /// How often `transaction.version` has changed since the node began.
-    feature_changes: i64,
-    /// None where nothing outlives the node.
-    store: Option<Store>,
-    is_low_on_space: bool,
-    /// Whether segments do not keep up with what clients write.
-    is_far_behind: bool,
-    /// Whether the transaction coordinator has moved away.
-    is_away: bool,
-    held: Held,
-    shift: Shift,
-    rights: Rights,
-    refusals: Refusals,
-    swept: Duration,
-    /// None: at once, as below.
-    timeouts_swept: Option<Duration>,
-    old_swept: Option<Duration>,
-    /// From when on the time of day is believed, where what is old is about to go.
-    settled: Duration,
-    next_producer_id: i64,
-    random: u64,
-    /// What the cores are told next, before anything else: that their appends have ended.
-    appended: VecDeque<Work>,
-    queue: VecDeque<Work>,
-    waiters: BTreeMap<u64, Waiter>,
-    calls: BTreeMap<u64, Call>,
-    next_token: u64,
-    position: Position,
-    fetches: Fetches,
-    /// What other threads are to do.
-    jobs: Vec<Job>,
-    peers: Peers,
-    outgoing: Vec<Outgoing>,
-    watch: Box<dyn Watch>,
-    /// What whoever runs the broker should hear.
-    problems: Vec<String>,
+    state: State,
+    injector: Injector,
 }
 
 impl Node {
-    /// A node with empty logs, the leader of everything.
+    /// A node with empty logs that keeps everything in memory.
     #[must_use]
     pub fn new(config: NodeConfig, clock: Clock, watch: Box<dyn Watch>) -> Self {
-        let mut node = Self::empty(config, clock, watch);
-        node.lead();
-        node
+        Self::lead(State::new(config, clock, watch))
     }
 
-    fn empty(config: NodeConfig, clock: Clock, watch: Box<dyn Watch>) -> Self {
-        let settings = config.coordinator;
+    /// A node on a data directory, which may be empty.
+    ///
+    /// # Errors
+    /// [`StartError`]. Nothing has been appended in that case.
+    pub fn open(
+        mut config: NodeConfig,
+        clock: Clock,
+        watch: Box<dyn Watch>,
+        (journal, reader): (Journal, Reader),
+        recovered: Recovered,
+    ) -> Result<Self, StartError> {
+        recovery::adopt_settings(&mut config, &recovered.metadata)?;
+        let mut state = State::new(config, clock, watch);
+        state.store = Store::new(journal, reader, state.config.held_bytes);
+        recovery::recover(&mut state, recovered)?;
+        let mut node = Self::lead(state);
+        // Saves the first producer a retry.
+        node.router()
+            .apply(coordinator::Effect::AllocateProducerIds);
+        node.router().run();
+        node.state.store.report_findings(&node.state.replicas, None);
+        Ok(node)
+    }
+
+    fn lead(state: State) -> Self {
         let mut node = Self {
-            clock,
-            set: clock,
-            topics: Topics::new(config.partition, config.topic_defaults.clone()),
-            txn_log: TxnLog::new(settings.transaction_log_partitions),
-            coordinator: Coordinator::new(settings, config.transaction_version),
-            groups: (0..settings.offsets_partitions)
-                .map(|_| config.group_coordinator(Partition::new(config.partition)))
-                .collect(),
-            offsets_id: Uuid::nil(),
-            began: BTreeMap::new(),
-            cluster: Uuid::nil(),
-            feature_changes: 0,
-            store: None,
-            is_low_on_space: false,
-            is_far_behind: false,
-            is_away: false,
-            held: Held::default(),
-            shift: Shift {
-                offset_ms: config.clock_offset_ms,
-                ..Shift::default()
-            },
-            rights: Rights::ALL,
-            refusals: Refusals::default(),
-            swept: clock.elapsed,
-            timeouts_swept: Some(clock.elapsed),
-            old_swept: Some(clock.elapsed),
-            settled: clock.elapsed,
-            next_producer_id: 0,
-            random: config.seed,
-            appended: VecDeque::new(),
-            queue: VecDeque::new(),
-            waiters: BTreeMap::new(),
-            calls: BTreeMap::new(),
-            next_token: 0,
-            position: Position::default(),
-            fetches: Fetches::new(config.fetch_session_slots),
-            jobs: Vec::new(),
-            peers: Peers::default(),
-            outgoing: Vec::new(),
-            watch,
-            problems: Vec::new(),
-            config,
+            injector: Injector::new(state.config.tamper),
+            state,
         };
-        node.cluster = node.fresh_id();
-        node.offsets_id = node.fresh_id();
-        node.txn_log.id = node.fresh_id();
-        node.topics.checks.set_shift(node.shift);
+        lead_all(&mut node.router());
         node
     }
 
-    /// Takes in one thing that happened.
+    /// Handles one event.
     pub fn step(&mut self, event: Event, clock: Clock) -> Vec<Outgoing> {
-        self.look_at(clock);
+        self.advance(clock);
         match event {
-            Event::Opened { connection, host } => self.peers.opened(connection, host),
+            Event::Opened { connection, host } => self.state.connections.opened(connection, host),
             Event::Request {
                 connection,
                 request,
-            } => self.peers.asked(connection, request),
+            } => self.state.connections.enqueue(connection, request),
             Event::Closed { connection } => {
-                self.peers.closed(connection);
-                self.fetches.closed(connection);
+                self.state.connections.closed(connection);
+                self.state.fetches.closed(connection);
             }
-            Event::Done(done) => self.done(done),
+            Event::Done(JobDone(result)) => self.job_done(result),
             Event::Wake => {}
         }
-        if clock.elapsed.saturating_sub(self.swept) >= SWEEP {
-            self.swept = clock.elapsed;
-            self.sweep();
-            self.watch.flush();
+        if let Some(due) = self.state.timers.tick() {
+            self.router().tick(due);
+            self.flush_watch();
         }
-        self.serve();
-        std::mem::take(&mut self.outgoing)
+        self.serve()
     }
 
-    /// Does to the node what no client can.
-    pub fn operate(&mut self, order: Order, clock: Clock) -> Vec<Outgoing> {
-        self.look_at(clock);
-        self.carry_out(order);
-        self.topics.checks.set_shift(self.shift);
-        self.serve();
-        std::mem::take(&mut self.outgoing)
-    }
-
-    /// What checks the records of requests before they come here, on any thread.
-    #[must_use]
-    pub fn checks(&self) -> Checks {
-        self.topics.checks.clone()
-    }
-
-    /// Refuses requests from here on, as it says.
-    pub fn refuse(&mut self, refusal: Refusal) {
-        self.refusals.add(refusal);
-    }
-
-    /// When something will happen by itself, at the latest.
+    /// The monotonic time by which the node needs its next event, [`Event::Wake`] if there is no other.
     #[must_use]
     pub fn wakes(&self) -> Duration {
-        let sweep = self.swept + SWEEP;
-        self.fetches
-            .first_deadline()
-            .map_or(sweep, |it| it.min(sweep))
+        self.state
+            .timers
+            .next_tick()
+            .min(self.state.fetches.first_deadline().unwrap_or(Duration::MAX))
     }
 
-    /// How many requests have arrived and are not answered.
+    /// The journal entries appended since the last call.
+    pub fn take_group(&mut self) -> Option<Group> {
+        self.state.store.take_group()
+    }
+
+    /// The committed position when the node started.
+    #[must_use]
+    pub fn recovered(&self) -> Position {
+        self.state.store.recovered()
+    }
+
+    /// The jobs created since the last call. Each result must come back as [`Event::Done`].
+    pub fn take_jobs(&mut self) -> Vec<Job> {
+        std::mem::take(&mut self.state.jobs)
+    }
+
+    /// The validator of Produce requests, for use on other threads.
+    #[must_use]
+    pub fn checks(&self) -> Checks {
+        self.state.replicas.topics.checks.clone()
+    }
+
+    /// Limits the records in the Fetch responses of one step to this many bytes, but for one batch in each response.
+    pub fn limit_fetches(&mut self, max_bytes: usize) {
+        self.state.fetches.set_budget(max_bytes);
+    }
+
+    /// Applies a result of the maintenance scheduler.
+    #[doc(hidden)]
+    pub fn maintained(&mut self, report: Report) {
+        match report {
+            Report::Stored(below) => self.stored(below),
+            Report::Expired(logs) => self.expire(logs),
+            Report::LowOnSpace(is_low) => self.low_on_space(is_low),
+        }
+    }
+
+    /// Segments hold everything below these offsets, so those batches may be evicted from memory.
+    pub fn stored(&mut self, below: BTreeMap<PartitionId, Offset>) {
+        self.state.store.stored(below, &mut self.state.replicas);
+    }
+
+    /// Advances log start offsets as retention allows.
+    pub fn expire(&mut self, logs: Vec<(PartitionId, Offset)>) {
+        let mut admin = self.topic_admin();
+        for (id, offset) in logs {
+            if let Some(at) = admin.topics.partition_name(id) {
+                // An error means that the log has changed since, and the next check sees that.
+                let _ = admin.delete_records(&at, Some(offset));
+            }
+        }
+    }
+
+    /// While the disk is nearly full, Produce is rejected so that deletions can still be written.
+    pub fn low_on_space(&mut self, is_low: bool) {
+        self.state.store.set_low_on_space(is_low);
+    }
+
+    /// Queues a warning for the operator.
+    pub fn report(&mut self, problem: String) {
+        self.state.store.report(problem);
+    }
+
+    /// The warnings since the last call.
+    pub fn take_problems(&mut self) -> Vec<String> {
+        self.state.store.take_problems()
+    }
+
+    /// The number of requests in progress, excluding fetches.
     #[must_use]
     pub fn unanswered(&self) -> usize {
-        self.calls.len()
+        self.state.pending.len()
     }
 
-    /// Lets go of what a watcher keeps back.
+    /// Flushes the [`Watch`].
     pub fn flush_watch(&mut self) {
-        self.watch.flush();
+        self.state.watch.flush();
     }
 
-    /// Serves requests, and answers fetches, until each connection waits for something.
-    fn serve(&mut self) {
+    /// Injects a fault.
+    pub fn operate(&mut self, order: Order, clock: Clock) -> Vec<Outgoing> {
+        self.inject(Fault::Order(order), clock)
+    }
+
+    /// Moves the transaction coordinator away from this broker, or back.
+    pub fn coordinate(&mut self, does: bool, clock: Clock) -> Vec<Outgoing> {
+        self.inject(Fault::Coordinates(does), clock)
+    }
+
+    /// Rejects future requests, or drops their responses.
+    pub fn refuse(&mut self, refusal: Refusal) {
+        faults::inject(Fault::Refusal(refusal), &mut self.state, &mut self.injector);
+    }
+
+    pub(crate) fn inject(&mut self, fault: Fault, clock: Clock) -> Vec<Outgoing> {
+        self.advance(clock);
+        faults::inject(fault, &mut self.state, &mut self.injector);
+        self.serve()
+    }
+
+    /// Read-only access, for metrics and log messages.
+    pub(crate) fn state(&self) -> &State {
+        &self.state
+    }
+
+    fn router(&mut self) -> Router<'_> {
+        Router::new(&mut self.state, &mut self.injector)
+    }
+
+    fn topic_admin(&mut self) -> TopicAdmin<'_> {
+        let State {
+            config,
+            replicas,
+            store,
+            ids,
+            ..
+        } = &mut self.state;
+        TopicAdmin::new(config, replicas, store, ids)
+    }
+
+    fn advance(&mut self, clock: Clock) {
+        self.state.fetches.renew_budget();
+        let by_ms = self.state.timers.advance(clock);
+        if by_ms != 0 {
+            self.router().broadcast(&group::Event::ClockSet { by_ms });
+        }
+    }
+
+    /// Handles requests and due fetches until every connection is idle or waiting.
+    fn serve(&mut self) -> Vec<Outgoing> {
         loop {
-            while let Some((connection, request)) = self.peers.next() {
+            while let Some((connection, request)) = self.state.connections.next() {
                 self.request(connection, request);
             }
-            if !self.answer_fetches() {
-                return;
+            let State {
+                store,
+                fetches,
+                timers,
+                ..
+            } = &mut self.state;
+            store
+                .take_changes()
+                .for_each(|change| fetches.notify(change));
+            let due = fetches.take_due(timers.clock().elapsed);
+            if due.is_empty() {
+                return self.state.connections.take_outgoing();
+            }
+            for number in due {
+                self.evaluate_fetch(number, None);
             }
         }
     }
 
     fn request(&mut self, connection: ConnectionId, request: Request) {
-        let Some(Request { frame, writes }) = self.with_checked_records(connection, request) else {
+        let Some(request) = self.validated(connection, request) else {
             return;
         };
-        let taken = split(frame.clone()).and_then(|(head, body)| {
-            let plan = self.take(connection, &head, body, writes);
-            plan.map(|(plan, call, parts)| (head, plan, call, parts))
-        });
-        let Ok((head, plan, number, parts)) = taken else {
-            return self.close(connection);
-        };
-        let exchange = self.watch.asked(&head, frame);
-        let asker = Asker {
+        let number = self.state.pending.token();
+        match api::handle(
+            &mut self.state,
+            &mut self.injector,
             connection,
-            head,
-            exchange,
-        };
-        match plan {
-            Plan::Parts(finish) => {
-                self.calls.insert(number, Call::new(asker, parts, finish));
-                self.settle();
-                self.finish_if_complete(number);
+            number,
+            request,
+        ) {
+            Ok((origin, api::Response::Ready(body))) => {
+                // The request may have queued work, whose appends its response must wait for.
+                self.router().run();
+                self.router().respond(&origin, Ok(Some(body)));
             }
-            Plan::Fetch(fetch) => self.fetch(number, asker, fetch),
-            Plan::Body(body) => self.answer(asker, body),
+            Ok((origin, api::Response::Deferred(outcomes, finish))) => {
+                self.state.pending.insert(number, origin, outcomes, finish);
+                self.router().run();
+                self.router().respond_if_complete(number);
+            }
+            Ok((origin, api::Response::Fetch(fetch))) => {
+                let progress = self.state.fetches.add(
+                    number,
+                    origin,
+                    fetch,
+                    self.state.timers.clock().elapsed,
+                );
+                self.fetch_progressed(progress);
+            }
+            Err(error) => {
+                self.router().run();
+                self.state.connections.close(connection, error);
+            }
         }
     }
 
-    fn take(
-        &mut self,
-        connection: ConnectionId,
-        head: &Head,
-        body: Bytes,
-        writes: Option<Writes>,
-    ) -> Result<(Plan, u64, Vec<Option<Part>>), WireError> {
-        let call = self.fresh();
-        let Some(api) = api(head.api_key, head.version) else {
-            let answer = requests::unsupported(head);
-            let body = answer.ok_or_else(|| malformed("no such version"))?;
-            return Ok((Plan::Body(body), call, Vec::new()));
-        };
-        // As in Kafka nobody looks at what follows: librdkafka leaves bytes behind where it asks for all topics.
-        if writes.is_none() {
-            lengths::parts(api.shape, head.version, &body)?;
+    /// Returns the request unless it is a Produce whose records need validation, which becomes a job. That includes records that were
+    /// validated before their topic was created or deleted.
+    fn validated(&mut self, connection: ConnectionId, request: Request) -> Option<Request> {
+        if request
+            .writes
+            .as_ref()
+            .is_some_and(|it| self.state.replicas.topics.are_as_checked(it))
+        {
+            return Some(request);
         }
-        let mut desk = Desk {
-            node: self,
-            connection,
-            head,
-            call,
-            writes,
-            parts: Vec::new(),
+        match Unchecked::read(request.frame) {
+            Ok(unchecked) => {
+                let task = Task::Check(
+                    connection,
+                    Box::new(unchecked),
+                    self.checks(),
+                    self.state.timers.clock().now,
+                );
+                self.state.jobs.push(Job(task));
+                None
+            }
+            Err(frame) => Some(frame.into()),
+        }
+    }
+
+    fn job_done(&mut self, result: TaskResult) {
+        self.state.store.catch_up(&mut self.state.replicas);
+        match result {
+            TaskResult::Read(number, read) => self.evaluate_fetch(number, Some(read)),
+            TaskResult::Checked(connection, request) => self.request(connection, request),
+            TaskResult::Found(token, search, found) => {
+                match search.revalidate(found, &self.state.replicas, &self.state.store) {
+                    Ok(Lookup::Search(search)) => {
+                        self.state.jobs.push(Job(Task::Search(token, search)))
+                    }
+                    Ok(Lookup::Found(found)) => {
+                        self.router().complete(token, Outcome::Offset(found))
+                    }
+                    Err(error) => self.router().complete(token, Outcome::Rejected(error)),
+                }
+            }
+        }
+    }
+
+    fn evaluate_fetch(&mut self, number: u64, read: Option<SegmentRead>) {
+        let state = &mut self.state;
+        let logs = Logs {
+            replicas: &state.replicas,
+            store: &state.store,
+            hooks: &self.injector,
         };
-        let plan = (api.serve)(&mut desk, body)?;
-        let parts = desk.parts;
-        Ok((plan, call, parts))
+        let progress = state.fetches.evaluate(
+            number,
+            read,
+            &logs,
+            &mut state.ids,
+            state.timers.clock().elapsed,
+        );
+        self.fetch_progressed(progress);
     }
 
-    /// Sends an answer; whoever asked may be gone by now.
-    fn answer(&mut self, asker: Asker, body: Result<Option<Bytes>, WireError>) {
-        let reply = match self.refusals.loses(asker.head.api_key) {
-            true => Reply::Close,
-            false => reply(&asker.head, body),
-        };
-        self.watch.answered(asker.exchange, &asker.head, &reply);
-        let after = if speaks_of_the_log(asker.head.api_key) {
-            self.position
-        } else {
-            Position::default()
-        };
-        self.outgoing.push(Outgoing {
-            connection: asker.connection,
-            reply,
-            after,
-        });
-        self.peers.answered(asker.connection);
-    }
-
-    fn close(&mut self, connection: ConnectionId) {
-        self.peers.end(connection);
-        self.outgoing.push(Outgoing {
-            connection,
-            reply: Reply::Close,
-            after: Position::default(),
-        });
-    }
-
-    /// This node leads these replicas of `__consumer_offsets` from here on.
-    fn begin_groups_with(&mut self, replicas: Vec<Partition>) {
-        let group = |replica| self.config.group_coordinator(replica);
-        self.groups = replicas.into_iter().map(group).collect();
-    }
-
-    /// The time of day: the machine's, as far off as it is to be, and what the node was told has passed beside that.
-    fn now(&self) -> Timestamp {
-        self.shift.of(self.clock.now)
-    }
-
-    /// Keeps something that whoever runs the broker should hear.
-    pub fn report(&mut self, problem: String) {
-        self.problems.push(problem);
-    }
-
-    /// What whoever runs the broker should hear, since the last call.
-    pub fn take_problems(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.problems)
-    }
-
-    /// The cluster's transaction version.
-    fn transaction_version(&self) -> TransactionVersion {
-        self.config.transaction_version
-    }
-
-    fn queue(&mut self, work: Work) {
-        self.queue.push_back(work);
-    }
-
-    /// The token by which an answer finds `waiter`.
-    fn wait(&mut self, waiter: Waiter) -> u64 {
-        let token = self.fresh();
-        self.waiters.insert(token, waiter);
-        token
-    }
-
-    /// A number that was never given before.
-    fn fresh(&mut self) -> u64 {
-        self.next_token += 1;
-        self.next_token
+    fn fetch_progressed(&mut self, progress: Option<Progress>) {
+        match progress {
+            Some(Progress::Complete(origin, response)) => self.router().respond(
+                &origin,
+                api::fetch::encode_response(origin.head.version, response),
+            ),
+            Some(Progress::Read(job)) => self.state.jobs.push(job),
+            None => {}
+        }
     }
 }
 
-impl std::fmt::Debug for Node {
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Debug for Node {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.debug_struct("Node")
-            .field("config", &self.config)
-            .field("position", &self.position)
+            .field("config", &self.state.config)
+            .field("position", &self.state.store.position())
             .finish_non_exhaustive()
     }
 }

@@ -1,5 +1,6 @@
-//! Bytes that travel: frames, length checks before anything is decoded, and what the codec crate lacks.
+//! The wire protocol: framing, schemas, size limits, and the messages that the codec crate lacks.
 
+pub(crate) mod apis;
 pub mod compression;
 mod error;
 mod frame;
@@ -7,7 +8,8 @@ pub mod lengths;
 pub mod markers;
 pub mod producer;
 mod reader;
-pub(crate) mod requests;
+pub(crate) mod rejection;
+mod schemas;
 
 pub use error::{ErrorCode, WireError};
 pub use frame::{Head, split};

@@ -1,5 +1,4 @@
-//! The records of a request are looked at before the node has it: by the connection itself where that is quick, and else by a
-//! thread that may take its time.
+//! Validates Produce records before the node sees them: inline if that is cheap, otherwise on a blocking thread.
 
 use std::sync::Arc;
 use std::thread::available_parallelism;
@@ -11,24 +10,24 @@ use tokio::task::spawn_blocking;
 
 use crate::node::{Checks, Request, Unchecked, timestamp};
 
-/// What every connection checks by.
+/// The validator that all connections share.
 #[derive(Clone, Debug)]
 pub(super) struct Checking {
     checks: Checks,
-    /// Places for large or compressed batches: each may take much memory once it is open.
-    places: Arc<Semaphore>,
+    /// Limits concurrent validations of large or compressed batches, and so their memory.
+    permits: Arc<Semaphore>,
 }
 
 impl Checking {
     pub(super) fn new(checks: Checks) -> Self {
-        let places = available_parallelism().map_or(1, usize::from);
+        let permits = available_parallelism().map_or(1, usize::from);
         Self {
             checks,
-            places: Arc::new(Semaphore::new(places)),
+            permits: Arc::new(Semaphore::new(permits)),
         }
     }
 
-    /// The request as the node takes it; none where a codec gives up on its records.
+    /// `None` if validation panicked.
     pub(super) async fn request(&self, frame: Bytes) -> Option<Request> {
         let unchecked = match Unchecked::read(frame) {
             Ok(unchecked) => unchecked,
@@ -37,10 +36,10 @@ impl Checking {
         if !unchecked.takes_long() {
             return Some(self.checks.check(unchecked, timestamp(SystemTime::now())));
         }
-        let place = Arc::clone(&self.places).acquire_owned().await.ok()?;
+        let permit = Arc::clone(&self.permits).acquire_owned().await.ok()?;
         let checks = self.checks.clone();
         let checked = spawn_blocking(move || {
-            let _place = place;
+            let _permit = permit;
             checks.check(unchecked, timestamp(SystemTime::now()))
         });
         checked.await.ok()

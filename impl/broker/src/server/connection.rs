@@ -1,4 +1,4 @@
-//! One connection: frames in, answers out, within limits.
+//! One connection: reads request frames and writes responses, within limits.
 
 use std::future;
 use std::io;
@@ -18,24 +18,24 @@ use tracing::debug;
 
 use super::ServerConfig;
 use super::checking::Checking;
-use super::driver::Inward;
 use super::ending::Ending;
 use super::exchange::Exchange;
 use super::memory::Memory;
-use super::untaken::Answer;
+use super::message::Message;
+use super::unsent::Response;
 use crate::metrics::Metrics;
-use crate::node::{ConnectionId, Reply};
+use crate::node::ConnectionId;
 
-/// Requests of one connection that are read before the first of them is answered.
+/// The most pipelined requests of a connection.
 const AHEAD: u32 = 16;
-/// Memory for a request grows with what arrives, not with what is announced.
+/// A request's buffer grows in steps as bytes arrive, whatever length it announces.
 const STEP: usize = 64 * 1024;
-/// Bytes that are read at a time where nobody knows how many come: a small request with its length.
+/// The read size while the length is unknown, so that a small request takes one system call.
 const SMALL: usize = 1024;
-/// How many bytes of a large request must come in a second.
+/// The lowest accepted transfer rate of a request, in bytes per second.
 const SLOWEST: usize = 256 * 1024;
 
-/// What connections may take.
+/// The limits that all connections share.
 #[derive(Clone, Debug)]
 pub(super) struct Limits {
     max_request_bytes: usize,
@@ -43,7 +43,6 @@ pub(super) struct Limits {
     max_stall: Duration,
     memory: Memory,
     checking: Checking,
-    /// Where somebody wants to know.
     metrics: Option<Arc<Metrics>>,
 }
 
@@ -63,7 +62,7 @@ impl Limits {
         }
     }
 
-    /// How long the body of a request may take.
+    /// The deadline for the body of a request.
     fn max_body(&self, length: usize) -> Duration {
         self.max_stall + Duration::from_secs((length / SLOWEST) as u64)
     }
@@ -74,63 +73,63 @@ pub(super) async fn serve(
     connection: ConnectionId,
     stream: TcpStream,
     peer: SocketAddr,
-    inbox: &mpsc::Sender<Inward>,
+    inbox: &mpsc::Sender<Message>,
     limits: &Limits,
 ) -> Ending {
-    // Without it answers are late, not wrong.
+    // A failure only costs latency.
     let _ = stream.set_nodelay(true);
-    let (replies, answers) = unbounded_channel();
-    let opened = Inward::Opened {
+    let (responses, outbox) = unbounded_channel();
+    let opened = Message::Opened {
         connection,
         host: peer.ip(),
-        replies,
+        responses,
     };
     if inbox.send(opened).is_err() {
         return Ending::Stopping;
     }
     let (read, write) = stream.into_split();
-    let (asked, exchanges) = unbounded_channel();
-    let places = Arc::new(Semaphore::new(AHEAD as usize));
-    let writer = Answering {
+    let (in_flight, exchanges) = unbounded_channel();
+    let permits = Arc::new(Semaphore::new(AHEAD as usize));
+    let writer = ResponseWriter {
         peer,
         exchanges,
-        places: Arc::clone(&places),
+        permits: Arc::clone(&permits),
         max_stall: limits.max_stall,
         metrics: limits.metrics.as_deref(),
     };
-    let reader = Asking {
+    let reader = RequestReader {
         connection,
         inbox,
-        asked,
-        places,
+        in_flight,
+        permits,
         limits,
     };
     // Whichever ends first ends the connection.
     let ending = tokio::select! {
-        ending = writer.write(write, answers) => ending,
+        ending = writer.write(write, outbox) => ending,
         ending = reader.read(read) => ending,
     };
-    let _ = inbox.send(Inward::Closed(connection));
+    let _ = inbox.send(Message::Closed(connection));
     ending
 }
 
 /// The half that reads requests.
-struct Asking<'a> {
+struct RequestReader<'a> {
     connection: ConnectionId,
-    inbox: &'a mpsc::Sender<Inward>,
-    asked: UnboundedSender<Exchange>,
-    places: Arc<Semaphore>,
+    inbox: &'a mpsc::Sender<Message>,
+    in_flight: UnboundedSender<Exchange>,
+    permits: Arc<Semaphore>,
     limits: &'a Limits,
 }
 
-impl Asking<'_> {
+impl RequestReader<'_> {
     async fn read(self, stream: OwnedReadHalf) -> Ending {
         let mut stream = Incoming {
             stream,
             ahead: BytesMut::new(),
         };
         loop {
-            if self.take_places(1, &mut stream).await.is_err() {
+            if self.take_permits(1, &mut stream).await.is_err() {
                 return Ending::ByClient;
             }
             let (frame, memory) = match read_frame(&mut stream, self.limits).await {
@@ -141,35 +140,35 @@ impl Asking<'_> {
                 metrics.asked(frame.len() + 4);
             }
             let exchange = Exchange::begin(&frame, Instant::now());
-            // What a fetch answers may be large, and whoever does not take it gets no second one.
-            let places = if exchange.is_fetch() { AHEAD } else { 1 };
-            if self.take_places(places - 1, &mut stream).await.is_err() {
+            // A Fetch response may be large, so nothing is pipelined with it.
+            let permits = if exchange.is_fetch() { AHEAD } else { 1 };
+            if self.take_permits(permits - 1, &mut stream).await.is_err() {
                 return Ending::ByClient;
             }
             let api = exchange.api();
-            // The places come back with the answer.
-            let _ = self.asked.send(exchange.with_places(places));
+            // The writer returns the permits.
+            let _ = self.in_flight.send(exchange.with_permits(permits));
             let Some(request) = self.limits.checking.request(frame).await else {
-                return Ending::Refused(Some(api));
+                return Ending::Rejected(Some(api), "record validation panicked".to_owned());
             };
-            let request = Inward::Request {
+            let request = Message::Request {
                 connection: self.connection,
                 request,
                 memory,
             };
             if self.inbox.send(request).is_err() {
-                // The broker is stopping: the last answers may still be on their way out.
+                // The broker is stopping, and the writer may still have responses to send.
                 return future::pending().await;
             }
         }
     }
 
-    /// Waits for answers to be taken, or for the client to go.
-    async fn take_places(&self, count: u32, stream: &mut Incoming) -> io::Result<()> {
+    /// Waits until enough responses are written or the client disconnects.
+    async fn take_permits(&self, count: u32, stream: &mut Incoming) -> io::Result<()> {
         tokio::select! {
             biased;
-            places = self.places.acquire_many(count) => {
-                places.map_err(io::Error::other)?.forget();
+            permits = self.permits.acquire_many(count) => {
+                permits.map_err(io::Error::other)?.forget();
                 Ok(())
             }
             () = stream.gone() => Err(io::ErrorKind::UnexpectedEof.into()),
@@ -177,25 +176,25 @@ impl Asking<'_> {
     }
 }
 
-/// What a client sends, with the bytes that came along with the last request.
+/// The read half, with bytes that were read beyond the last request.
 struct Incoming {
     stream: OwnedReadHalf,
     ahead: BytesMut,
 }
 
 impl Incoming {
-    /// Ends when the client does. Bytes of its next request hide that until they are read.
+    /// Completes when the client disconnects, unless unread bytes hide that.
     async fn gone(&mut self) {
         if !self.ahead.is_empty() || matches!(self.stream.peek(&mut [0]).await, Ok(1..)) {
             future::pending().await
         }
     }
 
-    /// The length that stands before a request. A small request comes with it, by the same call of the system.
+    /// Reads the length prefix.
     async fn length(&mut self) -> io::Result<i32> {
         while self.ahead.len() < size_of::<i32>() {
             if self.ahead.is_empty() {
-                // Whoever says nothing takes no memory.
+                // An idle connection holds no buffer.
                 self.ahead = BytesMut::new();
             }
             self.stream.readable().await?;
@@ -254,49 +253,51 @@ async fn read_body(
     Ok((frame.freeze(), memory.keep()))
 }
 
-/// The half that writes answers.
-struct Answering<'a> {
+/// The half that writes responses.
+struct ResponseWriter<'a> {
     peer: SocketAddr,
     exchanges: UnboundedReceiver<Exchange>,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     max_stall: Duration,
     metrics: Option<&'a Metrics>,
 }
 
-impl Answering<'_> {
+impl ResponseWriter<'_> {
     async fn write(
         mut self,
         mut stream: OwnedWriteHalf,
-        mut answers: UnboundedReceiver<Answer>,
+        mut outbox: UnboundedReceiver<Response>,
     ) -> Ending {
-        while let Some(answer) = answers.recv().await {
-            // Answers come in the order of the requests, one for each.
+        while let Some(response) = outbox.recv().await {
+            // There is one response for each request, in order.
             let exchange = self.exchanges.try_recv().ok();
-            let frame = match &answer.reply {
-                Reply::Frame(bytes) => Some(bytes),
-                Reply::Nothing => None,
-                Reply::Close => return Ending::Refused(exchange.map(|it| it.api())),
+            let frame = match &response {
+                Response::Frame(frame) => Some(&frame.bytes),
+                Response::Nothing => None,
+                Response::Close(reason) => {
+                    return Ending::Rejected(exchange.map(|it| it.api()), reason.clone());
+                }
             };
             for part in frame.into_iter().flat_map(|bytes| bytes.chunks(STEP)) {
                 match timeout(self.max_stall, stream.write_all(part)).await {
                     Ok(Ok(())) => {}
                     Ok(Err(_)) => return Ending::ByClient,
-                    Err(_) => return Ending::UntakenAnswer,
+                    Err(_) => return Ending::UnreadResponse,
                 }
             }
             if let Some(exchange) = exchange {
-                self.answered(&exchange, frame);
+                self.completed(&exchange, frame);
             }
         }
         Ending::Stopping
     }
 
-    fn answered(&self, exchange: &Exchange, frame: Option<&Bytes>) {
+    fn completed(&self, exchange: &Exchange, frame: Option<&Bytes>) {
         let (api, took) = (exchange.api(), exchange.took());
         debug!(peer = %self.peer, %api, client = exchange.client(), ?took, "answered");
         if let Some(metrics) = self.metrics {
             metrics.answered(api.key, api.version, frame, took);
         }
-        self.places.add_permits(exchange.places() as usize);
+        self.permits.add_permits(exchange.permits() as usize);
     }
 }

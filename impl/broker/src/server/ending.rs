@@ -1,4 +1,4 @@
-//! Why a connection ended, and how that is told: whoever connects again and again does not fill the log.
+//! Why a connection was closed, and rate-limited logging of that.
 
 use std::net::SocketAddr;
 use std::sync::Mutex;
@@ -8,28 +8,27 @@ use tracing::{debug, info};
 
 use super::exchange::Api;
 
-/// Why a connection ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// Why a connection was closed.
+#[derive(Debug)]
 pub(super) enum Ending {
     /// The client ended it, or the network did.
     ByClient,
     /// The broker is stopping.
     Stopping,
-    /// Nothing came for `connections.max.idle.ms`.
+    /// Idle for `connections.max.idle.ms`.
     Idle,
-    /// A length that no request has.
+    /// An invalid length prefix.
     NoRequestLength(i32),
-    /// The rest of a request did not come in time.
+    /// A request did not arrive in time.
     SlowRequest,
-    /// The client did not take its answer in time.
-    UntakenAnswer,
-    /// A request that cannot be understood, or whose answer is that the connection ends.
-    Refused(Option<Api>),
+    /// The client did not read a response in time.
+    UnreadResponse,
+    /// A request was rejected for this reason.
+    Rejected(Option<Api>, String),
 }
 
 impl Ending {
-    /// For the log.
-    pub(super) fn tell(self, peer: SocketAddr, log: &Seldom) {
+    pub(super) fn log(self, peer: SocketAddr, log: &RateLimit) {
         let why = match self {
             Self::ByClient | Self::Stopping => {
                 debug!(%peer, "connection ended");
@@ -38,17 +37,17 @@ impl Ending {
             Self::Idle => "idle for connections.max.idle.ms".to_owned(),
             Self::NoRequestLength(length) => no_length(length),
             Self::SlowRequest => "the rest of a request did not come in time".to_owned(),
-            Self::UntakenAnswer => "it did not take its answer in time".to_owned(),
-            Self::Refused(Some(api)) => format!("{api}: malformed, or a failed write with acks=0"),
-            Self::Refused(None) => "refused".to_owned(),
+            Self::UnreadResponse => "the client did not read a response in time".to_owned(),
+            Self::Rejected(Some(api), reason) => format!("{api}: {reason}"),
+            Self::Rejected(None, reason) => reason,
         };
-        if let Some(untold) = log.now(Instant::now()) {
-            info!(%peer, why, untold, "connection closed");
+        if let Some(suppressed) = log.now(Instant::now()) {
+            info!(%peer, why, suppressed, "connection closed");
         }
     }
 }
 
-/// What stands in the place of a length mostly says who has come to the wrong port.
+/// An invalid length usually comes from another protocol on the wrong port.
 fn no_length(length: i32) -> String {
     match length.to_be_bytes() {
         [0x16, 0x03, ..] => "it speaks TLS, and this listener is PLAINTEXT".to_owned(),
@@ -62,9 +61,9 @@ fn no_length(length: i32) -> String {
     }
 }
 
-/// Lets through so many lines in each period, and counts the others.
+/// Allows a number of log lines per period, and counts the rest.
 #[derive(Debug)]
-pub(super) struct Seldom {
+pub(super) struct RateLimit {
     most: u32,
     period: Duration,
     state: Mutex<State>,
@@ -74,10 +73,10 @@ pub(super) struct Seldom {
 struct State {
     since: Option<Instant>,
     told: u32,
-    untold: u64,
+    suppressed: u64,
 }
 
-impl Seldom {
+impl RateLimit {
     pub(super) fn new(most: u32, period: Duration) -> Self {
         Self {
             most,
@@ -86,9 +85,9 @@ impl Seldom {
         }
     }
 
-    /// How many lines were left out since the last one; none where this one is to be left out too.
+    /// The number of lines suppressed since the last one, or `None` to suppress this one too.
     pub(super) fn now(&self, now: Instant) -> Option<u64> {
-        // Whoever has panicked here has left nothing half done.
+        // The state is consistent even after a panic.
         let mut state = self.state.lock().unwrap_or_else(|it| it.into_inner());
         if state
             .since
@@ -97,11 +96,11 @@ impl Seldom {
             (state.since, state.told) = (Some(now), 0);
         }
         if state.told >= self.most {
-            state.untold += 1;
+            state.suppressed += 1;
             return None;
         }
         state.told += 1;
-        Some(std::mem::take(&mut state.untold))
+        Some(std::mem::take(&mut state.suppressed))
     }
 }
 
@@ -110,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_speaks_another_protocol_is_told_apart() {
+    fn other_protocols_are_recognized() {
         let told = |bytes: &[u8; 4]| no_length(i32::from_be_bytes(*bytes));
         assert!(told(b"\x16\x03\x01\x02").contains("TLS"));
         assert!(told(b"GET ").contains("HTTP"));
@@ -118,8 +117,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_counted() {
-        let (log, began) = (Seldom::new(2, Duration::from_secs(1)), Instant::now());
+    fn suppressed_lines_are_counted() {
+        let (log, began) = (RateLimit::new(2, Duration::from_secs(1)), Instant::now());
         let at = |millis| log.now(began + Duration::from_millis(millis));
         assert_eq!(
             [at(0), at(1), at(2), at(999)],

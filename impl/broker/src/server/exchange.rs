@@ -1,4 +1,4 @@
-//! A request from when it was read until its answer is written.
+//! Tracks a request from its arrival until its response is written.
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -8,10 +8,10 @@ use kafka_protocol::messages::ApiKey;
 use tracing::Level;
 
 const FETCH: i16 = 1;
-/// Where a request's header has the client's id: after the API, its version and the correlation id.
+/// The position of the client ID in a request header.
 const CLIENT_ID: usize = 8;
 
-/// Which request it is, in which version.
+/// An API key and version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Api {
     pub(super) key: i16,
@@ -19,7 +19,7 @@ pub(super) struct Api {
 }
 
 impl Api {
-    /// Of a request's frame; a frame that is too short for one is refused by the node.
+    /// The node rejects a frame that is too short to have them.
     fn of(frame: &[u8]) -> Self {
         let number = |at: usize| match frame.get(at..at + 2) {
             Some(bytes) => i16::from_be_bytes([bytes[0], bytes[1]]),
@@ -41,14 +41,14 @@ impl fmt::Display for Api {
     }
 }
 
-/// A request that is not answered yet.
+/// A request without a response yet.
 #[derive(Debug)]
 pub(super) struct Exchange {
     api: Api,
-    /// What the client calls itself, where somebody listens.
+    /// The client ID, if debug logging is on.
     client: Option<String>,
     began: Instant,
-    places: u32,
+    permits: u32,
 }
 
 impl Exchange {
@@ -58,18 +58,18 @@ impl Exchange {
             api: Api::of(frame),
             client,
             began,
-            places: 1,
+            permits: 1,
         }
     }
 
-    /// With so many of the places that its connection has for requests.
-    pub(super) fn with_places(mut self, places: u32) -> Self {
-        self.places = places;
+    /// Sets how many pipelining permits the request holds.
+    pub(super) fn with_permits(mut self, permits: u32) -> Self {
+        self.permits = permits;
         self
     }
 
-    pub(super) fn places(&self) -> u32 {
-        self.places
+    pub(super) fn permits(&self) -> u32 {
+        self.permits
     }
 
     pub(super) fn api(&self) -> Api {

@@ -1,17 +1,27 @@
-//! The threads that keep the disk: without any of them the broker would go on, and no longer keep what it answers.
+//! Supervises the storage threads. Without one of them the broker could not keep its durability guarantee.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc;
+use std::thread::{Builder, JoinHandle};
 
-use super::driver::Inward;
+use super::message::Message;
 
-/// Runs what a thread does. Where that panics the broker ends, as it does when the disk has failed.
-pub(super) fn run(thread: &str, node: &mpsc::Sender<Inward>, work: impl FnOnce()) {
-    // Nobody looks at what it has left half done: the next start reads the disk.
-    if catch_unwind(AssertUnwindSafe(work)).is_err() {
-        let error = io::Error::other(format!("the thread {thread} has panicked"));
-        // Where the node has ended, so has the broker.
-        let _ = node.send(Inward::Failed(error));
-    }
+/// Spawns a thread whose error or panic stops the broker.
+pub(super) fn spawn(
+    name: &'static str,
+    node: &mpsc::Sender<Message>,
+    work: impl FnOnce() -> io::Result<()> + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
+    let node = node.clone();
+    Builder::new().name(name.to_owned()).spawn(move || {
+        // No state survives the panic: the next start reads the disk.
+        let result = catch_unwind(AssertUnwindSafe(work))
+            .unwrap_or_else(|_| Err(io::Error::other(format!("the thread {name} has panicked"))));
+        if let Err(error) = result
+            && let Err(mpsc::SendError(Message::Failed(error))) = node.send(Message::Failed(error))
+        {
+            tracing::error!("{error}");
+        }
+    })
 }

@@ -1,7 +1,6 @@
-//! Sockets and threads around a node, and nothing else.
+//! Sockets and threads around a node. No protocol decision is made here.
 //!
-//! One thread runs the node. Each connection has a task that reads frames and hands them over, and one that writes the
-//! answers in the order in which the node gives them.
+//! One thread runs the node. Each connection has a task that reads requests and writes responses in order.
 
 mod checking;
 mod connection;
@@ -9,12 +8,13 @@ mod driver;
 mod ending;
 mod exchange;
 mod guard;
-mod keeper;
+mod maintenance;
 mod memory;
+mod message;
 mod signals;
 #[cfg(test)]
 mod tests;
-mod untaken;
+mod unsent;
 mod workers;
 mod writer;
 
@@ -31,37 +31,44 @@ use tokio::runtime::{self, Runtime};
 use tokio::sync::{Notify, Semaphore, oneshot};
 use tracing::{info, warn};
 
+use crate::faults::Fault;
+use crate::maintenance::Schedule;
 use crate::metrics::{self, Metrics};
 use crate::node::{Clock, ConnectionId, Node, Order, Refusal};
 use checking::Checking;
 use connection::Limits;
-use driver::{Driver, Inward, clock};
-use ending::Seldom;
+use driver::Driver;
+use ending::RateLimit;
+use maintenance::MaintenanceThread;
+use message::Message;
 use workers::Workers;
+use writer::LocalJournal;
 
-/// How long the last answers may take to leave.
-const GOODBYE: Duration = Duration::from_secs(1);
+/// How long shutdown waits for clients to read their last responses.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How a server is set up.
+/// The configuration of a server.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ServerConfig {
-    /// Where it listens; port 0 for a free one.
+    /// The listen address. Port 0 chooses a free port.
     pub listen: SocketAddr,
-    /// Connections that are open at one time; further ones are closed at once: `max.connections`.
+    /// `max.connections`. Further connections are closed at once.
     pub max_connections: usize,
-    /// The largest request, in bytes: `socket.request.max.bytes`.
+    /// `socket.request.max.bytes`.
     pub max_request_bytes: usize,
-    /// The most bytes of all requests that have been read and not been answered: `queued.max.request.bytes`.
+    /// `queued.max.request.bytes`: memory for requests that have no response yet.
     pub max_queued_bytes: usize,
-    /// How long a connection may be silent: `connections.max.idle.ms`.
+    /// `connections.max.idle.ms`.
     pub max_idle: Duration,
-    /// How long the rest of a request, or the taking of an answer, may take.
+    /// How long a partly transferred request or response may make no progress.
     pub max_stall: Duration,
-    /// Threads that move bytes.
+    /// The number of network threads.
     pub threads: usize,
-    /// How often retention is asked which segments may go: `log.retention.check.interval.ms`.
+    /// `log.retention.check.interval.ms`.
     pub retention_check: Duration,
+    /// `log.cleaner.backoff.ms`. `None` disables compaction.
+    pub(crate) cleaner_backoff: Option<Duration>,
 }
 
 impl ServerConfig {
@@ -76,7 +83,8 @@ impl ServerConfig {
             max_idle: Duration::from_secs(600),
             max_stall: Duration::from_secs(30),
             threads: 1,
-            retention_check: Duration::from_secs(60),
+            retention_check: Schedule::default().retention,
+            cleaner_backoff: Schedule::default().compaction,
         }
     }
 }
@@ -85,27 +93,26 @@ impl ServerConfig {
 #[derive(Debug)]
 pub struct Server {
     address: SocketAddr,
-    inbox: mpsc::Sender<Inward>,
+    inbox: mpsc::Sender<Message>,
     runtime: Option<Runtime>,
     node: Option<JoinHandle<io::Result<()>>>,
-    /// The threads that write and read, with the end of the one that keeps segments.
+    /// The storage and worker threads.
     disk: Vec<JoinHandle<()>>,
-    stop_keeper: Option<mpsc::Sender<()>>,
-    /// A place for each connection that may be open.
-    places: Arc<Semaphore>,
+    stop_maintenance: Option<mpsc::Sender<()>>,
+    /// One permit for each connection that may be open.
+    permits: Arc<Semaphore>,
     max_connections: usize,
-    /// Ends the listening.
-    deaf: Arc<Notify>,
-    /// Whoever listens, until that has ended.
+    /// Stops the accept loop.
+    stop_accepting: Arc<Notify>,
+    /// The accept loop.
     listening: Option<tokio::task::JoinHandle<()>>,
 }
 
 impl Server {
-    /// Listens, and serves until it is dropped. `node` makes the node once the address is known; `disk` are the writing ends
-    /// of its storage, where it has one.
+    /// Starts a server. `node` builds the node once the address is known; `disk` is the writing side of its storage, if it has any.
     ///
     /// # Errors
-    /// Where the address cannot be listened on, no thread can be had, or there is no node.
+    /// The address cannot be bound, a thread cannot be spawned, or `node` fails.
     pub fn start<E: From<io::Error>>(
         config: ServerConfig,
         disk: Option<(Writer, Background)>,
@@ -114,7 +121,7 @@ impl Server {
         Self::start_measured(config, disk, None, node)
     }
 
-    /// The same, and whoever asks the listener gets what the metrics say.
+    /// As [`Self::start`], with a metrics endpoint.
     pub(crate) fn start_measured<E: From<io::Error>>(
         config: ServerConfig,
         disk: Option<(Writer, Background)>,
@@ -133,30 +140,33 @@ impl Server {
             None => (None, None),
         };
         let began = Instant::now();
-        let node = node(address, clock(began))?;
+        let node = node(address, Clock::system(began))?;
         let checking = Checking::new(node.checks());
         let (workers, mut threads) = Workers::start(disk.is_some(), &inbox)?;
-        let (mut groups, mut stop_keeper) = (None, None);
+        let (mut journal, mut stop_maintenance) = (None, None);
         if let Some((writer, background)) = disk {
-            let (to_writer, taken) = mpsc::channel();
-            let done = inbox.clone();
-            let thread = Builder::new().name("fencepost-journal".to_owned());
-            let metrics = metrics.clone();
-            threads.push(thread.spawn(move || {
-                let write = || writer::run(writer, &taken, &done, metrics.as_deref());
-                guard::run("fencepost-journal", &done, write);
+            let (proposals, groups) = mpsc::channel();
+            let (done, metrics) = (inbox.clone(), metrics.clone());
+            let write = move || writer::run(writer, &groups, &done, metrics.as_deref());
+            threads.push(guard::spawn("fencepost-journal", &inbox, write)?);
+            let (stopper, stop) = mpsc::channel();
+            let maintenance = MaintenanceThread {
+                started: began,
+                clock_offset_ms: node.state().config.clock_offset_ms,
+                node: inbox.clone(),
+                stop,
+            };
+            let schedule = Schedule {
+                retention: config.retention_check,
+                compaction: config.cleaner_backoff,
+                ..Schedule::default()
+            };
+            threads.push(guard::spawn("fencepost-segments", &inbox, move || {
+                maintenance.run(background, schedule)
             })?);
-            let (stop, stopped) = mpsc::channel();
-            let node = inbox.clone();
-            let check = config.retention_check;
-            let thread = Builder::new().name("fencepost-segments".to_owned());
-            threads.push(thread.spawn(move || {
-                let keep = || keeper::run(background, &stopped, &node, check);
-                guard::run("fencepost-segments", &node, keep);
-            })?);
-            (groups, stop_keeper) = (Some(to_writer), Some(stop));
+            (journal, stop_maintenance) = (Some(LocalJournal(proposals)), Some(stopper));
         }
-        let driver = Driver::new(node, began, groups, workers);
+        let driver = Driver::new(node, began, journal, workers);
         let thread = Builder::new()
             .name("fencepost-node".to_owned())
             .spawn(move || driver.run(&events))?;
@@ -165,21 +175,21 @@ impl Server {
             .thread_name("fencepost-io")
             .enable_all()
             .build()?;
-        let places = Arc::new(Semaphore::new(config.max_connections));
+        let permits = Arc::new(Semaphore::new(config.max_connections));
         let inside = runtime.enter();
         if let Some((asked, metrics)) = asked.zip(metrics.clone()) {
-            let (inbox, places) = (inbox.clone(), Arc::clone(&places));
+            let (inbox, permits) = (inbox.clone(), Arc::clone(&permits));
             let text = move || {
-                let open = config.max_connections - places.available_permits();
+                let open = config.max_connections - permits.available_permits();
                 measure(inbox.clone(), Arc::clone(&metrics), open)
             };
             runtime.spawn(metrics::serve(asked, text)?);
         }
         let listener = tokio::net::TcpListener::from_std(listener)?;
         let limits = Limits::new(&config, checking, metrics);
-        let deaf = Arc::new(Notify::new());
-        let accepted = accept(listener, limits, Arc::clone(&places), inbox.clone());
-        let stopped = Arc::clone(&deaf);
+        let stop_accepting = Arc::new(Notify::new());
+        let accepted = accept(listener, limits, Arc::clone(&permits), inbox.clone());
+        let stopped = Arc::clone(&stop_accepting);
         let listening = runtime.spawn(async move {
             tokio::select! {
                 () = accepted => {}
@@ -193,27 +203,26 @@ impl Server {
             runtime: Some(runtime),
             node: Some(thread),
             disk: threads,
-            stop_keeper,
-            places,
+            stop_maintenance,
+            permits,
             max_connections: config.max_connections,
-            deaf,
+            stop_accepting,
             listening: Some(listening),
         })
     }
 
-    /// Serves until the disk fails, or somebody stops the server by [`Self::stopper`].
+    /// Serves until [`Self::stopper`] is called or storage fails.
     ///
     /// # Errors
-    /// That of the disk: whoever waits for an answer gets none, and what was answered is durable.
+    /// The storage error. Pending requests get no response; acknowledged writes are durable.
     pub fn wait(mut self) -> io::Result<()> {
         self.end()
     }
 
-    /// Stops the server when the process is told to end: by Ctrl-C, or by SIGTERM where there is such a thing. Who says it
-    /// twice ends the process at once: what was answered is durable.
+    /// Shuts down on SIGINT, SIGTERM or SIGHUP. A second signal ends the process at once, which loses no acknowledged write.
     ///
     /// # Errors
-    /// Where the process cannot be told.
+    /// The signal handlers cannot be installed.
     pub fn stop_on_signals(&self) -> io::Result<()> {
         let Some(runtime) = &self.runtime else {
             return Ok(());
@@ -223,102 +232,104 @@ impl Server {
         Ok(())
     }
 
-    /// Waits for the node, then for the last answers to leave, then for the disk to be let go of.
+    /// Waits for the node, then for the last responses, then for the storage threads.
     fn end(&mut self) -> io::Result<()> {
         let ended = match self.node.take().map(JoinHandle::join) {
             Some(Ok(ended)) => ended,
             Some(Err(_)) => Err(io::Error::other("the broker's thread has panicked")),
             None => Ok(()),
         };
-        self.deaf.notify_one();
+        self.stop_accepting.notify_one();
         let runtime = self.runtime.take();
         if let Some(runtime) = &runtime {
-            // Each connection ends once the node is gone and its answers are written.
+            // A connection closes once the node has stopped and its responses are written.
             let all = u32::try_from(self.max_connections).unwrap_or(u32::MAX);
-            let gone = self.places.acquire_many(all);
-            // Whoever does not take its answers by then is left.
+            let gone = self.permits.acquire_many(all);
             let listening = self.listening.take();
             let gone = async {
                 if let Some(listening) = listening {
-                    // It panics nowhere, and whatever comes, the address is free.
+                    // However the task ends, it releases the address.
                     let _ = listening.await;
                 }
-                tokio::time::timeout(GOODBYE, gone).await.is_ok()
+                tokio::time::timeout(DRAIN_TIMEOUT, gone).await.is_ok()
             };
-            // On a thread of its own: whoever ends the server may be a task of another runtime, which must not block in one.
+            // The caller may be a task of another runtime, where blocking on this one would panic.
             let gone = thread::scope(|scope| scope.spawn(|| runtime.block_on(gone)).join());
             if !gone.unwrap_or_default() {
-                info!("some clients have not taken their last answers");
+                info!("some clients have not read their last responses");
             }
         }
-        // Without its sender the keeper does its last round.
-        self.stop_keeper = None;
+        // Dropping the sender makes the maintenance thread write its last checkpoint.
+        self.stop_maintenance = None;
         for thread in self.disk.drain(..) {
-            // It has said what went wrong, if anything did.
+            // The thread has logged any error.
             let _ = thread.join();
         }
-        // Until here somebody may say that it takes too long.
+        // The runtime goes last, so that a second signal still works.
         if let Some(runtime) = runtime {
             runtime.shutdown_background();
         }
         ended
     }
 
-    /// Stops the server when it is called, from whatever thread.
+    /// A function that stops the server from any thread.
     pub fn stopper(&self) -> impl Fn() + Send + 'static {
-        let (inbox, deaf) = (self.inbox.clone(), Arc::clone(&self.deaf));
+        let (inbox, stop_accepting) = (self.inbox.clone(), Arc::clone(&self.stop_accepting));
         move || {
-            deaf.notify_one();
-            // It may have ended already.
-            let _ = inbox.send(Inward::Stop);
+            stop_accepting.notify_one();
+            // The node may have stopped already.
+            let _ = inbox.send(Message::Stop);
         }
     }
 
-    /// Where it listens.
+    /// The listen address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// How many requests have arrived and are not answered.
+    /// The number of requests in progress.
     ///
     /// # Errors
-    /// Where the node's thread has ended.
+    /// The node has stopped.
     pub fn unanswered(&self) -> io::Result<usize> {
-        self.ask(Inward::Count)
+        self.ask(Message::Count)
     }
 
-    /// Does to the node what a client cannot, and waits until it is done.
+    /// Injects a fault and waits until it is in effect.
     ///
     /// # Errors
-    /// Where the node's thread has ended.
+    /// The node has stopped.
     pub fn operate(&self, order: Order) -> io::Result<()> {
-        self.ask(|done| Inward::Operate(order, done))
+        self.ask(|done| Message::Inject(Fault::Order(order), done))
     }
 
-    /// Refuses requests from here on, as it says.
+    /// Rejects future requests, or drops their responses.
     ///
     /// # Errors
-    /// Where the node's thread has ended.
+    /// The node has stopped.
     pub fn refuse(&self, refusal: Refusal) -> io::Result<()> {
-        self.ask(|done| Inward::Refuse(refusal, done))
+        self.ask(|done| Message::Inject(Fault::Refusal(refusal), done))
     }
 
-    /// Lets the broker coordinate transactions, or not, when it is called, from whatever thread. It fails where the node's
-    /// thread has ended.
+    /// A function that moves the transaction coordinator away (`false`) or back. It fails if the node has stopped.
     pub fn coordinator(&self) -> impl Fn(bool) -> io::Result<()> + Send + 'static {
         let inbox = self.inbox.clone();
-        move |does| ask(&inbox, |done| Inward::Coordinate(does, done))
+        move |does| {
+            ask(&inbox, |done| {
+                Message::Inject(Fault::Coordinates(does), done)
+            })
+        }
     }
 
-    fn ask<T>(&self, question: impl FnOnce(mpsc::Sender<T>) -> Inward) -> io::Result<T> {
+    fn ask<T>(&self, question: impl FnOnce(mpsc::Sender<T>) -> Message) -> io::Result<T> {
         ask(&self.inbox, question)
     }
 }
 
 fn ask<T>(
-    inbox: &mpsc::Sender<Inward>,
-    question: impl FnOnce(mpsc::Sender<T>) -> Inward,
+    inbox: &mpsc::Sender<Message>,
+    question: impl FnOnce(mpsc::Sender<T>) -> Message,
 ) -> io::Result<T> {
     let (done, told) = mpsc::channel();
     let ended = || io::Error::other("the broker's thread has ended");
@@ -328,8 +339,8 @@ fn ask<T>(
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // The node's thread may have ended already, and whoever wants to know how has called `wait`.
-        let _ = self.inbox.send(Inward::Stop);
+        // Callers that want the result use `wait`.
+        let _ = self.inbox.send(Message::Stop);
         let _ = self.end();
     }
 }
@@ -337,26 +348,26 @@ impl Drop for Server {
 async fn accept(
     listener: tokio::net::TcpListener,
     limits: Limits,
-    places: Arc<Semaphore>,
-    inbox: mpsc::Sender<Inward>,
+    permits: Arc<Semaphore>,
+    inbox: mpsc::Sender<Message>,
 ) {
-    let refusals = Seldom::new(1, Duration::from_secs(10));
-    let endings = Arc::new(Seldom::new(10, Duration::from_secs(1)));
+    let refusals = RateLimit::new(1, Duration::from_secs(10));
+    let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));
     for number in 0.. {
         let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
-                if let Some(untold) = refusals.now(Instant::now()) {
-                    warn!(%error, untold, "a connection cannot be accepted");
+                if let Some(suppressed) = refusals.now(Instant::now()) {
+                    warn!(%error, suppressed, "a connection cannot be accepted");
                 }
-                // Out of descriptors, mostly: some will be closed.
+                // Usually the process is out of file descriptors, until connections close.
                 tokio::time::sleep(Duration::from_millis(10)).await;
                 continue;
             }
         };
-        let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
-            if let Some(untold) = refusals.now(Instant::now()) {
-                warn!(%peer, untold, "connection refused: max.connections are open");
+        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
+            if let Some(suppressed) = refusals.now(Instant::now()) {
+                warn!(%peer, suppressed, "connection refused: max.connections are open");
             }
             continue;
         };
@@ -364,20 +375,20 @@ async fn accept(
         tokio::spawn(async move {
             let id = ConnectionId(number);
             let ending = connection::serve(id, stream, peer, &inbox, &limits).await;
-            ending.tell(peer, &endings);
-            drop(place);
+            ending.log(peer, &endings);
+            drop(permit);
         });
     }
 }
 
-/// What the metrics say now. Those of the node come first; the rest is no work for a thread that moves bytes.
+/// Renders the metrics, off the network threads.
 async fn measure(
-    inbox: mpsc::Sender<Inward>,
+    inbox: mpsc::Sender<Message>,
     metrics: Arc<Metrics>,
     connections: usize,
 ) -> Result<String, fmt::Error> {
     let (told, node) = oneshot::channel();
-    inbox.send(Inward::Measure(told)).map_err(|_| fmt::Error)?;
+    inbox.send(Message::Measure(told)).map_err(|_| fmt::Error)?;
     let node = node.await.map_err(|_| fmt::Error)?;
     let text = tokio::task::spawn_blocking(move || metrics.text(&node, connections));
     text.await.map_err(|_| fmt::Error)?

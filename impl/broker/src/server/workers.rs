@@ -1,5 +1,4 @@
-//! The threads that do what the node leaves to others. Whoever reads segments may wait for the disk, and nobody else waits
-//! for that.
+//! Thread pools for the node's jobs. Disk reads have their own, so that they delay nothing else.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -7,25 +6,25 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{Builder, JoinHandle};
 
-use super::driver::Inward;
+use super::message::Message;
 use crate::node::Job;
 
-/// How many segments are read at one time.
+/// The number of concurrent segment reads.
 const READERS: usize = 4;
 
-/// Where jobs go.
+/// The job queues.
 #[derive(Debug)]
 pub(super) struct Workers {
-    /// Those that may wait for the disk, where there is one.
+    /// `None` without a data directory.
     disk: Option<Sender<Job>>,
     others: Sender<Job>,
 }
 
 impl Workers {
-    /// Begins the threads, which end with this value.
+    /// Starts the threads, which end when this value is dropped.
     pub(super) fn start(
         has_disk: bool,
-        node: &Sender<Inward>,
+        node: &Sender<Message>,
     ) -> io::Result<(Self, Vec<JoinHandle<()>>)> {
         let mut threads = Vec::new();
         let mut start = |name: &str, count: usize| {
@@ -34,7 +33,7 @@ impl Workers {
             for _ in 0..count {
                 let (jobs, node) = (Arc::clone(&jobs), node.clone());
                 let thread = Builder::new().name(name.to_owned());
-                let work = move |job: Job| node.send(Inward::Done(job.run())).is_ok();
+                let work = move |job: Job| node.send(Message::Done(job.run())).is_ok();
                 threads.push(thread.spawn(move || run(&jobs, work))?);
             }
             io::Result::Ok(sender)
@@ -49,19 +48,19 @@ impl Workers {
         Ok((workers, threads))
     }
 
-    pub(super) fn take(&self, job: Job) {
+    pub(super) fn submit(&self, job: Job) {
         let disk = self.disk.as_ref().filter(|_| job.takes_disk());
-        // Its threads live as long as this does.
+        // The threads outlive the sender.
         let _ = disk.unwrap_or(&self.others).send(job);
     }
 }
 
-/// Works until nobody can ask for anything any more, or `work` says that nobody wants it.
+/// Runs jobs until the queue is closed or `work` returns false.
 fn run<T>(jobs: &Mutex<Receiver<T>>, work: impl Fn(T) -> bool) {
     loop {
         let next = jobs.lock().unwrap_or_else(PoisonError::into_inner).recv();
         let Ok(job) = next else { return };
-        // Where one job panics, the next ones still have their thread.
+        // A job that panics must not shrink the pool.
         if let Ok(false) = catch_unwind(AssertUnwindSafe(|| work(job))) {
             return;
         }

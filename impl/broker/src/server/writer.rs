@@ -1,58 +1,61 @@
-//! The thread that writes the journal: one write and one flush for all that has come meanwhile.
+//! The single-node journal: a thread that commits each group with one write and one fsync.
 
+use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use fencepost_storage::{Group, Writer};
 use tracing::warn;
 
-use super::driver::Inward;
+use super::message::Message;
+use crate::commit::Journal;
 use crate::metrics::Metrics;
 
-/// How long nothing comes before the journal is closed behind the last group.
-const REST: Duration = Duration::from_millis(50);
-
-/// Who waits for an answer notices a flush that takes so long.
+/// After this idle time the end of the journal is marked, so that recovery can tell corruption from a torn write.
+const IDLE: Duration = Duration::from_millis(50);
+/// A slower commit is logged.
 const SLOW: Duration = Duration::from_secs(1);
 
-/// Writes until nobody can send a group any more, or until the disk fails.
+/// The node's end of the writer thread.
+pub(super) struct LocalJournal(pub(super) mpsc::Sender<Group>);
+
+impl Journal for LocalJournal {
+    fn propose(&mut self, group: Group) {
+        // A writer that has stopped sends `Message::Failed`.
+        let _ = self.0.send(group);
+    }
+}
+
+/// Commits groups until the node stops or the disk fails.
 pub(super) fn run(
     mut writer: Writer,
     groups: &mpsc::Receiver<Group>,
-    done: &mpsc::Sender<Inward>,
+    node: &mpsc::Sender<Message>,
     metrics: Option<&Metrics>,
-) {
-    let mut is_resting = false;
+) -> io::Result<()> {
+    let mut is_idle = false;
     loop {
-        let written = match groups.recv_timeout(REST) {
+        match groups.recv_timeout(IDLE) {
             Ok(group) => {
-                is_resting = false;
+                is_idle = false;
                 let (began, flushes) = (Instant::now(), writer.flushes());
-                let written = writer.write(&[group]);
+                let position = writer.write(&[group])?;
                 let took = began.elapsed();
                 if let Some(metrics) = metrics {
                     metrics.written(took, writer.flushes() - flushes);
                 }
                 if took >= SLOW {
-                    warn!(?took, "slow flush: every answer waits for the disk");
+                    warn!(?took, "slow fsync: all responses wait for the disk");
                 }
-                written.map(Some)
+                // If the node has stopped, the next receive fails.
+                let _ = node.send(Message::Committed(position));
             }
-            Err(RecvTimeoutError::Timeout) if is_resting => continue,
+            Err(RecvTimeoutError::Timeout) if is_idle => {}
             Err(RecvTimeoutError::Timeout) => {
-                is_resting = true;
-                writer.rest().map(|()| None)
+                is_idle = true;
+                writer.rest()?;
             }
-            Err(RecvTimeoutError::Disconnected) => return,
-        };
-        let told = match written {
-            Ok(None) => continue,
-            Ok(Some(up_to)) => Inward::Written(up_to),
-            Err(error) => Inward::Failed(error),
-        };
-        let has_failed = matches!(told, Inward::Failed(_));
-        if done.send(told).is_err() || has_failed {
-            return;
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }
     }
 }

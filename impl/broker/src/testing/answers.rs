@@ -31,7 +31,8 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::connection::{Connection, Error};
 use super::{Server, ServerConfig, TestBroker};
-use crate::node::{Node, NodeConfig, OFFSETS_TOPIC, Unwatched};
+use crate::node::{Node, NodeConfig, Unwatched};
+use crate::state::topics::OFFSETS_TOPIC;
 
 pub(super) fn topic(name: &'static str) -> TopicName {
     TopicName(StrBytes::from_static_str(name))

@@ -29,7 +29,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::TestBroker;
 use super::answers::topic;
 use super::connection::{Connection, Error};
-use crate::node::OFFSETS_TOPIC;
+use crate::state::topics::OFFSETS_TOPIC;
 
 /// A connection to a broker with the topics `plain` and `compacted`.
 fn open(broker: &TestBroker) -> Result<Connection, Error> {

@@ -1,0 +1,147 @@
+//! ConsumerGroupHeartbeat (KIP-848).
+
+use std::sync::Arc;
+
+use fencepost::group::consumer::{ConsumerHeartbeat, HeartbeatAnswer};
+use fencepost::group::{Event, Response};
+use fencepost::records::consumer_group::TopicPartitions as Held;
+use fencepost::types::{GroupId, GroupInstanceId, MemberId, TopicName};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
+use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use kafka_protocol::protocol::StrBytes;
+use regex_lite::{Regex, RegexBuilder};
+use uuid::Uuid;
+
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::state::ids::IdGenerator;
+use crate::state::pending::Outcome;
+use crate::state::replicas::Replicas;
+
+/// The first version in which members generate their own IDs (KIP-1082).
+const MEMBER_ID_VERSION: i16 = 1;
+
+pub(super) fn handle(
+    mut cx: RequestContext<'_>,
+    replicas: &Replicas,
+    ids: &mut IdGenerator,
+) -> Handled {
+    let heartbeat = Box::new(from_wire(&cx, cx.decode()?, ids));
+    let rejected = |code, message: String| {
+        ConsumerGroupHeartbeatResponse::default()
+            .with_error_code(code)
+            .with_error_message(Some(message.into()))
+    };
+    let requested = heartbeat.topic_regex.as_deref().filter(|it| !it.is_empty());
+    if let Some(Err(error)) = requested.map(whole) {
+        return cx.respond(&rejected(
+            ResponseError::InvalidRegularExpression.code(),
+            error.to_string(),
+        ));
+    }
+    let id = heartbeat.group.clone();
+    let group = replicas.groups.coordinator_of(&id).consumer_group(&id);
+    let regexes = group
+        .into_iter()
+        .flat_map(|it| it.regexes())
+        .chain(requested)
+        .map(|source| {
+            let regex = whole(source).ok();
+            let names = replicas
+                .topics
+                .iter()
+                .filter(|(name, _)| regex.as_ref().is_some_and(|it| it.is_match(name)));
+            (
+                source.to_owned(),
+                Arc::new(names.map(|(name, _)| TopicName::new(name)).collect()),
+            )
+        })
+        .collect();
+    cx.submit_to_group(id.as_str(), |request, _| Event::ConsumerHeartbeat {
+        request,
+        heartbeat,
+        regexes,
+    });
+    cx.respond_to_one(move |outcome| match outcome {
+        Outcome::Group(Response::ConsumerHeartbeat(Ok(answer))) => success(answer),
+        Outcome::Group(Response::ConsumerHeartbeat(Err(error))) => {
+            rejected(error.code(), error.to_string())
+        }
+        other => rejected(other.code(), String::new()),
+    })
+}
+
+fn from_wire(
+    cx: &RequestContext<'_>,
+    request: ConsumerGroupHeartbeatRequest,
+    ids: &mut IdGenerator,
+) -> ConsumerHeartbeat {
+    let mut beat = ConsumerHeartbeat::new(
+        GroupId::new(&request.group_id),
+        MemberId::new(&request.member_id),
+        request.member_epoch,
+    );
+    if cx.version() < MEMBER_ID_VERSION {
+        beat.fresh_member_id = Some(ids.member_id(&cx.head.client_id));
+    }
+    let owned = |text: StrBytes| text.to_string();
+    beat.instance_id = request.instance_id.map(|id| GroupInstanceId::new(&id));
+    beat.rack_id = request.rack_id.map(owned);
+    beat.client_id.clone_from(&cx.head.client_id);
+    beat.client_host = cx.client_host();
+    beat.rebalance_timeout_ms = Some(request.rebalance_timeout_ms).filter(|it| *it != -1);
+    let names = request.subscribed_topic_names;
+    beat.topics = names.map(|names| names.iter().map(|it| TopicName::new(it)).collect());
+    beat.topic_regex = request.subscribed_topic_regex.map(owned);
+    beat.assignor = request.server_assignor.map(owned);
+    beat.owned = request.topic_partitions.map(|topics| {
+        let mut held = Held::new();
+        for topic in topics {
+            let partitions = held.entry(topic.topic_id.into_bytes()).or_default();
+            partitions.extend(topic.partitions);
+        }
+        held
+    });
+    beat
+}
+
+fn success(answer: HeartbeatAnswer) -> ConsumerGroupHeartbeatResponse {
+    let assignment = answer.assignment.map(|assignment| {
+        let topics = assignment.into_iter().map(|(topic, partitions)| {
+            TopicPartitions::default()
+                .with_topic_id(Uuid::from_bytes(topic))
+                .with_partitions(partitions.into_iter().collect())
+        });
+        Assignment::default().with_topic_partitions(topics.collect())
+    });
+    ConsumerGroupHeartbeatResponse::default()
+        .with_member_id(Some(text(answer.member_id.as_str())))
+        .with_member_epoch(answer.epoch)
+        .with_heartbeat_interval_ms(answer.heartbeat_interval_ms)
+        .with_assignment(assignment)
+}
+
+/// An expression matches whole names, as in Kafka.
+fn whole(expression: &str) -> Result<Regex, regex_lite::Error> {
+    const LARGEST: usize = 1 << 20;
+    let compiled = |it: &str| RegexBuilder::new(it).size_limit(LARGEST).build();
+    // By itself first: else `a)(b` would pass for one.
+    compiled(expression)?;
+    compiled(&format!("^(?:{expression})$"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expressions_match_whole_names() {
+        let matches = |expression, name| whole(expression).map(|it| it.is_match(name));
+        assert!(matches("a|ab", "ab").is_ok_and(|it| it));
+        assert!(matches("a.*", "ab").is_ok_and(|it| it));
+        assert!(matches("a", "ab").is_ok_and(|it| !it));
+        assert!(matches("a)(b", "ab").is_err());
+        assert!(matches("(a{1000}){1000}{1000}", "a").is_err(), "too large");
+    }
+}

@@ -1,0 +1,208 @@
+//! What a handler knows about its request, and how it submits operations to the state machines.
+
+use std::hash::Hash;
+use std::net::IpAddr;
+
+use bytes::{Bytes, BytesMut};
+use fencepost::coordinator::{self, Correlation, partition_for};
+use fencepost::group;
+use fencepost::types::{GroupId, RequestId, Timestamp, TopicPartition};
+use itertools::Itertools;
+use kafka_protocol::ResponseError;
+use kafka_protocol::protocol::{Decodable, Encodable};
+
+use crate::protocol::Head;
+use crate::protocol::rejection::RequestError;
+use crate::state::checks::Writes;
+use crate::state::fetches::Fetch;
+use crate::state::hooks::{Hooks, Rights};
+use crate::state::pending::{Body, Finish, Outcome, Pending, Waiter};
+use crate::state::queue::{Queue, Work};
+
+/// How often a request may name the same resource, where each mention is expensive.
+const MAX_REPEATS: usize = 8;
+
+/// The result of a handler.
+pub(crate) enum Response {
+    Ready(Bytes),
+    /// Built when each operation has its outcome.
+    Deferred(Vec<Option<Outcome>>, Finish),
+    Fetch(Fetch),
+}
+
+/// An error closes the connection.
+pub(super) type Handled = Result<Response, RequestError>;
+
+/// One request while its handler runs.
+pub(super) struct RequestContext<'a> {
+    pub(super) head: &'a Head,
+    pub(super) host: Option<IpAddr>,
+    /// Already checked against the schema and the size limits.
+    pub(super) body: Bytes,
+    /// The decoded and validated form of a Produce request.
+    pub(super) writes: Option<Writes>,
+    pub(super) now: Timestamp,
+    pub(super) hooks: &'a mut dyn Hooks,
+    pub(super) operations: Operations<'a>,
+}
+
+/// The operations that a request has submitted.
+pub(super) struct Operations<'a> {
+    request: u64,
+    offsets_partitions: i32,
+    pending: &'a mut Pending,
+    queue: &'a mut Queue,
+    outcomes: Vec<Option<Outcome>>,
+}
+
+impl<'a> Operations<'a> {
+    pub(super) fn new(
+        request: u64,
+        offsets_partitions: i32,
+        pending: &'a mut Pending,
+        queue: &'a mut Queue,
+    ) -> Self {
+        Self {
+            request,
+            offsets_partitions,
+            pending,
+            queue,
+            outcomes: Vec::new(),
+        }
+    }
+}
+
+impl RequestContext<'_> {
+    pub(super) fn version(&self) -> i16 {
+        self.head.version
+    }
+
+    pub(super) fn decode<R: Decodable>(&self) -> Result<R, RequestError> {
+        R::decode(&mut self.body.clone(), self.version())
+            .map_err(|error| RequestError::Malformed(error.to_string()))
+    }
+
+    pub(super) fn rights(&self) -> Rights {
+        self.hooks.rights()
+    }
+
+    /// The client's address in the form that Kafka stores for group members.
+    pub(super) fn client_host(&self) -> String {
+        self.host
+            .map_or_else(String::new, |host| format!("/{host}"))
+    }
+
+    /// Adds an operation whose outcome is already known.
+    pub(super) fn complete(&mut self, outcome: Outcome) {
+        self.operations.outcomes.push(Some(outcome));
+    }
+
+    pub(super) fn reject(&mut self, error: ResponseError) {
+        self.complete(Outcome::Rejected(error));
+    }
+
+    /// Adds an operation whose outcome arrives later under the returned token.
+    pub(super) fn defer(&mut self) -> u64 {
+        let Operations {
+            request,
+            pending,
+            outcomes,
+            ..
+        } = &mut self.operations;
+        outcomes.push(None);
+        pending.register(Waiter::Operation {
+            request: *request,
+            index: outcomes.len() - 1,
+        })
+    }
+
+    /// Adds an operation for a state machine. `at` is the partition that it concerns, if any.
+    pub(super) fn submit(
+        &mut self,
+        at: Option<&TopicPartition>,
+        work: impl FnOnce(RequestId) -> Work,
+    ) {
+        if let Some(error) = self.hooks.reject(self.head.api_key, at) {
+            return self.reject(error);
+        }
+        let token = self.defer();
+        self.notify(work(RequestId(token)));
+    }
+
+    pub(super) fn submit_to_coordinator(&mut self, request: coordinator::Request) {
+        self.submit(None, |id| {
+            coordinator::Input::Request(Correlation(id.0), request).into()
+        });
+    }
+
+    pub(super) fn submit_to_group(
+        &mut self,
+        group: &str,
+        event: impl FnOnce(RequestId, GroupId) -> group::Event,
+    ) {
+        let partition = self.group_partition(group);
+        self.submit(None, |id| {
+            Work::Group(partition, event(id, GroupId::new(group)))
+        });
+    }
+
+    /// The partition of `__consumer_offsets` that holds a group.
+    pub(super) fn group_partition(&self, group: &str) -> i32 {
+        partition_for(group, self.operations.offsets_partitions)
+    }
+
+    /// Queues an input that has no outcome.
+    pub(super) fn notify(&mut self, work: impl Into<Work>) {
+        self.operations.queue.push(work);
+    }
+
+    pub(super) fn respond(self, response: &impl Encodable) -> Handled {
+        encode(self.version(), response).map(Response::Ready)
+    }
+
+    /// Responds when all operations are complete.
+    pub(super) fn respond_to_all<R: Encodable>(
+        self,
+        build: impl FnOnce(Vec<Outcome>) -> R + Send + 'static,
+    ) -> Handled {
+        let version = self.version();
+        self.respond_encoded(move |outcomes| encode(version, &build(outcomes)).map(Some))
+    }
+
+    /// Responds when the request's only operation is complete.
+    pub(super) fn respond_to_one<R: Encodable>(
+        self,
+        build: impl FnOnce(Outcome) -> R + Send + 'static,
+    ) -> Handled {
+        self.respond_to_all(|mut outcomes| build(outcomes.swap_remove(0)))
+    }
+
+    pub(super) fn respond_encoded(
+        self,
+        build: impl FnOnce(Vec<Outcome>) -> Body + Send + 'static,
+    ) -> Handled {
+        Ok(Response::Deferred(
+            self.operations.outcomes,
+            Box::new(build),
+        ))
+    }
+}
+
+pub(super) fn encode(version: i16, response: &impl Encodable) -> Result<Bytes, RequestError> {
+    // Growing the buffer would copy the records of a fetch several times.
+    let encoded = response.compute_size(version).and_then(|size| {
+        let mut out = BytesMut::with_capacity(size);
+        response.encode(&mut out, version).map(|()| out.freeze())
+    });
+    encoded.map_err(|error| RequestError::Unencodable(error.to_string()))
+}
+
+/// Rejects a request that repeats a resource too often. Its response then stays proportional to the broker's state.
+pub(super) fn limit_repeats<K: Eq + Hash>(
+    resources: impl IntoIterator<Item = K>,
+) -> Result<(), RequestError> {
+    match resources.into_iter().counts().into_values().max() > Some(MAX_REPEATS) {
+        true => Err(RequestError::Limit(MAX_REPEATS, "mentions of one resource")),
+        false => Ok(()),
+    }
+}

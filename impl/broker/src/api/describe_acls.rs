@@ -1,0 +1,14 @@
+//! DescribeAcls, as Kafka serves it without an authorizer.
+
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::DescribeAclsResponse;
+
+use super::context::{Handled, RequestContext};
+
+pub(super) fn handle(cx: RequestContext<'_>) -> Handled {
+    cx.respond(
+        &DescribeAclsResponse::default()
+            .with_error_code(ResponseError::SecurityDisabled.code())
+            .with_error_message(Some("No Authorizer is configured on the broker".into())),
+    )
+}

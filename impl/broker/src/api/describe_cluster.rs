@@ -1,0 +1,40 @@
+//! DescribeCluster (KIP-700).
+
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
+use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
+
+use super::authorized_operations::CLUSTER_OPERATIONS;
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::state::config::NodeConfig;
+use crate::state::controller::{BROKER_ID, Controller};
+
+/// The endpoint type of brokers, as opposed to controllers (KIP-919).
+const BROKERS: i8 = 1;
+
+pub(super) fn handle(
+    cx: RequestContext<'_>,
+    config: &NodeConfig,
+    controller: &Controller,
+) -> Handled {
+    let request: DescribeClusterRequest = cx.decode()?;
+    let mut response = DescribeClusterResponse::default();
+    if request.endpoint_type != BROKERS {
+        return cx.respond(&response.with_error_code(ResponseError::MismatchedEndpointType.code()));
+    }
+    if request.include_cluster_authorized_operations {
+        response.cluster_authorized_operations = CLUSTER_OPERATIONS;
+    }
+    let (host, port) = &config.advertised;
+    let broker = DescribeClusterBroker::default()
+        .with_broker_id(BROKER_ID.into())
+        .with_host(text(host))
+        .with_port(i32::from(*port));
+    cx.respond(
+        &response
+            .with_cluster_id(controller.cluster_id().into())
+            .with_controller_id(BROKER_ID.into())
+            .with_brokers(vec![broker]),
+    )
+}

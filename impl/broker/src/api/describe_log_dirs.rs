@@ -1,0 +1,65 @@
+//! DescribeLogDirs (KIP-113).
+
+use fencepost::types::{Offset, TopicPartition};
+use itertools::Itertools;
+use kafka_protocol::messages::describe_log_dirs_response::{
+    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
+use kafka_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+
+use super::context::{Handled, RequestContext, limit_repeats};
+use super::convert::{TopicIndexes, text, topic_partitions};
+use crate::state::replicas::Replicas;
+use crate::state::store::Store;
+
+pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store) -> Handled {
+    let request: DescribeLogDirsRequest = cx.decode()?;
+    let requested: TopicIndexes = match request.topics {
+        Some(topics) => topics
+            .into_iter()
+            .map(|it| (it.topic, it.partitions))
+            .collect(),
+        None => replicas
+            .topics
+            .iter()
+            .map(|(name, topic)| (text(name).into(), (0..topic.partition_count()).collect()))
+            .collect(),
+    };
+    limit_repeats(topic_partitions(&requested))?;
+    // As in Kafka, unknown partitions are omitted.
+    let topics = requested.into_iter().filter_map(|(name, indexes)| {
+        let partitions = indexes
+            .into_iter()
+            .filter_map(|index| describe(replicas, store, &TopicPartition::new(&name, index)))
+            .collect_vec();
+        (!partitions.is_empty()).then(|| {
+            DescribeLogDirsTopic::default()
+                .with_name(name)
+                .with_partitions(partitions)
+        })
+    });
+    let directory = store
+        .reader()
+        .map_or_else(|| "memory".to_owned(), |it| it.directory());
+    let result = DescribeLogDirsResult::default()
+        .with_log_dir(directory.into())
+        .with_topics(topics.collect());
+    cx.respond(&DescribeLogDirsResponse::default().with_results(vec![result]))
+}
+
+/// The size includes batches that are only in the journal so far.
+fn describe(
+    replicas: &Replicas,
+    store: &Store,
+    at: &TopicPartition,
+) -> Option<DescribeLogDirsPartition> {
+    let (log, id) = (replicas.get(at)?.log(), replicas.topics.partition_id(at)?);
+    let (stored, end) = store.reader().map_or((0, Offset::ZERO), |it| it.stored(id));
+    let newer = log.batches_from(end).filter(|it| it.base_offset() >= end);
+    let size = stored + newer.map(|it| it.bytes().len() as u64).sum::<u64>();
+    Some(
+        DescribeLogDirsPartition::default()
+            .with_partition_index(at.partition)
+            .with_partition_size(i64::try_from(size).unwrap_or(i64::MAX)),
+    )
+}

@@ -1,0 +1,53 @@
+//! FindCoordinator. This broker coordinates every group and every transaction.
+
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::find_coordinator_response::Coordinator;
+use kafka_protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
+
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::state::config::NodeConfig;
+use crate::state::controller::BROKER_ID;
+
+/// The first version that batches keys (KIP-699).
+const BATCHED_VERSION: i16 = 4;
+const GROUP: i8 = 0;
+const TRANSACTION: i8 = 1;
+
+pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
+    let request: FindCoordinatorRequest = cx.decode()?;
+    let error = cx
+        .hooks
+        .reject(cx.head.api_key, None)
+        .or(match request.key_type {
+            TRANSACTION if cx.hooks.is_coordinator_away() => {
+                Some(ResponseError::CoordinatorNotAvailable)
+            }
+            GROUP | TRANSACTION => None,
+            _ => Some(ResponseError::InvalidRequest),
+        });
+    let (host, port) = &config.advertised;
+    let (code, node_id, host, port) = match error {
+        None => (0, BROKER_ID, text(host), i32::from(*port)),
+        Some(error) => (error.code(), -1, text(""), -1),
+    };
+    let response = FindCoordinatorResponse::default();
+    if cx.version() < BATCHED_VERSION {
+        return cx.respond(
+            &response
+                .with_error_code(code)
+                .with_node_id(node_id.into())
+                .with_host(host)
+                .with_port(port),
+        );
+    }
+    let coordinators = request.coordinator_keys.into_iter().map(|key| {
+        Coordinator::default()
+            .with_key(key)
+            .with_error_code(code)
+            .with_node_id(node_id.into())
+            .with_host(host.clone())
+            .with_port(port)
+    });
+    cx.respond(&response.with_coordinators(coordinators.collect()))
+}

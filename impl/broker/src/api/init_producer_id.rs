@@ -1,0 +1,80 @@
+//! InitProducerId (KIP-98, KIP-360, KIP-939).
+
+use bytes::{BufMut, Bytes, BytesMut};
+use fencepost::coordinator::{Answer, InitProducerId, InitializedProducer, Request};
+use fencepost::types::{ProducerEpoch, ProducerId, TransactionalId};
+use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
+use kafka_protocol::protocol::StrBytes;
+
+use super::context::{Handled, RequestContext, encode};
+use crate::protocol::producer::on_wire;
+use crate::protocol::{Reader, WireError, malformed};
+use crate::state::pending::Outcome;
+
+/// The version that adds two-phase commit. The codec crate does not support it.
+const TWO_PHASE_VERSION: i16 = 6;
+
+pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
+    let version = cx.version();
+    let request = match version {
+        TWO_PHASE_VERSION => decode_two_phase(Reader::new(cx.body.clone()))?,
+        _ => cx.decode()?,
+    };
+    cx.submit_to_coordinator(Request::InitProducerId(InitProducerId {
+        version,
+        transactional_id: request.transactional_id.map(|id| TransactionalId::new(&id)),
+        transaction_timeout_ms: request.transaction_timeout_ms,
+        expected_producer_id: ProducerId::from_wire(request.producer_id.0),
+        expected_producer_epoch: ProducerEpoch::from_wire(request.producer_epoch),
+        enable_2pc: request.enable_2_pc,
+        keep_prepared_txn: request.keep_prepared_txn,
+        authorization: cx.rights().all,
+        two_phase_commit_authorization: cx.rights().two_phase,
+    }));
+    cx.respond_encoded(move |outcomes| {
+        let code = outcomes[0].code();
+        let initialized = match outcomes[0] {
+            Outcome::Coordinator(Answer::InitProducerId(result)) => result.ok(),
+            _ => None,
+        };
+        if version == TWO_PHASE_VERSION {
+            return Ok(Some(encode_two_phase(code, initialized)));
+        }
+        let mut response = InitProducerIdResponse::default().with_error_code(code);
+        (response.producer_id, response.producer_epoch) =
+            on_wire(initialized.map(|it| it.producer));
+        encode(version, &response).map(Some)
+    })
+}
+
+fn decode_two_phase(mut reader: Reader) -> Result<InitProducerIdRequest, WireError> {
+    let mut request = InitProducerIdRequest::default().with_transactional_id(None);
+    if let Some(length) = reader.unsigned_varint()?.checked_sub(1) {
+        let id = StrBytes::from_utf8(reader.take(length as usize)?)
+            .map_err(|_| malformed("the transactional ID is not valid UTF-8"))?;
+        request.transactional_id = Some(id.into());
+    }
+    Ok(request
+        .with_transaction_timeout_ms(reader.i32()?)
+        .with_producer_id(reader.i64()?.into())
+        .with_producer_epoch(reader.i16()?)
+        .with_enable_2_pc(reader.i8()? != 0)
+        .with_keep_prepared_txn(reader.i8()? != 0))
+}
+
+fn encode_two_phase(code: i16, initialized: Option<InitializedProducer>) -> Bytes {
+    let (throttle_time_ms, tagged_fields) = (0, 0);
+    let mut out = BytesMut::new();
+    out.put_i32(throttle_time_ms);
+    out.put_i16(code);
+    for producer in [
+        initialized.map(|it| it.producer),
+        initialized.and_then(|it| it.ongoing),
+    ] {
+        let (id, epoch) = on_wire(producer);
+        out.put_i64(id.0);
+        out.put_i16(epoch);
+    }
+    out.put_u8(tagged_fields);
+    out.freeze()
+}

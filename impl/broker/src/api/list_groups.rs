@@ -1,0 +1,43 @@
+//! ListGroups (KIP-518, KIP-848).
+
+use std::collections::HashSet;
+
+use fencepost::types::GroupId;
+use kafka_protocol::messages::list_groups_response::ListedGroup;
+use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
+
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::state::replicas::Groups;
+
+pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
+    let request: ListGroupsRequest = cx.decode()?;
+    let [states, types] = [&request.states_filter, &request.types_filter].map(|filter| {
+        let filter: HashSet<String> = filter.iter().map(|it| it.to_ascii_lowercase()).collect();
+        move |value: &str| filter.is_empty() || filter.contains(&value.to_ascii_lowercase())
+    });
+    let mut response = ListGroupsResponse::default();
+    let mut list = |id: &GroupId, group_type, protocol_type: &str, state| {
+        if states(state) && types(group_type) {
+            response.groups.push(
+                ListedGroup::default()
+                    .with_group_id(text(id.as_str()).into())
+                    .with_protocol_type(text(protocol_type))
+                    .with_group_state(text(state))
+                    .with_group_type(text(group_type)),
+            );
+        }
+    };
+    for coordinator in groups.iter() {
+        match coordinator.list_groups() {
+            Ok(classic) => classic
+                .iter()
+                .for_each(|it| list(&it.group, "classic", &it.protocol_type, it.phase.name())),
+            Err(error) => response.error_code = error.code(),
+        }
+        for (id, state) in coordinator.consumer_groups().unwrap_or_default() {
+            list(&id, "consumer", "consumer", state.name());
+        }
+    }
+    cx.respond(&response)
+}

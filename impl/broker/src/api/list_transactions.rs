@@ -1,0 +1,62 @@
+//! ListTransactions (KIP-664, KIP-994).
+
+use fencepost::coordinator::{Answer, ListTransactions, Request, TransactionState as State};
+use fencepost::types::ProducerId;
+use itertools::Itertools;
+use kafka_protocol::messages::list_transactions_response::TransactionState;
+use kafka_protocol::messages::{ListTransactionsRequest, ListTransactionsResponse};
+use kafka_protocol::protocol::StrBytes;
+
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::state::pending::Outcome;
+
+const STATES: [State; 8] = [
+    State::Empty,
+    State::Ongoing,
+    State::PrepareCommit,
+    State::PrepareAbort,
+    State::CompleteCommit,
+    State::CompleteAbort,
+    State::Dead,
+    State::PrepareEpochFence,
+];
+
+pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
+    let request: ListTransactionsRequest = cx.decode()?;
+    let (states, ids) = (&request.state_filters, &request.producer_id_filters);
+    let parse = |name: &StrBytes| {
+        STATES
+            .into_iter()
+            .find(|state| state.name() == name.as_str())
+    };
+    let unknown = states
+        .iter()
+        .filter(|name| parse(name).is_none())
+        .cloned()
+        .collect();
+    cx.submit_to_coordinator(Request::ListTransactions(ListTransactions {
+        states: (!states.is_empty()).then(|| states.iter().filter_map(parse).unique().collect()),
+        producer_ids: (!ids.is_empty()).then(|| {
+            ids.iter()
+                .filter_map(|id| ProducerId::from_wire(id.0))
+                .collect()
+        }),
+        longer_than_ms: (request.duration_filter >= 0).then_some(request.duration_filter),
+    }));
+    cx.respond_to_one(|outcome| {
+        let response = ListTransactionsResponse::default()
+            .with_error_code(outcome.code())
+            .with_unknown_state_filters(unknown);
+        let Outcome::Coordinator(Answer::ListTransactions(Ok(listed))) = outcome else {
+            return response;
+        };
+        let states = listed.iter().map(|it| {
+            TransactionState::default()
+                .with_transactional_id(text(it.transactional_id.as_str()).into())
+                .with_producer_id(it.producer_id.get().into())
+                .with_transaction_state(text(it.state.name()))
+        });
+        response.with_transaction_states(states.collect())
+    })
+}

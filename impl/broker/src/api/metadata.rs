@@ -1,0 +1,127 @@
+//! Metadata, including automatic topic creation. This broker leads every partition.
+
+use fencepost_storage::Config;
+use itertools::Itertools;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::metadata_response::{
+    MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+};
+use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
+
+use super::authorized_operations::{CLUSTER_OPERATIONS, TOPIC_OPERATIONS};
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::state::controller::{BROKER_ID, Controller};
+use crate::state::topic_admin::TopicAdmin;
+use crate::state::topics::{Topics, is_internal};
+
+/// The most topics that one request creates. Clients retry for the rest.
+const MAX_AUTO_CREATED: usize = 10_000;
+
+pub(super) fn handle(
+    cx: RequestContext<'_>,
+    mut admin: TopicAdmin<'_>,
+    controller: &Controller,
+) -> Handled {
+    let (request, version): (MetadataRequest, _) = (cx.decode()?, cx.version());
+    let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
+    let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
+    // Version 0 cannot encode null, so there an empty list means all topics.
+    let mut topics = match request
+        .topics
+        .filter(|topics| version > 0 || !topics.is_empty())
+    {
+        None => admin
+            .topics
+            .iter()
+            .filter_map(|(name, _)| describe(admin.topics, name))
+            .collect_vec(),
+        // An ID takes precedence over the name beside it.
+        Some(topics) => topics
+            .iter()
+            .unique_by(|it| {
+                (
+                    it.topic_id,
+                    it.name.as_ref().filter(|_| it.topic_id.is_nil()),
+                )
+            })
+            .map(|it| {
+                find_or_create(&mut admin, it, &mut creations_left)
+                    .unwrap_or_else(|error| rejected(it, error))
+            })
+            .collect(),
+    };
+    if request.include_topic_authorized_operations {
+        for topic in topics.iter_mut().filter(|it| it.error_code == 0) {
+            topic.topic_authorized_operations = TOPIC_OPERATIONS;
+        }
+    }
+    let (host, port) = &admin.config.advertised;
+    let broker = MetadataResponseBroker::default()
+        .with_node_id(BROKER_ID.into())
+        .with_host(text(host))
+        .with_port(i32::from(*port));
+    let mut response = MetadataResponse::default()
+        .with_brokers(vec![broker])
+        .with_cluster_id(Some(controller.cluster_id().into()))
+        .with_controller_id(BROKER_ID.into())
+        .with_topics(topics);
+    if request.include_cluster_authorized_operations {
+        response.cluster_authorized_operations = CLUSTER_OPERATIONS;
+    }
+    cx.respond(&response)
+}
+
+fn find_or_create(
+    admin: &mut TopicAdmin<'_>,
+    requested: &MetadataRequestTopic,
+    creations_left: &mut usize,
+) -> Result<MetadataResponseTopic, ResponseError> {
+    let Some(name) = requested
+        .name
+        .as_ref()
+        .filter(|_| requested.topic_id.is_nil())
+    else {
+        let name = admin.topics.name(requested.topic_id);
+        return name
+            .and_then(|name| describe(admin.topics, name))
+            .ok_or(ResponseError::UnknownTopicId);
+    };
+    if admin.topics.topic(name).is_none() {
+        admin.check_name(name).map_err(|it| it.error)?;
+        if *creations_left > 0 {
+            *creations_left -= 1;
+            admin
+                .create(name, admin.config.default_partitions, Config::new())
+                .map_err(|it| it.error)?;
+        }
+    }
+    describe(admin.topics, name).ok_or(ResponseError::UnknownTopicOrPartition)
+}
+
+fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataResponseTopic {
+    MetadataResponseTopic::default()
+        .with_name(requested.name.clone())
+        .with_topic_id(requested.topic_id)
+        .with_error_code(error.code())
+}
+
+fn describe(topics: &Topics, name: &str) -> Option<MetadataResponseTopic> {
+    let topic = topics.topic(name)?;
+    let partitions = (0..topic.partition_count()).map(|index| {
+        MetadataResponsePartition::default()
+            .with_partition_index(index)
+            .with_leader_id(BROKER_ID.into())
+            .with_leader_epoch(topics.leader_epoch.get())
+            .with_replica_nodes(vec![BROKER_ID.into()])
+            .with_isr_nodes(vec![BROKER_ID.into()])
+    });
+    Some(
+        MetadataResponseTopic::default()
+            .with_name(Some(text(name).into()))
+            .with_topic_id(topic.id)
+            .with_is_internal(is_internal(name))
+            .with_partitions(partitions.collect()),
+    )
+}

@@ -1,0 +1,206 @@
+//! Request handlers, one file for each Kafka API.
+//!
+//! A handler decodes its request, submits operations to the state machines, and builds the response from their outcomes. Its
+//! parameters are the parts of the node that it may use.
+
+mod add_offsets_to_txn;
+mod add_partitions_to_txn;
+mod alter_configs;
+mod api_versions;
+mod authorized_operations;
+mod consumer_group_describe;
+mod consumer_group_heartbeat;
+mod context;
+mod convert;
+mod create_partitions;
+mod create_topics;
+mod delete_groups;
+mod delete_records;
+mod delete_topics;
+mod describe_acls;
+mod describe_cluster;
+mod describe_configs;
+mod describe_groups;
+mod describe_log_dirs;
+mod describe_producers;
+mod describe_transactions;
+mod elect_leaders;
+mod end_txn;
+pub(crate) mod fetch;
+mod find_coordinator;
+mod heartbeat;
+mod incremental_alter_configs;
+mod init_producer_id;
+mod join_group;
+mod leave_group;
+mod list_groups;
+mod list_offsets;
+mod list_partition_reassignments;
+mod list_transactions;
+mod metadata;
+mod offset_commit;
+mod offset_delete;
+mod offset_fetch;
+mod offset_for_leader_epoch;
+mod produce;
+mod sasl_handshake;
+mod sync_group;
+mod txn_offset_commit;
+mod update_features;
+mod write_txn_markers;
+
+pub(crate) use context::Response;
+use kafka_protocol::messages::ApiKey;
+
+use crate::protocol::apis::Api;
+use crate::protocol::rejection::RequestError;
+use crate::protocol::split;
+use crate::state::State;
+use crate::state::checks::Request;
+use crate::state::config::NodeConfig;
+use crate::state::connections::ConnectionId;
+use crate::state::controller::Controller;
+use crate::state::hooks::Hooks;
+use crate::state::ids::IdGenerator;
+use crate::state::jobs::Job;
+use crate::state::pending::Origin;
+use crate::state::replicas::Replicas;
+use crate::state::store::Store;
+use crate::state::topic_admin::TopicAdmin;
+use context::{Handled, Operations, RequestContext};
+
+/// Checks a request and runs its handler. `number` identifies the request until it has a response.
+pub(crate) fn handle(
+    state: &mut State,
+    hooks: &mut dyn Hooks,
+    connection: ConnectionId,
+    number: u64,
+    request: Request,
+) -> Result<(Origin, Response), RequestError> {
+    let (head, body) = split(request.frame.clone())?;
+    let api = Api::find(head.api_key, head.version);
+    let response = match api {
+        Some(api) => {
+            if request.writes.is_none() {
+                api.check(head.version, &body)?;
+            }
+            let offsets_partitions = state.replicas.groups.partition_count();
+            let cx = RequestContext {
+                head: &head,
+                host: state.connections.host(connection),
+                body,
+                writes: request.writes,
+                now: state.timers.now(),
+                hooks,
+                operations: Operations::new(
+                    number,
+                    offsets_partitions,
+                    &mut state.pending,
+                    &mut state.queue,
+                ),
+            };
+            let parts = Parts {
+                config: &mut state.config,
+                controller: &mut state.controller,
+                ids: &mut state.ids,
+                jobs: &mut state.jobs,
+                replicas: &mut state.replicas,
+                store: &mut state.store,
+            };
+            dispatch(api.key, cx, parts)?
+        }
+        None if head.api_key == ApiKey::ApiVersions as i16 => {
+            Response::Ready(api_versions::unsupported_version()?)
+        }
+        None => return Err(RequestError::Unsupported),
+    };
+    let origin = Origin {
+        connection,
+        exchange: state.watch.asked(&head, request.frame),
+        head,
+        awaits_commit: api.is_some_and(Api::awaits_commit),
+    };
+    Ok((origin, response))
+}
+
+/// The parts of the node that handlers can borrow.
+struct Parts<'a> {
+    config: &'a mut NodeConfig,
+    controller: &'a mut Controller,
+    ids: &'a mut IdGenerator,
+    jobs: &'a mut Vec<Job>,
+    replicas: &'a mut Replicas,
+    store: &'a mut Store,
+}
+
+fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
+    let Parts {
+        config,
+        controller,
+        ids,
+        jobs,
+        replicas,
+        store,
+    } = parts;
+    match key {
+        ApiKey::Produce => produce::handle(cx, &replicas.topics, store),
+        ApiKey::Fetch => fetch::handle(cx, &replicas.topics),
+        ApiKey::ListOffsets => list_offsets::handle(cx, replicas, store, jobs),
+        ApiKey::Metadata => metadata::handle(
+            cx,
+            TopicAdmin::new(config, replicas, store, ids),
+            controller,
+        ),
+        ApiKey::OffsetCommit => offset_commit::handle(cx, &replicas.groups),
+        ApiKey::OffsetFetch => offset_fetch::handle(cx, &replicas.groups),
+        ApiKey::FindCoordinator => find_coordinator::handle(cx, config),
+        ApiKey::JoinGroup => join_group::handle(cx, config, &replicas.groups, ids),
+        ApiKey::Heartbeat => heartbeat::handle(cx),
+        ApiKey::LeaveGroup => leave_group::handle(cx),
+        ApiKey::SyncGroup => sync_group::handle(cx, &replicas.groups),
+        ApiKey::DescribeGroups => describe_groups::handle(cx, &replicas.groups),
+        ApiKey::ListGroups => list_groups::handle(cx, &replicas.groups),
+        ApiKey::SaslHandshake => sasl_handshake::handle(cx),
+        ApiKey::ApiVersions => api_versions::handle(cx, config, controller, &replicas.topics),
+        ApiKey::CreateTopics => {
+            create_topics::handle(cx, TopicAdmin::new(config, replicas, store, ids))
+        }
+        ApiKey::DeleteTopics => {
+            delete_topics::handle(cx, TopicAdmin::new(config, replicas, store, ids))
+        }
+        ApiKey::DeleteRecords => {
+            delete_records::handle(cx, TopicAdmin::new(config, replicas, store, ids))
+        }
+        ApiKey::InitProducerId => init_producer_id::handle(cx),
+        ApiKey::OffsetForLeaderEpoch => offset_for_leader_epoch::handle(cx, replicas),
+        ApiKey::AddPartitionsToTxn => add_partitions_to_txn::handle(cx, replicas),
+        ApiKey::AddOffsetsToTxn => add_offsets_to_txn::handle(cx),
+        ApiKey::EndTxn => end_txn::handle(cx),
+        ApiKey::WriteTxnMarkers => write_txn_markers::handle(cx, replicas),
+        ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx),
+        ApiKey::DescribeAcls => describe_acls::handle(cx),
+        ApiKey::DescribeConfigs => describe_configs::handle(cx, config, &replicas.topics),
+        ApiKey::AlterConfigs => {
+            alter_configs::handle(cx, TopicAdmin::new(config, replicas, store, ids))
+        }
+        ApiKey::DescribeLogDirs => describe_log_dirs::handle(cx, replicas, store),
+        ApiKey::CreatePartitions => {
+            create_partitions::handle(cx, TopicAdmin::new(config, replicas, store, ids))
+        }
+        ApiKey::DeleteGroups => delete_groups::handle(cx),
+        ApiKey::ElectLeaders => elect_leaders::handle(cx, replicas),
+        ApiKey::IncrementalAlterConfigs => {
+            incremental_alter_configs::handle(cx, TopicAdmin::new(config, replicas, store, ids))
+        }
+        ApiKey::ListPartitionReassignments => list_partition_reassignments::handle(cx),
+        ApiKey::OffsetDelete => offset_delete::handle(cx, replicas),
+        ApiKey::UpdateFeatures => update_features::handle(cx, config, controller, store),
+        ApiKey::DescribeCluster => describe_cluster::handle(cx, config, controller),
+        ApiKey::DescribeProducers => describe_producers::handle(cx, replicas),
+        ApiKey::DescribeTransactions => describe_transactions::handle(cx),
+        ApiKey::ListTransactions => list_transactions::handle(cx),
+        ApiKey::ConsumerGroupHeartbeat => consumer_group_heartbeat::handle(cx, replicas, ids),
+        ApiKey::ConsumerGroupDescribe => consumer_group_describe::handle(cx, &replicas.groups),
+        _ => Err(RequestError::Unsupported),
+    }
+}

@@ -1,0 +1,86 @@
+//! OffsetCommit.
+
+use fencepost::group::{Event, OffsetCommit, Status};
+use fencepost::types::{GroupId, TopicPartition};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::offset_commit_response::{
+    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
+use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
+
+use super::context::{Handled, RequestContext};
+use super::convert::{codes_by_topic, member_identity, offset_to_commit};
+use crate::state::replicas::Groups;
+
+/// The first version with member epochs (KIP-848) and GROUP_ID_NOT_FOUND.
+const MEMBER_EPOCH_VERSION: i16 = 9;
+
+pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
+    let (request, version): (OffsetCommitRequest, _) = (cx.decode()?, cx.version());
+    let (mut topics, mut offsets) = (Vec::new(), Vec::new());
+    for topic in request.topics {
+        offsets.extend(topic.partitions.iter().map(|it| {
+            offset_to_commit(
+                TopicPartition::new(&topic.name, it.partition_index),
+                it.committed_offset,
+                it.committed_leader_epoch,
+                it.committed_metadata.as_deref(),
+            )
+        }));
+        topics.push((
+            topic.name,
+            topic
+                .partitions
+                .iter()
+                .map(|it| it.partition_index)
+                .collect(),
+        ));
+    }
+    let member = member_identity(
+        request.generation_id_or_member_epoch,
+        &request.member_id,
+        request.group_instance_id.as_deref(),
+    );
+    let group = GroupId::new(&request.group_id);
+    let coordinator = groups.coordinator_of(&group);
+    let consumer = coordinator
+        .consumer_group(&group)
+        .and_then(|it| it.member(&member.member_id));
+    let has_epoch = consumer.is_some_and(|it| !it.speaks_classic());
+    let is_unknown = coordinator.status() == Status::Serving
+        && !group.as_str().is_empty()
+        && !coordinator.has_group(&group);
+    if version < MEMBER_EPOCH_VERSION && has_epoch {
+        cx.reject(ResponseError::UnsupportedVersion);
+    } else if version >= MEMBER_EPOCH_VERSION && member.generation.is_some() && is_unknown {
+        cx.reject(ResponseError::GroupIdNotFound);
+    } else {
+        let retention_ms = Some(request.retention_time_ms).filter(|it| *it >= 0);
+        cx.submit_to_group(&request.group_id, |request, group| Event::OffsetCommit {
+            commit: OffsetCommit {
+                request,
+                group,
+                member,
+                offsets,
+            },
+            retention_ms,
+        });
+    }
+    let partition = move |index, mut code| {
+        if has_epoch && code == ResponseError::IllegalGeneration.code() {
+            code = ResponseError::StaleMemberEpoch.code();
+        }
+        OffsetCommitResponsePartition::default()
+            .with_partition_index(index)
+            .with_error_code(code)
+    };
+    let topic = |name, partitions| {
+        OffsetCommitResponseTopic::default()
+            .with_name(name)
+            .with_partitions(partitions)
+    };
+    cx.respond_to_one(move |outcome| {
+        OffsetCommitResponse::default()
+            .with_topics(codes_by_topic(topics, &outcome, partition, topic))
+    })
+}

@@ -1,0 +1,59 @@
+//! OffsetForLeaderEpoch, by which consumers detect log truncation after a leader change (KIP-320).
+
+use fencepost::types::{Offset, TopicPartition};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
+use kafka_protocol::messages::offset_for_leader_epoch_response::{
+    EpochEndOffset, OffsetForLeaderTopicResult,
+};
+use kafka_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
+
+use super::context::{Handled, RequestContext};
+use crate::state::replicas::Replicas;
+
+pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
+    let request: OffsetForLeaderEpochRequest = cx.decode()?;
+    let topics = request.topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|it| {
+            let result = EpochEndOffset::default()
+                .with_partition(it.partition)
+                .with_leader_epoch(-1)
+                .with_end_offset(-1);
+            match end_offset(
+                replicas,
+                &TopicPartition::new(&topic.topic, it.partition),
+                it,
+            ) {
+                Ok(Some(end)) => result
+                    .with_leader_epoch(it.leader_epoch)
+                    .with_end_offset(end.get()),
+                Ok(None) => result,
+                Err(error) => result.with_error_code(error.code()),
+            }
+        });
+        OffsetForLeaderTopicResult::default()
+            .with_partitions(partitions.collect())
+            .with_topic(topic.topic)
+    });
+    cx.respond(&OffsetForLeaderEpochResponse::default().with_topics(topics.collect()))
+}
+
+fn end_offset(
+    replicas: &Replicas,
+    at: &TopicPartition,
+    requested: &OffsetForLeaderPartition,
+) -> Result<Option<Offset>, ResponseError> {
+    replicas
+        .topics
+        .check_leader_epoch(requested.current_leader_epoch)?;
+    let replica = replicas
+        .get(at)
+        .ok_or(ResponseError::UnknownTopicOrPartition)?;
+    let current = replicas.topics.leader_epoch.get();
+    Ok(match requested.leader_epoch {
+        epoch if epoch == current => Some(replica.log().end_offset()),
+        // Only this broker has led, and it truncates nothing that a consumer has seen, so one bound serves all earlier epochs.
+        epoch if (0..current).contains(&epoch) => replicas.topics.epoch_start(at),
+        _ => None,
+    })
+}

@@ -1,0 +1,178 @@
+//! Produce. Its records are validated before the request reaches the node, in `state::checks`.
+
+use fencepost::error_code::ErrorCode;
+use fencepost::partition::{Acks, CheckedRecords, Event, ProduceBatch, TransactionSupport};
+use fencepost::types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition, TransactionalId};
+use itertools::Itertools;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::ProduceResponse;
+use kafka_protocol::messages::produce_response::{
+    BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
+};
+
+use super::context::{Handled, RequestContext};
+use crate::protocol::rejection::RequestError;
+use crate::state::checks::RejectedBatch;
+use crate::state::pending::Outcome;
+use crate::state::queue::Work;
+use crate::state::store::Store;
+use crate::state::topics::{Topics, is_internal};
+
+/// A batch that may go to its partition.
+struct Admitted {
+    at: TopicPartition,
+    acks: Acks,
+    records: CheckedRecords,
+}
+
+pub(super) fn handle(mut cx: RequestContext<'_>, topics: &Topics, store: &mut Store) -> Handled {
+    let writes = cx
+        .writes
+        .take()
+        .ok_or_else(|| RequestError::Malformed("the body cannot be decoded".to_owned()))?;
+    let (request, mut checked) = (writes.request, writes.records.into_iter());
+    store.check_health();
+    let (mut batches, mut layout) = (Vec::new(), Vec::new());
+    for topic in request.topic_data {
+        let name = topics.resolve(&topic.name, topic.topic_id);
+        let indexes = topic.partition_data.iter().map(|it| it.index).collect_vec();
+        for (index, checked) in indexes.iter().zip(&mut checked) {
+            let at = name.map(|name| TopicPartition::new(name, *index));
+            batches.push(admit(at, request.acks, checked, topics, store));
+        }
+        layout.push((topic.name, topic.topic_id, indexes));
+    }
+    // Kafka verifies one transaction per request, and rejects all of it if the batches belong to several producers.
+    if !batches
+        .iter()
+        .flatten()
+        .filter_map(transactional_producer)
+        .all_equal()
+    {
+        batches.fill_with(|| Err(ResponseError::InvalidProducerIdMapping.into()));
+    }
+
+    let transactional_id = request.transactional_id.map(|id| TransactionalId::new(&id));
+    let support = TransactionSupport::of_produce(cx.version());
+    let rejections = batches.into_iter().map(|batch| match batch {
+        Ok(Admitted { at, acks, records }) => {
+            cx.submit(Some(&at), |id| {
+                Work::Partition(
+                    at.clone(),
+                    Event::Produce(ProduceBatch::new(
+                        id,
+                        transactional_id.clone(),
+                        support,
+                        acks,
+                        records,
+                    )),
+                )
+            });
+            None
+        }
+        Err(rejected) => {
+            cx.reject(rejected.error);
+            Some(rejected)
+        }
+    });
+    let rejections = rejections.collect_vec();
+    if request.acks == 0 {
+        // Closing the connection is the only way to make such a producer refresh its metadata.
+        return cx.respond_encoded(|outcomes| {
+            match outcomes
+                .iter()
+                .find_map(|it| ResponseError::try_from_code(it.code()))
+            {
+                Some(error) => Err(RequestError::UnacknowledgedProduce(error)),
+                None => Ok(None),
+            }
+        });
+    }
+    cx.respond_to_all(|outcomes| {
+        let mut results = outcomes.into_iter().zip(rejections);
+        let responses = layout.into_iter().map(|(name, id, indexes)| {
+            let partitions =
+                indexes
+                    .into_iter()
+                    .zip(&mut results)
+                    .map(|(index, (outcome, rejected))| {
+                        partition_response(&outcome, rejected).with_index(index)
+                    });
+            TopicProduceResponse::default()
+                .with_name(name)
+                .with_topic_id(id)
+                .with_partition_responses(partitions.collect())
+        });
+        ProduceResponse::default().with_responses(responses.collect())
+    })
+}
+
+fn admit(
+    at: Option<TopicPartition>,
+    acks: i16,
+    checked: Option<Result<CheckedRecords, RejectedBatch>>,
+    topics: &Topics,
+    store: &Store,
+) -> Result<Admitted, RejectedBatch> {
+    let acks = match acks {
+        0 | 1 => Acks::Leader,
+        -1 => Acks::All,
+        _ => return Err(ResponseError::InvalidRequiredAcks.into()),
+    };
+    let at = at.ok_or(ResponseError::UnknownTopicId)?;
+    if is_internal(at.topic.as_str()) {
+        return Err(ResponseError::InvalidTopicException.into());
+    }
+    if !store.accepts_writes(topics.partition_id(&at)) {
+        return Err(ResponseError::KafkaStorageError.into());
+    }
+    let records = topics
+        .get(&at)
+        .and(checked)
+        .ok_or(ResponseError::UnknownTopicOrPartition)??;
+    Ok(Admitted { at, acks, records })
+}
+
+fn transactional_producer(admitted: &Admitted) -> Option<(ProducerId, ProducerEpoch)> {
+    let batch = admitted.records.batch();
+    batch
+        .producer()
+        .filter(|_| batch.header().is_transactional)
+        .map(|it| (it.producer_id, it.producer_epoch))
+}
+
+fn partition_response(
+    outcome: &Outcome,
+    rejected: Option<RejectedBatch>,
+) -> PartitionProduceResponse {
+    let response = PartitionProduceResponse::default();
+    if let Outcome::Produced(produced) = outcome {
+        return response
+            .with_base_offset(produced.base_offset.get())
+            .with_log_append_time_ms(produced.log_append_time.map_or(-1, Timestamp::as_millis))
+            .with_log_start_offset(produced.log_start_offset.get());
+    }
+    let response = response
+        .with_error_code(outcome.code())
+        .with_base_offset(-1);
+    let Some(rejected) = rejected.filter(|it| !it.records.is_empty()) else {
+        return response;
+    };
+    // KIP-467: the client can resend the other records.
+    let record_errors = rejected.records.iter().map(|(index, code)| {
+        let message = match code {
+            ErrorCode::InvalidTimestamp => "The record's timestamp is out of range.",
+            _ => "A compacted topic requires a key.",
+        };
+        BatchIndexAndErrorMessage::default()
+            .with_batch_index(*index)
+            .with_batch_index_error_message(Some(message.into()))
+    });
+    let message = format!(
+        "{} records of the batch are not valid",
+        rejected.records.len()
+    );
+    response
+        .with_record_errors(record_errors.collect())
+        .with_error_message(Some(message.into()))
+}

@@ -1,0 +1,76 @@
+//! TxnOffsetCommit (KIP-98, KIP-447).
+
+use fencepost::group::{Event, TxnOffsetCommit};
+use fencepost::types::{ProducerIdAndEpoch, TopicPartition, TransactionalId};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::txn_offset_commit_response::{
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+
+use super::context::{Handled, RequestContext};
+use super::convert::{claim, codes_by_topic, member_identity, offset_to_commit};
+
+pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
+    let (request, version): (TxnOffsetCommitRequest, _) = (cx.decode()?, cx.version());
+    let (mut topics, mut offsets) = (Vec::new(), Vec::new());
+    for topic in request.topics {
+        offsets.extend(topic.partitions.iter().map(|it| {
+            offset_to_commit(
+                TopicPartition::new(&topic.name, it.partition_index),
+                it.committed_offset,
+                it.committed_leader_epoch,
+                it.committed_metadata.as_deref(),
+            )
+        }));
+        topics.push((
+            topic.name,
+            topic
+                .partitions
+                .iter()
+                .map(|it| it.partition_index)
+                .collect(),
+        ));
+    }
+    let producer = claim(request.producer_id.0, request.producer_epoch);
+    match (producer.producer_id, producer.producer_epoch) {
+        (None, _) => cx.reject(ResponseError::InvalidProducerIdMapping),
+        (_, None) => cx.reject(ResponseError::InvalidProducerEpoch),
+        (Some(producer_id), Some(producer_epoch)) => {
+            cx.submit_to_group(&request.group_id, |id, group| {
+                Event::TxnOffsetCommit(TxnOffsetCommit {
+                    request: id,
+                    version,
+                    transactional_id: TransactionalId::new(&request.transactional_id),
+                    producer: ProducerIdAndEpoch {
+                        producer_id,
+                        producer_epoch,
+                    },
+                    group,
+                    member: member_identity(
+                        request.generation_id,
+                        &request.member_id,
+                        request.group_instance_id.as_deref(),
+                    ),
+                    offsets,
+                })
+            })
+        }
+    }
+    cx.respond_to_one(|outcome| {
+        TxnOffsetCommitResponse::default().with_topics(codes_by_topic(
+            topics,
+            &outcome,
+            |index, code| {
+                TxnOffsetCommitResponsePartition::default()
+                    .with_partition_index(index)
+                    .with_error_code(code)
+            },
+            |name, partitions| {
+                TxnOffsetCommitResponseTopic::default()
+                    .with_name(name)
+                    .with_partitions(partitions)
+            },
+        ))
+    })
+}

@@ -1,0 +1,105 @@
+//! WriteTxnMarkers (KIP-98), which admin clients also send to abort a hanging transaction (KIP-664).
+
+use fencepost::partition::WriteTxnMarker;
+use fencepost::types::{
+    CoordinatorEpoch, ProducerEpoch, ProducerId, RequestId, TopicPartition, TransactionVersion,
+};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::write_txn_markers_response::{
+    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
+};
+use kafka_protocol::messages::{TopicName, WriteTxnMarkersResponse};
+
+use super::context::{Handled, RequestContext, encode};
+use super::convert::{by_topic, topic_partitions, transaction_result};
+use crate::protocol::markers::{AskedMarker, read_markers};
+use crate::state::pending::Outcome;
+use crate::state::queue::Work;
+use crate::state::replicas::Replicas;
+
+/// The coordinator epoch of an admin client that knows none.
+const NO_COORDINATOR_EPOCH: i32 = -1;
+
+pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
+    let mut markers = Vec::new();
+    for mut marker in read_markers(cx.version(), cx.body.clone())? {
+        let topics = marker
+            .topics
+            .drain(..)
+            .map(|(name, it)| (TopicName(name), it))
+            .collect();
+        for at in topic_partitions(&topics) {
+            match validate(&marker, &at, replicas) {
+                Ok(marker) => cx.submit(None, |request| {
+                    Work::marker(at, WriteTxnMarker { request, ..marker })
+                }),
+                Err(error) => cx.reject(error),
+            }
+        }
+        markers.push((marker.producer_id, topics));
+    }
+    cx.respond_encoded(|outcomes| {
+        let mut codes = outcomes.iter().map(Outcome::code);
+        let markers = markers.into_iter().map(|(producer_id, topics)| {
+            let topics = by_topic(
+                topics,
+                &mut codes,
+                |index, code| {
+                    WritableTxnMarkerPartitionResult::default()
+                        .with_partition_index(index)
+                        .with_error_code(code)
+                },
+                |name, partitions| {
+                    WritableTxnMarkerTopicResult::default()
+                        .with_name(name)
+                        .with_partitions(partitions)
+                },
+            );
+            WritableTxnMarkerResult::default()
+                .with_producer_id(producer_id.into())
+                .with_topics(topics)
+        });
+        // The codec crate lacks version 2, whose response is the same.
+        encode(
+            1,
+            &WriteTxnMarkersResponse::default().with_markers(markers.collect()),
+        )
+        .map(Some)
+    })
+}
+
+fn validate(
+    wire: &AskedMarker,
+    at: &TopicPartition,
+    replicas: &Replicas,
+) -> Result<WriteTxnMarker, ResponseError> {
+    let marker = from_wire(wire).ok_or(ResponseError::InvalidRequest)?;
+    let replica = replicas
+        .get(at)
+        .ok_or(ResponseError::UnknownTopicOrPartition)?;
+    // Epoch -1 is older than any coordinator that has written a marker for this producer. If none has, it counts as epoch 0.
+    if wire.coordinator_epoch == NO_COORDINATOR_EPOCH
+        && let Some(producer) = replica.producers().get(marker.producer_id)
+        && producer.coordinator_epoch.is_some()
+    {
+        return Err(match marker.producer_epoch < producer.epoch {
+            true => ResponseError::InvalidProducerEpoch,
+            false => ResponseError::TransactionCoordinatorFenced,
+        });
+    }
+    Ok(marker)
+}
+
+fn from_wire(marker: &AskedMarker) -> Option<WriteTxnMarker> {
+    Some(WriteTxnMarker {
+        request: RequestId(0),
+        producer_id: ProducerId::from_wire(marker.producer_id)?,
+        producer_epoch: ProducerEpoch::from_wire(marker.producer_epoch)?,
+        result: transaction_result(marker.committed),
+        coordinator_epoch: match marker.coordinator_epoch {
+            NO_COORDINATOR_EPOCH => CoordinatorEpoch::new(0),
+            epoch => CoordinatorEpoch::from_wire(epoch)?,
+        },
+        transaction_version: TransactionVersion::from_level(i16::from(marker.transaction_version))?,
+    })
+}

@@ -1,0 +1,170 @@
+//! Fault injection, for `TestBroker`, `serve --orders` and the conformance suite. No client request reaches this module.
+//!
+//! A [`Fault`] either changes the node's state at once or arms the [`Injector`], which the node consults through `state::hooks`.
+
+mod aborted_index;
+mod corruption;
+mod elections;
+pub(crate) mod injector;
+pub(crate) mod order;
+pub(crate) mod refusals;
+mod restart;
+
+use fencepost::coordinator::{self, Leadership};
+use fencepost::types::CoordinatorEpoch;
+
+use crate::state::State;
+use crate::state::leadership::lead_transactions;
+use crate::state::router::Router;
+use crate::state::store::LogChange;
+use injector::Injector;
+use order::Order;
+use refusals::Refusal;
+
+/// Anything that a test can do to a node.
+#[derive(Debug)]
+pub(crate) enum Fault {
+    Order(Order),
+    Refusal(Refusal),
+    /// Whether this broker is the transaction coordinator. While it is not, no broker is.
+    Coordinates(bool),
+}
+
+pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
+    match fault {
+        Fault::Order(order) => {
+            elections::check_no_guard_leaks(state);
+            apply(order, state, injector);
+            state.store.notify(LogChange::All);
+            state.replicas.topics.checks.set_shift(state.timers.shift);
+        }
+        Fault::Refusal(refusal) => injector.refusals.add(refusal),
+        Fault::Coordinates(coordinates) => match (
+            std::mem::replace(&mut injector.is_away, !coordinates),
+            coordinates,
+        ) {
+            // No other coordinator was elected, so the epoch is still the latest.
+            (true, true) => lead_transactions(&mut Router::new(state, injector)),
+            (false, false) => announce(state, 0, resigned),
+            (true, false) | (false, true) => {}
+        },
+    }
+    Router::new(state, injector).run();
+}
+
+fn apply(order: Order, state: &mut State, injector: &mut Injector) {
+    match order {
+        Order::HoldLog => injector.held.log = true,
+        Order::HoldMarkers => injector.held.markers = true,
+        Order::LetGo => release(state, injector),
+        Order::FailWrite => injector.held.fails_append = true,
+        Order::Grant(rights) => injector.rights = rights,
+        Order::FailLog(after, error) => injector.txn_log_failure = Some((after, error)),
+        Order::FillLog(appends) => injector.txn_log_capacity = Some(appends),
+        Order::ProducerIds(blocks) => injector.held.blocks = blocks,
+        Order::ForeignRecords => {
+            restart::write_foreign_records(state);
+            injector.foreign_records += 1;
+            restart::restart(state, injector, false);
+        }
+        Order::RaiseEpochs(epoch) => {
+            restart::raise_epochs(state, epoch);
+            restart::restart(state, injector, false);
+        }
+        Order::TwoPhase(enabled) => {
+            state.config.coordinator.two_phase_commit_enable = enabled;
+            restart::restart(state, injector, true);
+        }
+        Order::Restart { gently } => restart::restart(state, injector, gently),
+        Order::FailOver => {
+            restart::replace_coordinator(state, injector);
+            lead_transactions(&mut Router::new(state, injector));
+            elections::fail_over(state);
+        }
+        Order::ReadDamaged => state
+            .replicas
+            .topics
+            .partitions_mut()
+            .for_each(|it| corruption::assert_detected(it)),
+        Order::Lose(batches) => elections::elect_unclean(state, batches),
+        Order::ElectAgain => {
+            announce(state, 0, elected);
+            elections::repeat_stale_messages(state);
+        }
+        Order::ResignLate => announce(state, -1, resigned),
+        Order::Resign => announce(state, 0, resigned),
+        Order::ResignOne(partition) => {
+            let epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch);
+            state.queue.push(resigned(partition, epoch));
+        }
+        Order::Unload => {
+            state.replicas.txn_log.coordinator_epoch += 1;
+            injector.held.load = true;
+            announce(state, 0, elected);
+        }
+        Order::LoadLate => {
+            announce(state, -1, |partition, coordinator_epoch| {
+                Leadership::Replayed {
+                    partition,
+                    coordinator_epoch,
+                    records: Vec::new(),
+                }
+            });
+            announce(state, -1, |partition, coordinator_epoch| {
+                Leadership::Loaded {
+                    partition,
+                    coordinator_epoch,
+                }
+            });
+        }
+        Order::StopClock => state.timers.shift.stopped = Some(state.timers.clock().now),
+        Order::Pass(time) => {
+            let due = state.timers.skip(time);
+            Router::new(state, injector).tick(due);
+        }
+        Order::SetBack(time) => {
+            state.timers.shift.passed = state.timers.shift.passed.saturating_sub(time)
+        }
+    }
+}
+
+/// Delivers everything that was withheld.
+fn release(state: &mut State, injector: &mut Injector) {
+    let held = std::mem::take(&mut injector.held);
+    injector.txn_log_capacity = None;
+    let mut router = Router::new(state, injector);
+    for _ in 0..held.block_requests {
+        router.apply(coordinator::Effect::AllocateProducerIds);
+    }
+    if held.load {
+        lead_transactions(&mut router);
+    }
+    for result in held.append_results {
+        router.state.queue.push(result);
+    }
+    for markers in held.unsent_markers {
+        router.apply(markers);
+    }
+}
+
+/// Queues a leadership change for each partition of the transaction log, at the current epoch plus `delta`.
+fn announce(state: &mut State, delta: i32, change: impl Fn(i32, CoordinatorEpoch) -> Leadership) {
+    let epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch + delta);
+    for partition in 0..state.config.coordinator.transaction_log_partitions {
+        state.queue.push(change(partition, epoch));
+    }
+}
+
+fn elected(partition: i32, coordinator_epoch: CoordinatorEpoch) -> Leadership {
+    Leadership::Elected {
+        partition,
+        coordinator_epoch,
+    }
+}
+
+fn resigned(partition: i32, coordinator_epoch: CoordinatorEpoch) -> Leadership {
+    Leadership::Resigned {
+        partition,
+        coordinator_epoch,
+    }
+}

@@ -1,0 +1,104 @@
+//! Injected error responses and lost responses.
+
+use fencepost::client::Api;
+use fencepost::error_code::ErrorCode;
+use fencepost::types::TopicPartition;
+
+/// Rejects requests of one API without applying them, or drops their responses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    api: Api,
+    /// `None` applies the request and drops its response.
+    code: Option<ErrorCode>,
+    times: u32,
+    at: Option<TopicPartition>,
+}
+
+impl Refusal {
+    /// Rejects the next request with this error.
+    #[must_use]
+    pub fn next(api: Api, code: ErrorCode) -> Self {
+        Self {
+            api,
+            code: Some(code),
+            times: 1,
+            at: None,
+        }
+    }
+
+    /// Applies the next request, then closes the connection in place of the response.
+    #[must_use]
+    pub fn lost_answer(api: Api) -> Self {
+        Self {
+            api,
+            code: None,
+            times: 1,
+            at: None,
+        }
+    }
+
+    /// Affects this many requests.
+    #[must_use]
+    pub fn times(mut self, times: u32) -> Self {
+        self.times = times;
+        self
+    }
+
+    /// Affects only the part of a request that concerns this partition.
+    #[must_use]
+    pub fn at(mut self, topic: &str, partition: i32) -> Self {
+        self.at = Some(TopicPartition::new(topic, partition));
+        self
+    }
+}
+
+/// The refusals that have not been used up.
+#[derive(Debug, Default)]
+pub(super) struct Refusals {
+    pending: Vec<Refusal>,
+}
+
+impl Refusals {
+    pub(super) fn add(&mut self, refusal: Refusal) {
+        self.pending.push(refusal);
+    }
+
+    /// Whether to drop the response to this request.
+    pub(super) fn loses(&mut self, api_key: i16) -> bool {
+        let is_it = |it: &Refusal| key(it.api) == api_key && it.code.is_none();
+        let found = self.pending.iter().position(is_it);
+        found.map(|found| self.count(found)).is_some()
+    }
+
+    /// The error for an operation, if one is due.
+    pub(super) fn take(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<ErrorCode> {
+        let found = self.pending.iter().position(|it| {
+            let is_there = it.at.as_ref().is_none_or(|only| Some(only) == at);
+            key(it.api) == api_key && it.code.is_some() && is_there
+        })?;
+        self.count(found)
+    }
+
+    /// Uses a refusal once.
+    fn count(&mut self, found: usize) -> Option<ErrorCode> {
+        let refusal = &mut self.pending[found];
+        let code = refusal.code;
+        refusal.times = refusal.times.saturating_sub(1);
+        if refusal.times == 0 {
+            self.pending.remove(found);
+        }
+        code
+    }
+}
+
+const fn key(api: Api) -> i16 {
+    match api {
+        Api::Produce => 0,
+        Api::FindCoordinator => 10,
+        Api::InitProducerId => 22,
+        Api::AddPartitionsToTxn => 24,
+        Api::AddOffsetsToTxn => 25,
+        Api::EndTxn => 26,
+        Api::TxnOffsetCommit => 28,
+    }
+}

@@ -1,0 +1,165 @@
+//! The log maintenance scheduler: checkpoints, retention, compaction and free-space checks.
+//!
+//! It has no thread or clock. The server and the simulator both run it, each as its own [`Host`].
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use fencepost::types::Offset;
+use fencepost_storage::{Background, PartitionId};
+
+use crate::clock::{Clock, Interval};
+
+/// When maintenance tasks run.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Schedule {
+    /// How often the host calls [`Scheduler::tick`].
+    pub tick: Duration,
+    /// Journal entries are moved to segments when they reach this many bytes.
+    pub checkpoint_bytes: usize,
+    /// They are also moved when they have waited this long.
+    pub checkpoint_age: Duration,
+    /// `log.retention.check.interval.ms`.
+    pub retention: Duration,
+    /// `log.cleaner.backoff.ms`. `None` disables compaction.
+    pub compaction: Option<Duration>,
+}
+
+impl Default for Schedule {
+    fn default() -> Self {
+        Self {
+            tick: Duration::from_millis(250),
+            checkpoint_bytes: 64 << 20,
+            checkpoint_age: Duration::from_secs(10),
+            retention: Duration::from_secs(60),
+            compaction: Some(Duration::from_secs(60)),
+        }
+    }
+}
+
+/// A result of maintenance, for `Node::maintained`.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Report {
+    /// Segments hold everything below these offsets.
+    Stored(BTreeMap<PartitionId, Offset>),
+    /// Retention allows these log start offsets.
+    Expired(Vec<(PartitionId, Offset)>),
+    /// Whether the disk is nearly full.
+    LowOnSpace(bool),
+}
+
+/// The environment of the scheduler.
+pub trait Host {
+    /// The node's time, including `clock.offset.ms`.
+    fn clock(&self) -> Clock;
+    /// Delivers a result to the node.
+    fn report(&mut self, report: Report);
+    /// Whether a running compaction should be abandoned.
+    fn is_stopping(&self) -> bool;
+}
+
+/// Decides which maintenance task is due, and runs it.
+#[derive(Debug)]
+pub struct Scheduler {
+    schedule: Schedule,
+    /// When uncheckpointed journal entries were first seen.
+    backlog_since: Option<Duration>,
+    retention: Interval,
+    compaction: Interval,
+}
+
+impl Scheduler {
+    /// A scheduler whose intervals start at monotonic time `elapsed`.
+    #[must_use]
+    pub fn new(schedule: Schedule, elapsed: Duration) -> Self {
+        Self {
+            schedule,
+            backlog_since: None,
+            retention: Interval::new(schedule.retention, elapsed),
+            compaction: Interval::new(schedule.compaction.unwrap_or(Duration::MAX), elapsed),
+        }
+    }
+
+    /// Runs the tasks that are due. A task that fails is logged and retried later.
+    ///
+    /// # Errors
+    /// The state of the disk is unknown, so the broker must stop.
+    pub fn tick(&mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
+        self.run_short_tasks(storage, host)?;
+        if self.compaction.fire(host.clock().elapsed) {
+            self.compact(storage, host)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the final checkpoint, so that the next start replays no journal.
+    ///
+    /// # Errors
+    /// As [`Self::tick`].
+    pub fn shut_down(mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
+        self.checkpoint(storage, host)
+    }
+
+    fn run_short_tasks(
+        &mut self,
+        storage: &mut Background,
+        host: &mut impl Host,
+    ) -> io::Result<()> {
+        let Clock { now, elapsed } = host.clock();
+        self.backlog_since = storage
+            .is_waiting()
+            .then(|| self.backlog_since.unwrap_or(elapsed));
+        let is_old = self
+            .backlog_since
+            .is_some_and(|since| elapsed >= since + self.schedule.checkpoint_age);
+        if is_old || storage.new_bytes() >= self.schedule.checkpoint_bytes {
+            self.checkpoint(storage, host)?;
+        }
+        if self.retention.fire(elapsed) {
+            host.report(Report::Expired(storage.expired(now)));
+        }
+        let checked = storage
+            .is_low_on_space()
+            .map(|is_low| host.report(Report::LowOnSpace(is_low)));
+        tolerate(checked, storage, "checking free space")
+    }
+
+    fn checkpoint(&mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
+        self.backlog_since = None;
+        let stored = storage.checkpoint(host.clock().now);
+        let stored = stored.map(|stored| host.report(Report::Stored(stored.below)));
+        tolerate(stored, storage, "writing segments")
+    }
+
+    /// Compaction can take long, so the short tasks keep running between its steps.
+    fn compact(&mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
+        let Clock { now, elapsed } = host.clock();
+        let mut tick = Interval::new(self.schedule.tick, elapsed);
+        let mut short_tasks = Ok(());
+        let compacted = storage.compact_while(now, |storage| {
+            if short_tasks.is_ok() && tick.fire(host.clock().elapsed) {
+                short_tasks = self.run_short_tasks(storage, host);
+            }
+            short_tasks.is_ok() && !host.is_stopping()
+        });
+        short_tasks?;
+        tolerate(compacted, storage, "compacting")
+    }
+}
+
+/// Logs an error that a retry can repair. A failed rename or directory fsync is fatal: a second fsync could succeed falsely.
+fn tolerate(result: io::Result<()>, storage: &Background, task: &str) -> io::Result<()> {
+    if let Err(error) = result {
+        if storage.is_in_doubt() {
+            return Err(io::Error::new(error.kind(), format!("{task}: {error}")));
+        }
+        tracing::error!("{task}: {error}");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,133 @@
+//! A snapshot of the node for the metrics endpoint.
+
+use fencepost::coordinator::{
+    LedPartition, Ownership, Slot, TransactionMetadata, TransactionState,
+};
+use fencepost::group::consumer::ConsumerGroupState;
+use fencepost::group::{GroupCoordinator, GroupPhase};
+use fencepost::types::{Timestamp, TopicPartition};
+
+use crate::state::State;
+use crate::state::replicas::{Groups, Replicas};
+use crate::state::topics::{Topics, is_internal};
+
+/// Only the partitions with the largest lag are reported.
+const MOST_LAGS: usize = 50;
+
+/// The states of groups, of the classic protocol and of the consumer protocol.
+const STATES: [&str; 6] = [
+    GroupPhase::Empty.name(),
+    GroupPhase::PreparingRebalance.name(),
+    GroupPhase::CompletingRebalance.name(),
+    ConsumerGroupState::Assigning.name(),
+    ConsumerGroupState::Reconciling.name(),
+    GroupPhase::Stable.name(),
+];
+
+/// The node's gauges. Transactions are shared structurally, so that another thread can count them.
+#[derive(Debug)]
+pub(crate) struct Measured {
+    pub(crate) topics: usize,
+    pub(crate) partitions: usize,
+    /// The high watermark minus the last stable offset, where it is positive.
+    pub(crate) lags: Vec<(TopicPartition, i64)>,
+    /// How many groups are in each state.
+    pub(crate) groups: [(&'static str, usize); 6],
+    now: Timestamp,
+    coordinated: Vec<LedPartition>,
+}
+
+/// Transactions that have begun and are not complete.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct OpenTransactions {
+    pub(crate) count: usize,
+    /// The age of the oldest.
+    pub(crate) oldest_ms: i64,
+}
+
+impl Measured {
+    pub(crate) fn of(state: &State) -> Self {
+        let Replicas { topics, groups, .. } = &state.replicas;
+        Self {
+            topics: topics.iter().filter(|(name, _)| !is_internal(name)).count(),
+            partitions: topics.user_partitions(),
+            lags: lags(topics),
+            groups: groups_by_state(groups),
+            now: state.timers.now(),
+            coordinated: state
+                .coordinator
+                .partitions()
+                .values()
+                .filter_map(led)
+                .cloned()
+                .collect(),
+        }
+    }
+
+    pub(crate) fn open_transactions(&self) -> OpenTransactions {
+        let ids = self
+            .coordinated
+            .iter()
+            .flat_map(|it| it.transactions().values());
+        let open = ids.map(Slot::current).filter(|it| is_open(it.state));
+        open.fold(OpenTransactions::default(), |all, it| OpenTransactions {
+            count: all.count + 1,
+            oldest_ms: all.oldest_ms.max(age(it, self.now)),
+        })
+    }
+}
+
+fn lags(topics: &Topics) -> Vec<(TopicPartition, i64)> {
+    let all = topics.iter().flat_map(|(name, topic)| {
+        let replicas = (0..).zip(&topic.partitions);
+        replicas.map(move |(index, replica)| {
+            let lag = replica.high_watermark().get() - replica.last_stable_offset().get();
+            (lag, name, index)
+        })
+    });
+    let mut all: Vec<(i64, &str, i32)> = all.filter(|(lag, ..)| *lag > 0).collect();
+    all.sort_unstable_by(|one, other| other.cmp(one));
+    let worst = all.into_iter().take(MOST_LAGS);
+    worst
+        .map(|(lag, name, index)| (TopicPartition::new(name, index), lag))
+        .collect()
+}
+
+fn groups_by_state(groups: &Groups) -> [(&'static str, usize); 6] {
+    let classic = groups.iter().flat_map(GroupCoordinator::groups);
+    let classic = classic.map(|(_, group)| group.phase().name());
+    let consumers = groups.iter();
+    let consumers = consumers.flat_map(|it| it.consumer_groups().unwrap_or_default());
+    let mut counts = STATES.map(|state| (state, 0));
+    for state in classic.chain(consumers.map(|(_, state)| state.name())) {
+        if let Some((_, count)) = counts.iter_mut().find(|(name, _)| *name == state) {
+            *count += 1;
+        }
+    }
+    counts
+}
+
+fn led(ownership: &Ownership) -> Option<&LedPartition> {
+    match ownership {
+        Ownership::Led(led) => Some(led),
+        Ownership::Loading(_) => None,
+    }
+}
+
+fn age(of: &TransactionMetadata, now: Timestamp) -> i64 {
+    of.start_timestamp
+        .map_or(0, |began| now.millis_since(began))
+}
+
+fn is_open(state: TransactionState) -> bool {
+    match state {
+        TransactionState::Ongoing
+        | TransactionState::PrepareCommit
+        | TransactionState::PrepareAbort
+        | TransactionState::PrepareEpochFence => true,
+        TransactionState::Empty
+        | TransactionState::CompleteCommit
+        | TransactionState::CompleteAbort
+        | TransactionState::Dead => false,
+    }
+}

@@ -1,0 +1,374 @@
+//! A log changes while another thread reads it.
+
+use bytes::Bytes;
+use fencepost::batch::scan;
+use fencepost::error_code::ErrorCode;
+use fencepost::types::{Offset, TopicPartition};
+use fencepost_storage::{Background, Disk, Options, SimDisk, Writer};
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use kafka_protocol::messages::{
+    CreateTopicsRequest, FetchRequest, ListOffsetsRequest, ProduceRequest, TopicName,
+};
+use kafka_protocol::protocol::{Request as ApiRequest, StrBytes};
+
+use super::support::{CLOCK, NOW, batch, frame, open, open_with, response, step};
+use crate::node::{Event, Node, Request, Unchecked};
+use crate::state::jobs::{Job, JobDone};
+
+fn topic() -> TopicName {
+    TopicName(StrBytes::from_static_str("t"))
+}
+
+/// What happens to the log while somebody reads it.
+type Meanwhile = fn(&mut Behind);
+
+/// A node with its disk, whose topic `t` has three records that no core holds.
+struct Behind {
+    node: Node,
+    writer: Writer,
+    background: Background,
+}
+
+impl Behind {
+    fn new() -> Self {
+        Self::on(&SimDisk::new(1))
+    }
+
+    fn on(disk: &SimDisk) -> Self {
+        let (mut node, writer, background) = open(disk);
+        node.create("t");
+        for value in ["0", "1", "2"] {
+            node.produce("t", value);
+        }
+        let mut it = Self {
+            node,
+            writer,
+            background,
+        };
+        it.store();
+        it
+    }
+
+    /// Moves everything into segments, and removes what does not count any more.
+    fn store(&mut self) {
+        self.writer
+            .write(&[self.node.take_group().unwrap()])
+            .unwrap();
+        let stored = self.background.checkpoint(NOW).unwrap();
+        self.node.stored(stored.below);
+    }
+
+    /// The answer to a request that the disk has to be asked for, where this happens before the disk is, or after it.
+    fn ask<R: ApiRequest>(
+        mut self,
+        (version, request): (i16, &R),
+        meanwhile: Meanwhile,
+        is_read_before: bool,
+    ) -> R::Response {
+        let at_once = step(&mut self.node, frame(version, request));
+        assert_eq!(at_once, [], "the node has not read anything");
+        let mut outgoing = Vec::new();
+        let mut jobs = self.node.take_jobs();
+        assert_eq!(jobs.len(), 1);
+        if !is_read_before {
+            meanwhile(&mut self);
+        }
+        let done: Vec<JobDone> = jobs.drain(..).map(Job::run).collect();
+        if is_read_before {
+            meanwhile(&mut self);
+        }
+        for done in done {
+            outgoing.extend(self.node.step(Event::Done(done), CLOCK));
+        }
+        // What was found may have to be looked for again.
+        for job in self.node.take_jobs() {
+            outgoing.extend(self.node.step(Event::Done(job.run()), CLOCK));
+        }
+        response::<R>(version, outgoing)
+    }
+}
+
+fn nothing(_: &mut Behind) {}
+
+fn deleted_below_2(it: &mut Behind) {
+    let at = TopicPartition::new("t", 0);
+    it.node
+        .topic_admin()
+        .delete_records(&at, Some(Offset::new(2)))
+        .unwrap();
+    it.store();
+}
+
+fn deleted(it: &mut Behind) {
+    it.node.delete("t");
+    it.store();
+}
+
+fn another_of_its_name(it: &mut Behind) {
+    it.node.delete("t");
+    it.node.create("t");
+    it.node.produce("t", "new 0");
+    it.node.produce("t", "new 1");
+    it.store();
+}
+
+/// The error, and the values of the records.
+fn fetched(meanwhile: Meanwhile, is_read_before: bool) -> (i16, Vec<String>) {
+    fetched_from(Behind::new(), meanwhile, is_read_before)
+}
+
+fn fetched_from(broker: Behind, meanwhile: Meanwhile, is_read_before: bool) -> (i16, Vec<String>) {
+    let partition = FetchPartition::default()
+        .with_fetch_offset(1)
+        .with_partition_max_bytes(1 << 20);
+    let asked = FetchTopic::default()
+        .with_topic(topic())
+        .with_partitions(vec![partition]);
+    // More than there is: who lies behind gets what there is all the same.
+    let request = FetchRequest::default()
+        .with_max_wait_ms(60_000)
+        .with_min_bytes(1 << 19)
+        .with_max_bytes(1 << 20)
+        .with_topics(vec![asked]);
+    let answer = broker.ask((12, &request), meanwhile, is_read_before);
+    let data = &answer.responses[0].partitions[0];
+    let batches = scan(data.records.clone().unwrap_or_default()).batches;
+    let values = batches.iter().flat_map(|batch| {
+        let records = batch.records().unwrap();
+        let value = |it: Result<fencepost::batch::Record<'_>, _>| {
+            let value = it.unwrap().value.unwrap_or_default();
+            String::from_utf8_lossy(value).into_owned()
+        };
+        records.map(value).collect::<Vec<_>>()
+    });
+    (data.error_code, values.collect())
+}
+
+#[test]
+fn a_reader_is_never_given_records_of_a_log_that_is_gone() {
+    let out_of_range = ErrorCode::OffsetOutOfRange.code();
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    for is_read_before in [true, false] {
+        let told = |meanwhile| fetched(meanwhile, is_read_before);
+        assert_eq!(told(nothing), (0, vec!["1".into(), "2".into()]));
+        assert_eq!(told(deleted_below_2), (out_of_range, vec![]));
+        assert_eq!(told(deleted), (unknown, vec![]));
+        // Nobody asked for the offset of that log, but it has one.
+        assert_eq!(told(another_of_its_name), (0, vec!["new 1".into()]));
+    }
+}
+
+/// The error of a fetch from this offset on, and how many batches it brings.
+fn fetch_from(broker: &mut Behind, offset: i64) -> (i16, usize) {
+    let partition = FetchPartition::default()
+        .with_fetch_offset(offset)
+        .with_partition_max_bytes(1 << 20);
+    let asked = FetchTopic::default()
+        .with_topic(topic())
+        .with_partitions(vec![partition]);
+    let request = FetchRequest::default()
+        .with_max_bytes(1 << 20)
+        .with_topics(vec![asked]);
+    let mut outgoing = step(&mut broker.node, frame(12, &request));
+    for job in broker.node.take_jobs() {
+        outgoing.extend(broker.node.step(Event::Done(job.run()), CLOCK));
+    }
+    let answer = response::<FetchRequest>(12, outgoing);
+    let data = &answer.responses[0].partitions[0];
+    let batches = scan(data.records.clone().unwrap_or_default()).batches;
+    (data.error_code, batches.len())
+}
+
+/// Of three batches the second one is damaged.
+#[test]
+fn a_damaged_batch_is_refused_and_told_once_and_those_around_it_are_served() {
+    let disk = SimDisk::new(1);
+    let mut broker = Behind::on(&disk);
+    assert_eq!(fetch_from(&mut broker, 0), (0, 3));
+    let is_log = |(path, _): &(String, u64)| path.ends_with(".log");
+    let (path, length) = disk.files().into_iter().find(is_log).unwrap();
+    let byte = length / 3;
+    disk.corrupt(&path, byte + 62);
+    broker.node.take_problems();
+
+    assert_eq!(fetch_from(&mut broker, 0), (0, 1));
+    assert_eq!(broker.node.take_problems(), [""; 0]);
+    let corrupt = ErrorCode::CorruptMessage.code();
+    assert_eq!(fetch_from(&mut broker, 1), (corrupt, 0));
+    let problems = broker.node.take_problems();
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    let says = format!("t-0: {path} is damaged at byte {byte}: checksum");
+    assert!(problems[0].starts_with(&says), "{problems:?}");
+    assert!(problems[0].contains("from offset 1 to 1 cannot be read"));
+    assert!(problems[0].contains("go on at offset 2"));
+    assert_eq!(fetch_from(&mut broker, 1), (corrupt, 0));
+    assert_eq!(fetch_from(&mut broker, 2), (0, 1));
+    assert_eq!(broker.node.take_problems(), [""; 0]);
+
+    // Who deletes the damaged records need not hear of them again.
+    deleted_below_2(&mut broker);
+    drop(broker);
+    let (node, writer, background) = open(&disk);
+    let mut broker = Behind {
+        node,
+        writer,
+        background,
+    };
+    let out_of_range = ErrorCode::OffsetOutOfRange.code();
+    assert_eq!(fetch_from(&mut broker, 1), (out_of_range, 0));
+    assert_eq!(fetch_from(&mut broker, 2), (0, 1));
+    assert_eq!(broker.node.take_problems(), [""; 0]);
+}
+
+#[test]
+fn a_fetch_brings_one_batch_where_clients_take_no_answers() {
+    for is_read_before in [true, false] {
+        let mut broker = Behind::new();
+        broker.node.limit_fetches(0);
+        let told = fetched_from(broker, nothing, is_read_before);
+        assert_eq!(told, (0, vec!["1".into()]));
+    }
+}
+
+#[test]
+fn an_offset_is_found_in_the_log_that_there_is() {
+    let asked = ListOffsetsPartition::default().with_timestamp(0);
+    let asked = ListOffsetsTopic::default()
+        .with_name(topic())
+        .with_partitions(vec![asked]);
+    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    let cases: [(Meanwhile, (i16, i64)); 4] = [
+        (nothing, (0, 0)),
+        (deleted_below_2, (0, 2)),
+        (deleted, (unknown, -1)),
+        (another_of_its_name, (unknown, -1)),
+    ];
+    for (meanwhile, expected) in cases {
+        for is_read_before in [true, false] {
+            let answer = Behind::new().ask((7, &request), meanwhile, is_read_before);
+            let line = &answer.topics[0].partitions[0];
+            assert_eq!((line.error_code, line.offset), expected);
+        }
+    }
+}
+
+fn produce(value: &'static str) -> Bytes {
+    let records = batch(value).write().unwrap().bytes().clone();
+    let data = PartitionProduceData::default().with_records(Some(records));
+    let data = TopicProduceData::default()
+        .with_name(topic())
+        .with_partition_data(vec![data]);
+    let request = ProduceRequest::default()
+        .with_acks(-1)
+        .with_topic_data(vec![data]);
+    frame(9, &request)
+}
+
+/// A client need not wait for its topic before it writes to it, and what reads ahead looks at both requests at once.
+#[test]
+fn records_are_checked_again_where_their_topic_came_after_them() {
+    let (mut node, _writer, _background) = open(&SimDisk::new(1));
+    let unchecked = Unchecked::read(produce("1")).unwrap();
+    let checked = node.checks().check(unchecked, NOW);
+    let asked = CreatableTopic::default()
+        .with_name(topic())
+        .with_num_partitions(1)
+        .with_replication_factor(1);
+    let create = CreateTopicsRequest::default().with_topics(vec![asked]);
+    let created = step(&mut node, frame(5, &create));
+    let created = response::<CreateTopicsRequest>(5, created);
+    assert_eq!(created.topics[0].error_code, 0);
+    assert_eq!(written(&mut node, checked), (0, 0));
+}
+
+/// The answer to a Produce, with the offset.
+fn written(node: &mut Node, request: Request) -> (i16, i64) {
+    let mut outgoing = step(node, request);
+    let jobs = node.take_jobs();
+    assert!(jobs.iter().all(|it| !it.takes_disk()));
+    let done = jobs.into_iter().map(Job::run);
+    outgoing.extend(done.flat_map(|done| node.step(Event::Done(done), CLOCK)));
+    let written = response::<ProduceRequest>(9, outgoing);
+    let line = &written.responses[0].partition_responses[0];
+    (line.error_code, line.base_offset)
+}
+
+fn write(node: &mut Node, value: &'static str) -> i16 {
+    let unchecked = Unchecked::read(produce(value)).unwrap();
+    let checked = node.checks().check(unchecked, NOW);
+    written(node, checked).0
+}
+
+const KAFKA_STORAGE_ERROR: i16 = 56;
+
+#[test]
+fn nobody_writes_to_a_log_whose_files_cannot_be_written() {
+    let disk = SimDisk::new(1);
+    let mut broker = Behind::on(&disk);
+    let mut files = disk.files().into_iter().map(|(path, _)| path);
+    let log = files.rfind(|path| path.ends_with(".log")).unwrap();
+    disk.remove(&log).unwrap();
+    assert_eq!(write(&mut broker.node, "3"), 0);
+    broker.store();
+    let problems = broker.node.take_problems();
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    assert!(problems[0].contains(" cannot be written: "), "{problems:?}");
+    assert_eq!(write(&mut broker.node, "4"), KAFKA_STORAGE_ERROR);
+}
+
+#[test]
+fn clients_wait_while_segments_do_not_keep_up() {
+    let options = Options {
+        journal_file_bytes: 16 << 10,
+        ..Options::default()
+    };
+    let (mut node, mut writer, mut background) = open_with(&SimDisk::new(1), options);
+    node.create("t");
+    let value = "v".repeat(1000).leak();
+    let mut taken = 0;
+    while taken < 100 && write(&mut node, value) == 0 {
+        writer.write(&[node.take_group().unwrap()]).unwrap();
+        taken += 1;
+    }
+    // Four files of the journal.
+    assert!((50..70).contains(&taken), "{taken}");
+    assert_eq!(write(&mut node, "1"), KAFKA_STORAGE_ERROR);
+    let [says] = &node.take_problems()[..] else {
+        panic!("told once");
+    };
+    assert!(says.ends_with("Produce is rejected until they catch up"));
+    let stored = background.checkpoint(NOW).unwrap();
+    node.stored(stored.below);
+    assert_eq!(
+        node.take_problems(),
+        ["segment writes have caught up: Produce is accepted"]
+    );
+    assert_eq!(write(&mut node, "1"), 0);
+}
+
+#[test]
+fn clients_wait_as_soon_as_a_file_of_the_journal_begins_on_a_disk_that_is_nearly_full() {
+    let options = Options {
+        journal_file_bytes: 16 << 10,
+        ..Options::default()
+    };
+    let disk = SimDisk::new(1);
+    disk.set_capacity(100_000);
+    let (mut node, mut writer, _background) = open_with(&disk, options);
+    node.create("t");
+    let value = "v".repeat(1000).leak();
+    let mut taken = 0;
+    while taken < 100 && write(&mut node, value) == 0 {
+        writer.write(&[node.take_group().unwrap()]).unwrap();
+        taken += 1;
+    }
+    assert!(taken < 50, "{taken}");
+    assert_eq!(
+        node.take_problems(),
+        ["the disk is nearly full: Produce is rejected until space is freed"]
+    );
+}

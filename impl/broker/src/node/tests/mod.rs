@@ -1,0 +1,5 @@
+mod fetches;
+mod jobs;
+mod leadership;
+mod storage;
+mod support;

@@ -1,0 +1,42 @@
+//! Messages to the node's thread.
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::mpsc;
+
+use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
+
+use super::unsent::Response;
+use crate::faults::Fault;
+use crate::maintenance::Report;
+use crate::metrics::Measured;
+use crate::node::{ConnectionId, JobDone, Position, Request};
+
+#[derive(Debug)]
+pub(super) enum Message {
+    Opened {
+        connection: ConnectionId,
+        host: IpAddr,
+        responses: UnboundedSender<Response>,
+    },
+    /// A request, with its share of `queued.max.request.bytes`.
+    Request {
+        connection: ConnectionId,
+        request: Request,
+        memory: OwnedSemaphorePermit,
+    },
+    Closed(ConnectionId),
+    Done(JobDone),
+    /// The journal is committed up to this position.
+    Committed(Position),
+    Maintained(Report),
+    /// Storage has failed. No held response may be sent.
+    Failed(io::Error),
+    /// Acknowledged when the fault is in effect.
+    Inject(Fault, mpsc::Sender<()>),
+    /// Queries the number of requests in progress.
+    Count(mpsc::Sender<usize>),
+    Measure(oneshot::Sender<Measured>),
+    Stop,
+}

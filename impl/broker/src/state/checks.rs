@@ -1,0 +1,215 @@
+//! Validation of Produce records against their topic's configs.
+//!
+//! It runs on the thread that read the request, because batches may be large or compressed. The node's thread never opens one.
+
+use std::collections::HashMap;
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use bytes::Bytes;
+use fencepost::error_code::ErrorCode;
+use fencepost::partition::{CheckedRecords, RecordRules, RecordsRefused, rejected_records};
+use fencepost::types::Timestamp;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::ProduceRequest;
+use kafka_protocol::protocol::Decodable;
+use uuid::Uuid;
+
+use crate::clock::Shift;
+use crate::protocol::apis::Api;
+use crate::protocol::compression::decompress;
+use crate::protocol::rejection::error_from_code;
+use crate::protocol::split;
+
+const PRODUCE: i16 = 0;
+/// The attributes byte of a batch, and its codec bits.
+const ATTRIBUTES: usize = 22;
+const COMPRESSION: u8 = 7;
+/// Smaller uncompressed requests are cheap to validate.
+const MANY_BYTES: usize = 256 << 10;
+
+/// A request frame without its length prefix.
+#[derive(Debug)]
+pub struct Request {
+    pub(crate) frame: Bytes,
+    /// Present for a Produce request whose records have been validated.
+    pub(crate) writes: Option<Writes>,
+}
+
+impl From<Bytes> for Request {
+    fn from(frame: Bytes) -> Self {
+        Self {
+            frame,
+            writes: None,
+        }
+    }
+}
+
+/// A Produce request whose records have not been validated.
+#[derive(Debug)]
+pub struct Unchecked {
+    frame: Bytes,
+    request: ProduceRequest,
+    version: i16,
+}
+
+impl Unchecked {
+    /// Decodes a Produce request.
+    ///
+    /// # Errors
+    /// Returns the frame if it is another request, or one that the node will reject.
+    pub fn read(frame: Bytes) -> Result<Self, Bytes> {
+        if !frame.starts_with(&PRODUCE.to_be_bytes()) {
+            return Err(frame);
+        }
+        let read = || {
+            let (head, mut body) = split(frame.clone()).ok()?;
+            let api = Api::find(head.api_key, head.version)?;
+            api.check(head.version, &body).ok()?;
+            let request = ProduceRequest::decode(&mut body, head.version).ok()?;
+            Some((request, head.version))
+        };
+        match read() {
+            Some((request, version)) => Ok(Self {
+                frame,
+                request,
+                version,
+            }),
+            None => Err(frame),
+        }
+    }
+
+    /// Whether validation is too slow for a thread that serves other connections.
+    #[must_use]
+    pub fn takes_long(&self) -> bool {
+        let data = self.request.topic_data.iter();
+        let mut batches = data.flat_map(|it| &it.partition_data);
+        let is_compressed = |records: &Bytes| {
+            let attributes = records.get(ATTRIBUTES);
+            attributes.is_some_and(|it| it & COMPRESSION != 0)
+        };
+        self.frame.len() > MANY_BYTES
+            || batches.any(|it| it.records.as_ref().is_some_and(is_compressed))
+    }
+}
+
+/// A Produce request and the result of its validation.
+#[derive(Debug)]
+pub(crate) struct Writes {
+    pub(crate) request: ProduceRequest,
+    /// For each topic, the ID whose rules were applied. `None` for an unknown topic.
+    pub(crate) topics: Vec<Option<Uuid>>,
+    /// For each partition, in request order. `None` for an unknown topic.
+    pub(crate) records: Vec<Option<Result<CheckedRecords, RejectedBatch>>>,
+}
+
+/// A batch that does not reach its partition.
+#[derive(Debug)]
+pub(crate) struct RejectedBatch {
+    pub(crate) error: ResponseError,
+    /// The invalid records by index, if the rest are valid.
+    pub(crate) records: Vec<(i32, ErrorCode)>,
+}
+
+impl From<ResponseError> for RejectedBatch {
+    fn from(error: ResponseError) -> Self {
+        Self {
+            error,
+            records: Vec::new(),
+        }
+    }
+}
+
+/// The validation rules of a node's topics. Clones share them across threads.
+#[derive(Clone, Debug, Default)]
+pub struct Checks {
+    known: Arc<RwLock<Known>>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    ids: HashMap<String, Uuid>,
+    rules: HashMap<Uuid, RecordRules>,
+    shift: Shift,
+}
+
+impl Checks {
+    /// Validates the records of a request. `now` is the system time.
+    #[must_use]
+    pub fn check(&self, unchecked: Unchecked, now: Timestamp) -> Request {
+        Request {
+            writes: Some(self.writes(unchecked.request, unchecked.version, now)),
+            frame: unchecked.frame,
+        }
+    }
+
+    fn writes(&self, request: ProduceRequest, version: i16, now: Timestamp) -> Writes {
+        let now = self.read().shift.of(now);
+        let (mut topics, mut records) = (Vec::new(), Vec::new());
+        for topic in &request.topic_data {
+            // The lock is released before validation, so that the node never waits for it.
+            let known = self.rules(&topic.name, topic.topic_id);
+            topics.push(known.map(|(id, _)| id));
+            for data in &topic.partition_data {
+                let given = data.records.clone().unwrap_or_default();
+                records.push(known.map(|(_, rules)| check(given, version, &rules, now)));
+            }
+        }
+        Writes {
+            request,
+            topics,
+            records,
+        }
+    }
+
+    fn rules(&self, name: &str, id: Uuid) -> Option<(Uuid, RecordRules)> {
+        let known = self.read();
+        let id = match id.is_nil() {
+            true => *known.ids.get(name)?,
+            false => id,
+        };
+        known.rules.get(&id).map(|rules| (id, *rules))
+    }
+
+    pub(crate) fn set_rules(&self, name: &str, id: Uuid, rules: RecordRules) {
+        let mut known = self.write();
+        known.ids.insert(name.to_owned(), id);
+        known.rules.insert(id, rules);
+    }
+
+    pub(crate) fn forget(&self, name: &str, id: Uuid) {
+        let mut known = self.write();
+        known.ids.remove(name);
+        known.rules.remove(&id);
+    }
+
+    pub(crate) fn set_shift(&self, shift: Shift) {
+        self.write().shift = shift;
+    }
+
+    // No update can panic half-way, so a poisoned lock is safe to use.
+    fn read(&self) -> RwLockReadGuard<'_, Known> {
+        self.known.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn write(&self) -> RwLockWriteGuard<'_, Known> {
+        self.known.write().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn check(
+    records: Bytes,
+    version: i16,
+    rules: &RecordRules,
+    now: Timestamp,
+) -> Result<CheckedRecords, RejectedBatch> {
+    let checked = CheckedRecords::check(records.clone(), version, rules, &decompress, now);
+    checked.map_err(|refused| RejectedBatch {
+        error: error_from_code(refused.code()),
+        records: match refused {
+            RecordsRefused::With(ErrorCode::InvalidRecord | ErrorCode::InvalidTimestamp) => {
+                rejected_records(records, rules, &decompress, now)
+            }
+            RecordsRefused::With(_) | RecordsRefused::CompressionType => Vec::new(),
+        },
+    })
+}

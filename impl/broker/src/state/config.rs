@@ -1,0 +1,114 @@
+//! The configuration of a node.
+
+use std::time::Duration;
+
+use fencepost::coordinator;
+use fencepost::group::consumer::ConsumerGroupConfig;
+use fencepost::group::{GroupConfig, GroupCoordinator};
+use fencepost::partition::{Partition, PartitionConfig};
+use fencepost::types::TransactionVersion;
+use fencepost_storage::Config;
+
+use crate::compat::Tamper;
+
+/// The settings of a node.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NodeConfig {
+    /// `advertised.listeners`.
+    pub advertised: (String, u16),
+    /// The cluster's finalized `transaction.version`.
+    pub transaction_version: TransactionVersion,
+    /// The transaction coordinator's settings.
+    pub coordinator: coordinator::Config,
+    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`.
+    pub timeouts_every: Duration,
+    /// The group coordinators' settings.
+    pub group: GroupConfig,
+    /// `group.max.size`.
+    pub group_max_size: usize,
+    /// The settings of KIP-848 groups.
+    pub consumer_groups: ConsumerGroupConfig,
+    /// The partitions' settings.
+    pub partition: PartitionConfig,
+    /// `auto.create.topics.enable`.
+    pub auto_create_topics: bool,
+    /// `num.partitions`.
+    pub default_partitions: i32,
+    /// Broker-wide defaults of topic configs.
+    pub topic_defaults: Config,
+    /// The size of a block of producer IDs.
+    pub producer_id_block: i32,
+    /// `fetch.max.bytes`.
+    pub fetch_max_bytes: usize,
+    /// `max.incremental.fetch.session.cache.slots`.
+    pub fetch_session_slots: usize,
+    /// Memory for recent batches. Older ones are read from segments.
+    pub held_bytes: usize,
+    /// `clock.offset.ms`.
+    pub clock_offset_ms: i64,
+    /// The broker configs that DescribeConfigs reports.
+    pub described: Vec<(String, String)>,
+    /// The seed of topic IDs and member IDs. It must differ at each start.
+    pub seed: u64,
+    /// Faults between the node and its state machines.
+    pub tamper: Tamper,
+    /// `transaction.remove.expired.transaction.cleanup.interval.ms`.
+    pub(crate) transactional_id_expiry_interval: Duration,
+    /// `offsets.retention.check.interval.ms`.
+    pub(crate) offset_expiry_interval: Duration,
+    /// `producer.id.expiration.check.interval.ms`.
+    pub(crate) producer_expiry_interval: Duration,
+    /// `max.partitions`: the most partitions in all user topics together.
+    pub(crate) max_partitions: usize,
+}
+
+impl NodeConfig {
+    /// Kafka's defaults, at this address.
+    #[must_use]
+    pub fn new(advertised: (String, u16), transaction_version: TransactionVersion) -> Self {
+        Self {
+            advertised,
+            transaction_version,
+            coordinator: coordinator::Config::default(),
+            timeouts_every: Duration::from_secs(10),
+            group: GroupConfig::default(),
+            group_max_size: i32::MAX as usize,
+            consumer_groups: ConsumerGroupConfig::default(),
+            partition: PartitionConfig::default(),
+            auto_create_topics: true,
+            default_partitions: 1,
+            topic_defaults: Config::new(),
+            producer_id_block: 1000,
+            fetch_max_bytes: 55 << 20,
+            fetch_session_slots: 1000,
+            held_bytes: 64 << 20,
+            clock_offset_ms: 0,
+            described: Vec::new(),
+            seed: 0,
+            tamper: Tamper::NONE,
+            transactional_id_expiry_interval: Duration::from_secs(600),
+            offset_expiry_interval: Duration::from_secs(600),
+            producer_expiry_interval: Duration::from_secs(600),
+            max_partitions: 100_000,
+        }
+    }
+
+    /// The coordinator of the groups in this partition of `__consumer_offsets`.
+    pub(crate) fn group_coordinator(&self, partition: Partition) -> GroupCoordinator {
+        let mut groups = GroupCoordinator::of(self.group, partition);
+        let mut consumers = self.consumer_groups.clone();
+        consumers.classic_max_size = self.group_max_size;
+        groups.set_consumer_config(consumers);
+        groups
+    }
+
+    /// Changes the level, also for DescribeConfigs.
+    pub(crate) fn set_transaction_version(&mut self, version: TransactionVersion) {
+        self.transaction_version = version;
+        let mut described = self.described.iter_mut();
+        if let Some((_, value)) = described.find(|(name, _)| name == "transaction.version") {
+            *value = version.level().to_string();
+        }
+    }
+}

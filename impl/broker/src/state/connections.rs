@@ -1,0 +1,162 @@
+//! Open connections. As in Kafka, each has one request in progress at a time, or a later batch could overtake an earlier one.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
+
+use bytes::Bytes;
+use fencepost_storage::Position;
+
+use super::checks::Request;
+use crate::protocol::rejection::RequestError;
+
+/// Identifies a connection. The caller of the node chooses the numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConnectionId(pub u64);
+
+/// How a request ends.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Reply {
+    /// Send this response.
+    Frame(Bytes),
+    /// The request has no response.
+    Nothing,
+    /// Close the connection.
+    Close,
+}
+
+/// The node's output for a connection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outgoing {
+    /// The connection.
+    pub connection: ConnectionId,
+    /// What to do.
+    pub reply: Reply,
+    /// The journal position that must be committed first.
+    pub after: Position,
+}
+
+#[derive(Debug, Default)]
+struct Connection {
+    host: Option<IpAddr>,
+    is_busy: bool,
+    /// Requests that still arrive are discarded.
+    is_closing: bool,
+    close_reason: Option<RequestError>,
+    queued: VecDeque<Request>,
+}
+
+/// The queued requests and the unsent output of all connections.
+#[derive(Debug, Default)]
+pub(crate) struct Connections {
+    open: BTreeMap<ConnectionId, Connection>,
+    /// Connections whose next request may start.
+    ready: VecDeque<ConnectionId>,
+    outgoing: Vec<Outgoing>,
+}
+
+impl Connections {
+    pub(crate) fn opened(&mut self, id: ConnectionId, host: IpAddr) {
+        self.open.entry(id).or_default().host = Some(host);
+    }
+
+    pub(crate) fn closed(&mut self, id: ConnectionId) {
+        self.open.remove(&id);
+    }
+
+    pub(crate) fn host(&self, id: ConnectionId) -> Option<IpAddr> {
+        self.open.get(&id)?.host
+    }
+
+    pub(crate) fn enqueue(&mut self, id: ConnectionId, request: Request) {
+        let connection = self.open.entry(id).or_default();
+        if !connection.is_closing {
+            connection.queued.push_back(request);
+            self.ready.push_back(id);
+        }
+    }
+
+    /// The next request that may start. Its connection is busy until [`Self::respond`].
+    pub(crate) fn next(&mut self) -> Option<(ConnectionId, Request)> {
+        while let Some(id) = self.ready.pop_front() {
+            if let Some(connection) = self.open.get_mut(&id)
+                && !connection.is_busy
+                && let Some(request) = connection.queued.pop_front()
+            {
+                connection.is_busy = true;
+                return Some((id, request));
+            }
+        }
+        None
+    }
+
+    pub(crate) fn respond(&mut self, outgoing: Outgoing) {
+        if let Some(connection) = self.open.get_mut(&outgoing.connection) {
+            connection.is_busy = false;
+            if !connection.queued.is_empty() {
+                self.ready.push_back(outgoing.connection);
+            }
+        }
+        self.outgoing.push(outgoing);
+    }
+
+    /// Closes a connection and discards its queued requests.
+    pub(crate) fn close(&mut self, id: ConnectionId, reason: RequestError) {
+        if let Some(connection) = self.open.get_mut(&id) {
+            connection.queued.clear();
+            connection.is_closing = true;
+        }
+        self.set_close_reason(id, reason);
+        self.outgoing.push(Outgoing {
+            connection: id,
+            reply: Reply::Close,
+            after: Position::default(),
+        });
+    }
+
+    pub(crate) fn set_close_reason(&mut self, id: ConnectionId, reason: RequestError) {
+        if let Some(connection) = self.open.get_mut(&id) {
+            connection.close_reason.get_or_insert(reason);
+        }
+    }
+
+    pub(crate) fn close_reason(&self, id: ConnectionId) -> Option<&RequestError> {
+        self.open.get(&id)?.close_reason.as_ref()
+    }
+
+    pub(crate) fn take_outgoing(&mut self) -> Vec<Outgoing> {
+        std::mem::take(&mut self.outgoing)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn next(connections: &mut Connections) -> Option<Bytes> {
+        connections.next().map(|(_, request)| request.frame)
+    }
+
+    #[test]
+    fn a_connection_has_one_request_in_progress_at_a_time() {
+        let mut connections = Connections::default();
+        let (a, b) = (ConnectionId(1), ConnectionId(2));
+        let response = || Outgoing {
+            connection: a,
+            reply: Reply::Nothing,
+            after: Position::default(),
+        };
+        for (id, frame) in [(a, "1"), (a, "2"), (b, "3")] {
+            connections.enqueue(id, Bytes::from(frame).into());
+        }
+        assert_eq!(next(&mut connections).unwrap(), "1");
+        assert_eq!(next(&mut connections).unwrap(), "3");
+        assert_eq!(next(&mut connections), None, "a is busy");
+        connections.respond(response());
+        assert_eq!(next(&mut connections).unwrap(), "2");
+        connections.enqueue(a, Bytes::from("4").into());
+        connections.close(a, RequestError::Unsupported);
+        connections.enqueue(a, Bytes::from("5").into());
+        connections.respond(response());
+        assert_eq!(next(&mut connections), None);
+    }
+}

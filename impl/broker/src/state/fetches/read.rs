@@ -1,0 +1,211 @@
+//! Reads the partitions of a fetch within its byte limits.
+
+use std::io;
+
+use bytes::Bytes;
+use fencepost::error_code::ErrorCode;
+use fencepost::partition::{Fetched, Partition, Read};
+use fencepost::types::{IsolationLevel, Offset};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::fetch_response::{AbortedTransaction, PartitionData};
+
+use super::sessions::{Key, Partitions, Wanted, has_records};
+use crate::protocol::rejection::response_error;
+use crate::state::hooks::Hooks;
+use crate::state::jobs::{SegmentRange, SegmentRead};
+use crate::state::replicas::Replicas;
+use crate::state::store::Store;
+
+/// The request-wide parameters of a fetch.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FetchLimits {
+    pub(crate) isolation: IsolationLevel,
+    pub(crate) min_bytes: usize,
+    pub(crate) max_bytes: usize,
+}
+
+impl FetchLimits {
+    /// Applies a broker-side limit. One byte always remains, or the fetch would stop waiting for records.
+    pub(super) fn capped(self, limit: usize) -> Self {
+        let max_bytes = self.max_bytes.min(limit.max(1));
+        Self {
+            min_bytes: self.min_bytes.min(max_bytes),
+            max_bytes,
+            ..self
+        }
+    }
+}
+
+/// What a fetch reads from.
+pub(crate) struct Logs<'a> {
+    pub(crate) replicas: &'a Replicas,
+    pub(crate) store: &'a Store,
+    pub(crate) hooks: &'a dyn Hooks,
+}
+
+/// A response under construction.
+#[derive(Debug)]
+pub(super) struct Draft {
+    /// An entry for each partition read so far.
+    pub(super) partitions: Vec<PartitionData>,
+    limits: FetchLimits,
+    /// Bytes that count towards the limits.
+    bytes: usize,
+    has_records: bool,
+    /// Whether waiting is pointless: a partition failed, or the consumer lags so far that it reads from segments.
+    is_final: bool,
+}
+
+enum Found {
+    /// The data, and the bytes that count towards the limits.
+    Data(Fetched, usize),
+    InSegments(SegmentRange),
+}
+
+impl Draft {
+    pub(super) fn new(limits: FetchLimits) -> Self {
+        Self {
+            partitions: Vec::new(),
+            limits,
+            bytes: 0,
+            has_records: false,
+            is_final: false,
+        }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// The bytes that the response lacks before it may be sent.
+    pub(super) fn missing(&self) -> usize {
+        if self.is_final {
+            0
+        } else {
+            self.limits.min_bytes.saturating_sub(self.bytes)
+        }
+    }
+
+    /// Reads the remaining partitions. Stops at the first one that needs a segment read, and returns its range; the next call
+    /// passes the result as `read`.
+    pub(super) fn fill(
+        &mut self,
+        partitions: &Partitions,
+        logs: &Logs<'_>,
+        mut read: Option<SegmentRead>,
+    ) -> Option<SegmentRange> {
+        while let Some((key, wanted)) = partitions.get_index(self.partitions.len()) {
+            let is_from_segments = read.is_some();
+            let data = match self.read_partition(key, wanted, logs, read.take()) {
+                Ok(Found::InSegments(range)) => return Some(range),
+                Ok(Found::Data(fetched, bytes)) => {
+                    self.bytes += bytes;
+                    partition_data(fetched)
+                }
+                Err(error) => PartitionData::default()
+                    .with_error_code(error.code())
+                    .with_high_watermark(-1)
+                    .with_records(Some(Bytes::new())),
+            };
+            self.has_records |= has_records(&data);
+            self.is_final |= data.error_code != 0 || (is_from_segments && has_records(&data));
+            self.partitions
+                .push(data.with_partition_index(key.partition));
+        }
+        None
+    }
+
+    fn read_partition(
+        &self,
+        key: &Key,
+        wanted: &Wanted,
+        logs: &Logs<'_>,
+        read: Option<SegmentRead>,
+    ) -> Result<Found, ResponseError> {
+        let (topics, isolation) = (&logs.replicas.topics, self.limits.isolation);
+        let at = wanted.at.as_ref().ok_or(ResponseError::UnknownTopicId)?;
+        let (replica, id) = logs
+            .replicas
+            .get(at)
+            .zip(topics.partition_id(at))
+            .ok_or(ResponseError::UnknownTopicOrPartition)?;
+        if !key.id.is_nil() && id.topic != key.id {
+            // The topic was deleted and recreated since the session began.
+            return Err(ResponseError::InconsistentTopicId);
+        }
+        topics.check_leader_epoch(wanted.leader_epoch)?;
+        let from = Offset::from_wire(wanted.offset).ok_or(ResponseError::OffsetOutOfRange)?;
+        let max_bytes = wanted
+            .max_bytes
+            .min(self.limits.max_bytes.saturating_sub(self.bytes));
+        // Segments are not read for batches that would not be sent.
+        let skips_segments = (max_bytes == 0 && self.has_records) || logs.store.reader().is_none();
+        let mut read = match read.filter(|it| it.source.id == id) {
+            Some(read) => revalidate(read, replica),
+            None => replica.read(from, isolation, max_bytes),
+        };
+        let mut fetched = loop {
+            match read.map_err(response_error)? {
+                Read::Held(fetched) => break logs.hooks.fetched(fetched),
+                Read::Stored(range) if skips_segments => {
+                    read = replica.read_stored(&range, Vec::new())
+                }
+                Read::Stored(range) => return Ok(Found::InSegments(SegmentRange { id, range })),
+            }
+        };
+        let mut bytes = fetched.data.batches.iter().map(|it| it.bytes().len()).sum();
+        // Kafka fills the limit with a partial batch, which clients discard. It is omitted here, but it counts, or a fetch with a
+        // backlog would wait for `min_bytes`.
+        if bytes > max_bytes && self.has_records {
+            // KIP-74: only the first batch of a response may exceed the limits.
+            fetched.data.batches.clear();
+            bytes = max_bytes;
+        } else if bytes > 0
+            && from >= replica.log().held_from()
+            && fetched.data.upper < replica.fetch_bound(isolation)
+        {
+            bytes = bytes.max(max_bytes);
+        }
+        Ok(Found::Data(fetched, bytes))
+    }
+}
+
+/// Checks a segment read against the current state of its log.
+fn revalidate(read: SegmentRead, replica: &Partition) -> Result<Read, ErrorCode> {
+    let failure = read.batches.as_ref().err().map(io::Error::kind);
+    // A file may be missing because the log start offset has moved. That error takes precedence.
+    let read = replica.read_stored(&read.source.range, read.batches.unwrap_or_default())?;
+    match failure {
+        None => Ok(read),
+        // Clients report CORRUPT_MESSAGE to the application, whereas they retry KAFKA_STORAGE_ERROR for ever.
+        Some(io::ErrorKind::InvalidData) => Err(ErrorCode::CorruptMessage),
+        Some(_) => Err(ErrorCode::KafkaStorageError),
+    }
+}
+
+fn partition_data(fetched: Fetched) -> PartitionData {
+    let records = match &fetched.data.batches[..] {
+        [batch] => batch.bytes().clone(),
+        batches => batches
+            .iter()
+            .map(|it| &it.bytes()[..])
+            .collect::<Vec<_>>()
+            .concat()
+            .into(),
+    };
+    let aborted = fetched.aborted_transactions.map(|list| {
+        list.iter()
+            .map(|it| {
+                AbortedTransaction::default()
+                    .with_producer_id(it.producer_id.get().into())
+                    .with_first_offset(it.first_offset.get())
+            })
+            .collect()
+    });
+    PartitionData::default()
+        .with_high_watermark(fetched.high_watermark.get())
+        .with_last_stable_offset(fetched.last_stable_offset.get())
+        .with_log_start_offset(fetched.log_start_offset.get())
+        .with_aborted_transactions(aborted)
+        .with_records(Some(records))
+}

@@ -1,0 +1,123 @@
+//! Elects the coordinators and replays their logs.
+//!
+//! A coordinator whose log cannot be read stays in the loading state: it never serves requests from part of its log.
+
+use fencepost::batch::RecordBatch;
+use fencepost::coordinator::Leadership;
+use fencepost::group::{self, GroupCoordinator};
+use fencepost::partition::Partition;
+use fencepost::types::{CoordinatorEpoch, LeaderEpoch, TopicPartition};
+
+use super::State;
+use super::queue::Work;
+use super::replicas::Replicas;
+use super::router::Router;
+use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use super::txn_log::log_records;
+use crate::protocol::compression::decompress;
+
+/// Makes this node the transaction coordinator and the coordinator of all groups.
+pub(crate) fn lead_all(router: &mut Router<'_>) {
+    let Replicas {
+        topics,
+        groups,
+        txn_log,
+    } = &mut router.state.replicas;
+    topics.start_epoch(
+        OFFSETS_TOPIC,
+        groups.iter().map(GroupCoordinator::partition),
+    );
+    topics.start_epoch(TRANSACTIONS_TOPIC, txn_log.partitions());
+    let (leader_epoch, partitions) = (topics.leader_epoch, groups.partition_count());
+    lead_transactions(router);
+    for partition in 0..partitions {
+        router.run_with(Work::Group(
+            partition,
+            group::Event::BecomeLeader { leader_epoch },
+        ));
+        load_groups(router.state, partition, leader_epoch);
+    }
+    router.run();
+}
+
+/// Makes this node the transaction coordinator.
+pub(crate) fn lead_transactions(router: &mut Router<'_>) {
+    let state = &mut *router.state;
+    let coordinator_epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch);
+    for partition in 0..state.config.coordinator.transaction_log_partitions {
+        state.queue.push(Leadership::Elected {
+            partition,
+            coordinator_epoch,
+        });
+        let at = TopicPartition::new(TRANSACTIONS_TOPIC, partition);
+        let is_complete = replay(state, &at, |state, batches| {
+            state.queue.push(Leadership::Replayed {
+                partition,
+                coordinator_epoch,
+                records: log_records(batches),
+            });
+        });
+        if is_complete {
+            state.queue.push(Leadership::Loaded {
+                partition,
+                coordinator_epoch,
+            });
+        }
+    }
+    router.run();
+}
+
+fn load_groups(state: &mut State, partition: i32, leader_epoch: LeaderEpoch) {
+    let at = TopicPartition::new(OFFSETS_TOPIC, partition);
+    let log = state.replicas.get(&at).map(Partition::log);
+    if log.is_some_and(|it| it.start_offset() == it.held_from()) {
+        return state
+            .queue
+            .push(Work::Group(partition, group::Event::Load { leader_epoch }));
+    }
+    let is_complete = replay(state, &at, |state, batches| {
+        if let Some(coordinator) = state.replicas.groups.get_mut(partition)
+            && let Err(error) = coordinator.replay(leader_epoch, batches, &decompress)
+        {
+            state.store.report(format!(
+                "{OFFSETS_TOPIC}-{partition} cannot be served: {error}"
+            ));
+        }
+    });
+    if is_complete && let Some(coordinator) = state.replicas.groups.get_mut(partition) {
+        coordinator.loaded(leader_epoch, state.timers.now());
+    }
+}
+
+/// Passes a log to `apply` in chunks, from segments and then from memory. Returns whether all of it was read.
+fn replay(
+    state: &mut State,
+    at: &TopicPartition,
+    apply: impl Fn(&mut State, &[RecordBatch]),
+) -> bool {
+    let log = state.replicas.get(at).map(Partition::log);
+    let Some((log, id)) = log.zip(state.replicas.topics.partition_id(at)) else {
+        return false;
+    };
+    let in_memory = log.batches_from(log.held_from()).cloned().collect();
+    let from = log.start_offset();
+    for chunk in state
+        .store
+        .scan(id, from, log.held_from())
+        .chain([Ok(in_memory)])
+    {
+        match chunk {
+            Ok(batches) => apply(state, &batches),
+            Err(error) => {
+                state.store.report_findings(&state.replicas, Some(id));
+                state.store.report(format!(
+                    "{}-{} cannot be read, so its coordinator is unavailable: {error}. Restore the data directory from a \
+                     backup or repair the disk, then restart the broker",
+                    at.topic, at.partition
+                ));
+                return false;
+            }
+        }
+    }
+    true
+}

@@ -1,0 +1,86 @@
+//! The parts of a node. Each owns its state; [`router::Router`] carries effects between them.
+
+pub(crate) mod checks;
+pub(crate) mod config;
+pub(crate) mod connections;
+pub(crate) mod controller;
+pub(crate) mod fetches;
+pub(crate) mod group_log;
+pub(crate) mod hooks;
+pub(crate) mod ids;
+pub(crate) mod jobs;
+pub(crate) mod leadership;
+pub(crate) mod offset_search;
+pub(crate) mod pending;
+pub(crate) mod queue;
+pub(crate) mod recovery;
+pub(crate) mod replicas;
+pub(crate) mod router;
+pub(crate) mod store;
+mod tail_cache;
+pub(crate) mod timers;
+pub(crate) mod topic_admin;
+pub(crate) mod topic_settings;
+pub(crate) mod topics;
+mod txn_events;
+pub(crate) mod txn_log;
+pub(crate) mod watch;
+
+use fencepost::coordinator::Coordinator;
+
+use crate::clock::Clock;
+use config::NodeConfig;
+use connections::Connections;
+use controller::Controller;
+use fetches::Fetches;
+use ids::IdGenerator;
+use jobs::Job;
+use pending::Pending;
+use queue::Queue;
+use replicas::Replicas;
+use store::Store;
+use timers::Timers;
+use watch::Watch;
+
+/// Everything that a node owns. Request handlers borrow single fields, never the whole.
+pub(crate) struct State {
+    pub(crate) config: NodeConfig,
+    pub(crate) timers: Timers,
+    pub(crate) ids: IdGenerator,
+    pub(crate) controller: Controller,
+    pub(crate) coordinator: Coordinator,
+    pub(crate) replicas: Replicas,
+    pub(crate) store: Store,
+    pub(crate) queue: Queue,
+    pub(crate) pending: Pending,
+    pub(crate) fetches: Fetches,
+    pub(crate) connections: Connections,
+    pub(crate) jobs: Vec<Job>,
+    pub(crate) watch: Box<dyn Watch>,
+}
+
+impl State {
+    /// The state of a new cluster, in memory and before any election.
+    pub(crate) fn new(config: NodeConfig, clock: Clock, watch: Box<dyn Watch>) -> Self {
+        let mut ids = IdGenerator::new(config.seed);
+        let controller = Controller::new(ids.uuid(), config.producer_id_block);
+        let replicas = Replicas::new(&config, &mut ids);
+        let timers = Timers::new(&config, clock);
+        replicas.topics.checks.set_shift(timers.shift);
+        Self {
+            timers,
+            ids,
+            controller,
+            coordinator: Coordinator::new(config.coordinator, config.transaction_version),
+            replicas,
+            store: Store::default(),
+            queue: Queue::default(),
+            pending: Pending::default(),
+            fetches: Fetches::new(config.fetch_session_slots, config.fetch_max_bytes),
+            connections: Connections::default(),
+            jobs: Vec::new(),
+            watch,
+            config,
+        }
+    }
+}

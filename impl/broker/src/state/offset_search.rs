@@ -1,0 +1,209 @@
+//! Finds the offset for a ListOffsets timestamp.
+
+use fencepost::batch::RecordBatch;
+use fencepost::partition::Log;
+use fencepost::types::{IsolationLevel, LeaderEpoch, Offset, Timestamp, TopicPartition};
+use fencepost_storage::{PartitionId, Reader};
+use kafka_protocol::ResponseError;
+
+use super::replicas::Replicas;
+use super::store::Store;
+use crate::protocol::compression;
+
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+/// KIP-734.
+const MAX_TIMESTAMP: i64 = -3;
+/// KIP-405. Without tiered storage it equals `EARLIEST`.
+const EARLIEST_LOCAL: i64 = -4;
+/// KIP-1005. Without tiered storage there is no such offset.
+const LATEST_TIERED: i64 = -5;
+/// Bytes per segment read.
+const CHUNK: usize = 1 << 20;
+
+/// The fields of a ListOffsets result, -1 where they do not apply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct FoundOffset {
+    pub(crate) timestamp: i64,
+    pub(crate) offset: i64,
+    pub(crate) leader_epoch: i32,
+}
+
+impl FoundOffset {
+    pub(crate) const NONE: Self = Self {
+        timestamp: -1,
+        offset: -1,
+        leader_epoch: -1,
+    };
+}
+
+/// One partition of a ListOffsets request.
+#[derive(Debug)]
+pub(crate) struct OffsetQuery {
+    pub(crate) at: TopicPartition,
+    pub(crate) isolation: IsolationLevel,
+    pub(crate) timestamp: i64,
+}
+
+/// An offset, or the search that another thread has to run for it.
+pub(crate) enum Lookup {
+    Found(FoundOffset),
+    Search(Box<Search>),
+}
+
+impl OffsetQuery {
+    pub(crate) fn look_up(
+        self,
+        replicas: &Replicas,
+        store: &Store,
+    ) -> Result<Lookup, ResponseError> {
+        let (replica, id) = replicas
+            .get(&self.at)
+            .zip(replicas.topics.partition_id(&self.at))
+            .ok_or(ResponseError::UnknownTopicOrPartition)?;
+        let bound = replica.fetch_bound(self.isolation);
+        let found = |offset: Offset| {
+            Lookup::Found(FoundOffset {
+                offset: offset.get(),
+                leader_epoch: replicas.topics.leader_epoch.get(),
+                ..FoundOffset::NONE
+            })
+        };
+        Ok(match self.timestamp {
+            LATEST => found(bound),
+            EARLIEST | EARLIEST_LOCAL => found(replica.log().start_offset()),
+            LATEST_TIERED => Lookup::Found(FoundOffset::NONE),
+            MAX_TIMESTAMP | 0.. => Lookup::Search(Box::new(Search {
+                query: self,
+                id,
+                reader: store.reader().cloned(),
+                log: replica.log().clone(),
+                bound,
+            })),
+            _ => return Err(ResponseError::UnsupportedVersion),
+        })
+    }
+}
+
+/// A search by timestamp in a snapshot of a log.
+#[derive(Debug)]
+pub(crate) struct Search {
+    query: OffsetQuery,
+    id: PartitionId,
+    reader: Option<Reader>,
+    log: Log,
+    /// The end of what the consumer may see.
+    bound: Offset,
+}
+
+impl Search {
+    /// Checks a result against the current log. If the log start offset has moved, the search is repeated.
+    pub(crate) fn revalidate(
+        self,
+        found: Result<FoundOffset, ResponseError>,
+        replicas: &Replicas,
+        store: &Store,
+    ) -> Result<Lookup, ResponseError> {
+        let at = &self.query.at;
+        match replicas
+            .get(at)
+            .filter(|_| replicas.topics.partition_id(at) == Some(self.id))
+        {
+            None => Err(ResponseError::UnknownTopicOrPartition),
+            Some(replica) if replica.log().start_offset() > self.log.start_offset() => {
+                self.query.look_up(replicas, store)
+            }
+            Some(_) => found.map(Lookup::Found),
+        }
+    }
+
+    pub(crate) fn run(&self) -> Result<FoundOffset, ResponseError> {
+        let record = match self.query.timestamp {
+            MAX_TIMESTAMP => match self.latest_time()? {
+                Some(latest) => self.first_since(latest)?,
+                None => None,
+            },
+            time => self.first_since(time)?,
+        };
+        // As in Kafka, the whole log is searched, and a match beyond the bound yields nothing.
+        let readable = record.filter(|it| it.offset < self.bound.get());
+        Ok(readable.unwrap_or(FoundOffset::NONE))
+    }
+
+    /// The first record, in offset order, whose timestamp is at least `time`.
+    fn first_since(&self, time: i64) -> Result<Option<FoundOffset>, ResponseError> {
+        let log = &self.log;
+        let start = log.start_offset();
+        let mut from = match self.stored_since(time)? {
+            Some(batch) => batch.base_offset().max(start),
+            None => log.held_from(),
+        };
+        let in_batch = |batch: &RecordBatch| {
+            let is_late = batch.header().max_timestamp.as_millis() >= time;
+            let first = is_late.then(|| first_in(batch, start, time));
+            first.flatten()
+        };
+        // One batch suffices unless the log starts inside it, after the matching record.
+        while from < log.held_from()
+            && let Some((reader, id)) = self.stored()
+        {
+            let stored = reader
+                .read(id, from, log.held_from(), CHUNK)
+                .map_err(|_| ResponseError::KafkaStorageError)?;
+            let Some(last) = stored.last() else { break };
+            from = last.next_offset();
+            if let Some(found) = stored.iter().find_map(in_batch) {
+                return Ok(Some(found));
+            }
+        }
+        Ok(log.batches_from(log.held_from()).find_map(in_batch))
+    }
+
+    /// The largest timestamp, found through the time indexes alone.
+    fn latest_time(&self) -> Result<Option<i64>, ResponseError> {
+        let held = self.log.batches_from(self.log.held_from());
+        let held = held.map(|it| it.header().max_timestamp.as_millis()).max();
+        // Exponential search, then bisection. No timestamp exceeds `most`.
+        let (mut latest, mut most, mut leap) = (held.unwrap_or(-1), i64::MAX, 1_i64);
+        while latest < most {
+            let half = most.saturating_sub(latest) / 2;
+            let probe = latest + leap.min(half).max(1);
+            match self.stored_since(probe)? {
+                Some(batch) => latest = batch.header().max_timestamp.as_millis(),
+                None => most = probe - 1,
+            }
+            leap = leap.saturating_mul(2);
+        }
+        Ok((latest >= 0).then_some(latest))
+    }
+
+    /// The first batch in segments with a timestamp of at least `time`.
+    fn stored_since(&self, time: i64) -> Result<Option<RecordBatch>, ResponseError> {
+        let Some((reader, id)) = self.stored() else {
+            return Ok(None);
+        };
+        let found = reader.find_time(id, Timestamp::from_millis(time));
+        found.map_err(|_| ResponseError::KafkaStorageError)
+    }
+
+    /// Access to the batches that were evicted from memory, if there are any.
+    fn stored(&self) -> Option<(&Reader, PartitionId)> {
+        let has_evicted = self.log.held_from() != self.log.start_offset();
+        self.reader
+            .as_ref()
+            .zip(Some(self.id))
+            .filter(|_| has_evicted)
+    }
+}
+
+/// The first matching record of a batch. As in Kafka, markers count.
+fn first_in(batch: &RecordBatch, start: Offset, time: i64) -> Option<FoundOffset> {
+    let opened = batch.open(&compression::decompress).ok()?;
+    let mut records = opened.iter().flatten();
+    let found = records.find(|it| it.offset >= start && it.timestamp.as_millis() >= time)?;
+    Some(FoundOffset {
+        timestamp: found.timestamp.as_millis(),
+        offset: found.offset.get(),
+        leader_epoch: LeaderEpoch::to_wire(batch.header().leader_epoch),
+    })
+}

@@ -1,0 +1,212 @@
+//! Requests in progress. A request consists of operations, such as one append per partition, and is complete when each has an outcome.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use fencepost::coordinator::{self, MarkerTicket};
+use fencepost::error_code::ErrorCode;
+use fencepost::group;
+use fencepost::types::{Offset, RequestId, Timestamp, TopicPartition};
+use kafka_protocol::ResponseError;
+
+use super::connections::ConnectionId;
+use super::offset_search::FoundOffset;
+use crate::protocol::Head;
+use crate::protocol::rejection::RequestError;
+
+/// The result of one operation.
+#[derive(Debug)]
+pub(crate) enum Outcome {
+    Coordinator(coordinator::Answer),
+    Group(group::Response),
+    Produced(Produced),
+    Offset(FoundOffset),
+    MarkerWritten,
+    Rejected(ResponseError),
+}
+
+/// Where a batch was appended, by this request or by the one that it duplicates.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Produced {
+    pub(crate) base_offset: Offset,
+    pub(crate) log_start_offset: Offset,
+    pub(crate) log_append_time: Option<Timestamp>,
+}
+
+impl Outcome {
+    /// The error code of the operation as a whole, 0 for success.
+    pub(crate) fn code(&self) -> i16 {
+        match self {
+            Self::Coordinator(answer) => coordinator_error(answer).map_or(0, ErrorCode::code),
+            Self::Group(group::Response::Classic(answer)) => {
+                group_error(answer).map_or(0, ErrorCode::code)
+            }
+            Self::Group(
+                group::Response::DeleteGroup(Err(error))
+                | group::Response::DeleteOffsets(Err(error)),
+            ) => error.code(),
+            Self::Group(group::Response::ConsumerHeartbeat(Err(error))) => error.code(),
+            Self::Rejected(error) => error.code(),
+            Self::Group(_) | Self::Produced(_) | Self::Offset(_) | Self::MarkerWritten => 0,
+        }
+    }
+
+    /// The error code of each of the `count` partitions of the operation, in request order.
+    pub(crate) fn partition_codes(&self, count: usize) -> Vec<i16> {
+        use group::Answer::{OffsetCommit, TxnOffsetCommit};
+        match self {
+            Self::Coordinator(coordinator::Answer::AddPartitionsToTxn(Ok(results))) => {
+                results.iter().map(|(_, error)| error.code()).collect()
+            }
+            Self::Group(group::Response::Classic(
+                TxnOffsetCommit(results) | OffsetCommit(results),
+            )) => results
+                .iter()
+                .map(|(_, result)| result.err().map_or(0, ErrorCode::code))
+                .collect(),
+            _ => vec![self.code(); count],
+        }
+    }
+}
+
+fn coordinator_error(answer: &coordinator::Answer) -> Option<ErrorCode> {
+    use coordinator::Answer;
+    match answer {
+        Answer::InitProducerId(result) => result.err(),
+        Answer::AddPartitionsToTxn(result) => result.as_ref().err().copied(),
+        Answer::AddOffsetsToTxn(result) => result.err(),
+        Answer::EndTxn(result) => result.err(),
+        Answer::DescribeTransactions(result) => result.as_ref().err().copied(),
+        Answer::ListTransactions(result) => result.as_ref().err().copied(),
+    }
+}
+
+fn group_error(answer: &group::Answer) -> Option<ErrorCode> {
+    use group::Answer;
+    match answer {
+        Answer::TxnOffsetCommit(_) | Answer::OffsetCommit(_) => None,
+        Answer::OffsetFetch(result) => result.as_ref().err().copied(),
+        Answer::WriteTxnMarker(result) | Answer::Heartbeat(result) | Answer::LeaveGroup(result) => {
+            result.err()
+        }
+        Answer::JoinGroup(result) => result.as_ref().err().map(|error| error.code),
+        Answer::SyncGroup(result) => result.as_ref().err().copied(),
+    }
+}
+
+/// An encoded response body. `None` if the request has no response; an error closes the connection.
+pub(crate) type Body = Result<Option<Bytes>, RequestError>;
+
+/// Builds the response from the outcomes, which are in the order of submission.
+pub(crate) type Finish = Box<dyn FnOnce(Vec<Outcome>) -> Body + Send>;
+
+/// Where a response goes.
+#[derive(Debug)]
+pub(crate) struct Origin {
+    pub(crate) connection: ConnectionId,
+    pub(crate) head: Head,
+    /// The number that the `Watch` gave to the request.
+    pub(crate) exchange: Option<u64>,
+    /// Whether the response may reveal uncommitted state, and so has to wait at the commit gate.
+    pub(crate) awaits_commit: bool,
+}
+
+/// The recipient of an outcome.
+#[derive(Debug)]
+pub(crate) enum Waiter {
+    /// An operation of a client's request.
+    Operation { request: u64, index: usize },
+    /// Writes that await the verification of one transaction.
+    Verification(Vec<(TopicPartition, RequestId)>),
+    /// The transaction coordinator, for one of its markers.
+    Marker(MarkerTicket, TopicPartition),
+}
+
+struct InProgress {
+    origin: Origin,
+    outcomes: Vec<Option<Outcome>>,
+    missing: usize,
+    finish: Finish,
+}
+
+/// Incomplete requests, and the recipient of each outstanding outcome.
+#[derive(Default)]
+pub(crate) struct Pending {
+    last_token: u64,
+    waiters: BTreeMap<u64, Waiter>,
+    requests: BTreeMap<u64, InProgress>,
+}
+
+impl Pending {
+    /// A number that was not returned before, and never 0.
+    pub(crate) fn token(&mut self) -> u64 {
+        self.last_token += 1;
+        self.last_token
+    }
+
+    /// Returns the token by which an outcome finds `waiter`.
+    pub(crate) fn register(&mut self, waiter: Waiter) -> u64 {
+        let token = self.token();
+        self.waiters.insert(token, waiter);
+        token
+    }
+
+    pub(crate) fn waiter_mut(&mut self, token: u64) -> Option<&mut Waiter> {
+        self.waiters.get_mut(&token)
+    }
+
+    pub(crate) fn take_waiter(&mut self, token: u64) -> Option<Waiter> {
+        self.waiters.remove(&token)
+    }
+
+    pub(crate) fn insert(
+        &mut self,
+        request: u64,
+        origin: Origin,
+        outcomes: Vec<Option<Outcome>>,
+        finish: Finish,
+    ) {
+        let missing = outcomes.iter().filter(|it| it.is_none()).count();
+        self.requests.insert(
+            request,
+            InProgress {
+                origin,
+                outcomes,
+                missing,
+                finish,
+            },
+        );
+    }
+
+    pub(crate) fn set_outcome(&mut self, request: u64, index: usize, outcome: Outcome) {
+        if let Some(request) = self.requests.get_mut(&request) {
+            request.outcomes[index] = Some(outcome);
+            request.missing -= 1;
+        }
+    }
+
+    /// Removes a request and builds its response, if it has all its outcomes.
+    pub(crate) fn finish(&mut self, request: u64) -> Option<(Origin, Body)> {
+        self.requests.get(&request).filter(|it| it.missing == 0)?;
+        let InProgress {
+            origin,
+            outcomes,
+            finish,
+            ..
+        } = self.requests.remove(&request)?;
+        Some((origin, finish(outcomes.into_iter().flatten().collect())))
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.requests.len()
+    }
+
+    /// Drops all requests and returns their origins.
+    pub(crate) fn abandon(&mut self) -> Vec<Origin> {
+        self.waiters.clear();
+        std::mem::take(&mut self.requests)
+            .into_values()
+            .map(|it| it.origin)
+            .collect()
+    }
+}

@@ -1,0 +1,146 @@
+//! Rebuilds a node's state from its data directory.
+
+use std::io;
+
+use fencepost::partition::{Checkpoint, Partition, Recovery, RecoveryError};
+use fencepost::types::{LeaderEpoch, TransactionVersion};
+use fencepost_storage::{Metadata, MetadataImage, PartitionId, Recovered, RecoveredPartition};
+use thiserror::Error;
+
+use super::State;
+use super::config::NodeConfig;
+use super::replicas::Groups;
+use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use super::txn_log::TxnLog;
+
+/// Why a node cannot start from its data directory.
+#[derive(Debug, Error)]
+pub enum StartError {
+    /// A read failed.
+    #[error("reading the data directory: {0}")]
+    Io(#[from] io::Error),
+    /// A log cannot be replayed.
+    #[error("{topic}-{partition}: {why}")]
+    Log {
+        /// The topic.
+        topic: String,
+        /// The partition.
+        partition: i32,
+        /// The cause.
+        why: RecoveryError,
+    },
+    /// The `transaction.version` level is from a later release.
+    #[error("the data directory is at transaction.version {0}, which this release does not know")]
+    TransactionVersion(i16),
+}
+
+/// Overrides the settings that a data directory fixes. The partition counts determine which partition holds an ID.
+pub(crate) fn adopt_settings(
+    config: &mut NodeConfig,
+    image: &MetadataImage,
+) -> Result<(), StartError> {
+    if let Some(level) = image.transaction_version {
+        config.transaction_version =
+            TransactionVersion::from_level(level).ok_or(StartError::TransactionVersion(level))?;
+    }
+    for topic in image.topics.values() {
+        match topic.name.as_str() {
+            TRANSACTIONS_TOPIC => config.coordinator.transaction_log_partitions = topic.partitions,
+            OFFSETS_TOPIC => config.coordinator.offsets_partitions = topic.partitions,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Loads all topics into a new `state`, or founds a cluster if the directory is empty.
+pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(), StartError> {
+    // Storage counts starts from 1, Kafka counts epochs from 0.
+    let epoch = recovered.leader_epoch.get() - 1;
+    state.replicas.topics.leader_epoch = LeaderEpoch::new(epoch);
+    state.replicas.txn_log.coordinator_epoch = epoch;
+    state.controller.recover(&recovered.metadata);
+    for (id, topic) in &recovered.metadata.topics {
+        let partitions = (0..topic.partitions).map(|partition| {
+            let id = PartitionId {
+                topic: *id,
+                partition,
+            };
+            match recovered.partitions.remove(&id) {
+                Some(stored) => recover_partition(state, &topic.name, id, stored),
+                None => Ok(Partition::new(state.config.partition)),
+            }
+        });
+        let partitions = partitions.collect::<Result<Vec<_>, _>>()?;
+        let replicas = &mut state.replicas;
+        replicas
+            .topics
+            .insert(*id, &topic.name, topic.config.clone());
+        match topic.name.as_str() {
+            TRANSACTIONS_TOPIC => replicas.txn_log = TxnLog::new(partitions, epoch),
+            OFFSETS_TOPIC => replicas.groups = Groups::new(&state.config, partitions),
+            name => replicas.topics.add_partitions(name, partitions),
+        }
+    }
+    if recovered.metadata.cluster.is_none() {
+        found_cluster(state);
+    }
+    Ok(())
+}
+
+fn recover_partition(
+    state: &State,
+    topic: &str,
+    id: PartitionId,
+    stored: RecoveredPartition,
+) -> Result<Partition, StartError> {
+    let checkpoint = Checkpoint {
+        log_start_offset: stored.log_start_offset,
+        log_end_offset: stored.log_end_offset,
+        high_watermark: stored.high_watermark,
+        snapshot: Some(stored.snapshot),
+        aborted: stored.aborted,
+    };
+    let mut recovery = Recovery::begin(state.config.partition, checkpoint);
+    for batches in state
+        .store
+        .scan(id, recovery.replay_from(), stored.log_end_offset)
+    {
+        recovery.replay(batches?).map_err(|why| StartError::Log {
+            topic: topic.to_owned(),
+            partition: id.partition,
+            why,
+        })?;
+    }
+    Ok(recovery.finish())
+}
+
+/// Appends the first entries of a new data directory.
+fn found_cluster(state: &mut State) {
+    let State { config, store, .. } = state;
+    store.record(Metadata::Cluster {
+        id: state.controller.cluster(),
+    });
+    store.record(Metadata::TransactionVersion(
+        config.transaction_version.level(),
+    ));
+    for (name, partitions) in [
+        (OFFSETS_TOPIC, config.coordinator.offsets_partitions),
+        (
+            TRANSACTIONS_TOPIC,
+            config.coordinator.transaction_log_partitions,
+        ),
+    ] {
+        let topic = state
+            .replicas
+            .topics
+            .topic(name)
+            .expect("internal topics always exist");
+        store.record(Metadata::TopicCreated {
+            id: topic.id,
+            name: name.to_owned(),
+            partitions,
+            config: topic.config.clone(),
+        });
+    }
+}

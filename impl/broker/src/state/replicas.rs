@@ -1,0 +1,100 @@
+//! Every partition replica of the node, whichever state machine owns it.
+
+use fencepost::coordinator::partition_for;
+use fencepost::group::GroupCoordinator;
+use fencepost::partition::Partition;
+use fencepost::types::{GroupId, Offset, TopicPartition};
+use fencepost_storage::Config;
+
+use super::config::NodeConfig;
+use super::ids::IdGenerator;
+use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Topics};
+use super::txn_log::TxnLog;
+
+/// The partitions of user topics, of `__consumer_offsets` and of `__transaction_state`.
+#[derive(Debug)]
+pub(crate) struct Replicas {
+    pub(crate) topics: Topics,
+    pub(crate) groups: Groups,
+    pub(crate) txn_log: TxnLog,
+}
+
+impl Replicas {
+    /// The empty internal topics of a new cluster.
+    pub(crate) fn new(config: &NodeConfig, ids: &mut IdGenerator) -> Self {
+        let mut topics = Topics::new(config.partition, config.topic_defaults.clone());
+        for name in [OFFSETS_TOPIC, TRANSACTIONS_TOPIC] {
+            let compacted = Config::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
+            topics.insert(ids.uuid(), name, compacted);
+        }
+        let empty = |count: i32| (0..count).map(|_| Partition::new(config.partition));
+        Self {
+            topics,
+            groups: Groups::new(config, empty(config.coordinator.offsets_partitions)),
+            txn_log: TxnLog::new(empty(config.coordinator.transaction_log_partitions), 0),
+        }
+    }
+
+    pub(crate) fn get(&self, at: &TopicPartition) -> Option<&Partition> {
+        let index = usize::try_from(at.partition).ok()?;
+        match at.topic.as_str() {
+            OFFSETS_TOPIC => self.groups.0.get(index).map(GroupCoordinator::partition),
+            TRANSACTIONS_TOPIC => self.txn_log.partitions().get(index),
+            _ => self.topics.get(at),
+        }
+    }
+
+    /// Drops the batches below an offset from memory. Segments must have them.
+    pub(crate) fn evict(&mut self, at: &TopicPartition, below: Offset) {
+        match at.topic.as_str() {
+            OFFSETS_TOPIC => self.groups.get_mut(at.partition).map(|it| it.forget(below)),
+            TRANSACTIONS_TOPIC => self
+                .txn_log
+                .get_mut(at.partition)
+                .map(|it| it.forget(below)),
+            _ => self.topics.get_mut(at).map(|it| it.forget(below)),
+        };
+    }
+
+    /// Drops aborted transactions, identified by their markers, of which compaction has left no record.
+    pub(crate) fn forget_aborted(&mut self, at: &TopicPartition, markers: &[Offset]) {
+        match at.topic.as_str() {
+            OFFSETS_TOPIC => self
+                .groups
+                .get_mut(at.partition)
+                .map(|it| it.forget_aborted(markers)),
+            _ => self.topics.get_mut(at).map(|it| it.forget_aborted(markers)),
+        };
+    }
+}
+
+/// One group coordinator for each partition of `__consumer_offsets`.
+#[derive(Debug)]
+pub(crate) struct Groups(Vec<GroupCoordinator>);
+
+impl Groups {
+    pub(crate) fn new(config: &NodeConfig, replicas: impl IntoIterator<Item = Partition>) -> Self {
+        Self(
+            replicas
+                .into_iter()
+                .map(|it| config.group_coordinator(it))
+                .collect(),
+        )
+    }
+
+    pub(crate) fn partition_count(&self) -> i32 {
+        i32::try_from(self.0.len()).unwrap_or(i32::MAX)
+    }
+
+    pub(crate) fn coordinator_of(&self, group: &GroupId) -> &GroupCoordinator {
+        &self.0[partition_for(group.as_str(), self.partition_count()) as usize]
+    }
+
+    pub(crate) fn get_mut(&mut self, partition: i32) -> Option<&mut GroupCoordinator> {
+        self.0.get_mut(usize::try_from(partition).ok()?)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &GroupCoordinator> {
+        self.0.iter()
+    }
+}

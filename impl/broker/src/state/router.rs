@@ -1,0 +1,424 @@
+//! Runs the state machines. Each effect becomes a journal entry, an input of another state machine, or part of a response.
+
+use fencepost::batch::RecordBatch;
+use fencepost::coordinator::{
+    self, AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Authorization, Claim,
+    Correlation, Input, LogRecord, MarkerOutcome, MarkerTicket, PartitionAccess, Request,
+};
+use fencepost::error_code::ErrorCode;
+use fencepost::group;
+use fencepost::partition::{self, Log, Partition, WriteTxnMarker};
+use fencepost::types::{
+    Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicPartition, TransactionalId,
+};
+use fencepost_storage::Position;
+use kafka_protocol::ResponseError;
+
+use super::connections::{Outgoing, Reply};
+use super::hooks::Hooks;
+use super::pending::{Body, Origin, Outcome, Produced, Waiter};
+use super::queue::Work;
+use super::timers::Due;
+use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use super::{State, group_log, txn_events};
+use crate::protocol::rejection::{RequestError, response_error};
+
+/// Borrows the node's state for one step.
+pub(crate) struct Router<'a> {
+    pub(crate) state: &'a mut State,
+    hooks: &'a mut dyn Hooks,
+}
+
+impl<'a> Router<'a> {
+    pub(crate) fn new(state: &'a mut State, hooks: &'a mut dyn Hooks) -> Self {
+        Self { state, hooks }
+    }
+
+    /// Runs until no state machine has any input left.
+    pub(crate) fn run(&mut self) {
+        for event in self.state.replicas.topics.take_group_events() {
+            self.broadcast(&event);
+        }
+        self.drain();
+    }
+
+    pub(crate) fn run_with(&mut self, work: impl Into<Work>) {
+        self.state.queue.push(work);
+        self.run();
+    }
+
+    /// Runs every group coordinator with the same event.
+    pub(crate) fn broadcast(&mut self, event: &group::Event) {
+        for partition in 0..self.state.replicas.groups.partition_count() {
+            self.state.queue.push(Work::Group(partition, event.clone()));
+        }
+        self.drain();
+    }
+
+    /// Runs the periodic tasks.
+    pub(crate) fn tick(&mut self, due: Due) {
+        let State {
+            queue,
+            replicas,
+            timers,
+            ..
+        } = self.state;
+        if due.transaction_timeouts {
+            queue.push(Input::AbortTimedOutTransactions);
+        }
+        queue.push(Input::RetryCompletions);
+        if due.transactional_id_expiry {
+            queue.push(Input::RemoveExpiredTransactionalIds);
+        }
+        if due.producer_expiry {
+            for replica in replicas.topics.partitions_mut() {
+                // Expiring producers has no effects.
+                replica.handle(partition::Event::Tick, timers.now());
+            }
+        }
+        for coordinator in replicas.groups.iter() {
+            group_log::log_expired_members(coordinator, timers.now());
+        }
+        self.broadcast(&match due.offset_expiry {
+            true => group::Event::Tick,
+            false => group::Event::ExpireMembers,
+        });
+    }
+
+    fn drain(&mut self) {
+        let now = self.state.timers.now();
+        while let Some(work) = self.state.queue.pop() {
+            match self.hooks.input(work) {
+                Some(Work::Coordinator(input)) => self.step_coordinator(input, now),
+                Some(Work::Partition(at, event)) => self.step_partition(&at, event, now),
+                Some(Work::Group(partition, event)) => self.step_group(partition, event, now),
+                None => {}
+            }
+        }
+    }
+
+    fn step_coordinator(&mut self, input: Input, now: Timestamp) {
+        for effect in self.state.coordinator.step(input, now) {
+            if let Some(effect) =
+                self.hooks
+                    .coordinator_effect(effect, &self.state.controller, &mut self.state.queue)
+            {
+                self.apply(effect);
+            }
+        }
+    }
+
+    /// Applies an effect of the transaction coordinator.
+    pub(crate) fn apply(&mut self, effect: coordinator::Effect) {
+        use coordinator::Effect;
+        txn_events::log(&effect);
+        match effect {
+            Effect::Append {
+                ticket,
+                timestamp,
+                records,
+            } => {
+                let appended = self.append_to_txn_log(ticket.partition(), timestamp, records);
+                let outcome =
+                    appended.map_or_else(AppendOutcome::Failed, |()| AppendOutcome::Written);
+                self.state
+                    .queue
+                    .push_append_result(Input::AppendFinished(ticket, outcome));
+            }
+            Effect::SendMarkers { ticket, partitions } => {
+                for at in partitions {
+                    self.send_marker(ticket.clone(), at);
+                }
+            }
+            Effect::Reply(Correlation(token), answer) => {
+                self.complete(token, Outcome::Coordinator(answer))
+            }
+            Effect::AllocateProducerIds => {
+                let block = self.state.controller.allocate_block(&mut self.state.store);
+                self.state.queue.push(Input::ProducerIdBlockArrived(block));
+            }
+            Effect::LoadFailed {
+                partition, error, ..
+            } => self.state.store.report(format!(
+                "{TRANSACTIONS_TOPIC}-{partition} cannot be served: {error}"
+            )),
+            Effect::Loaded { .. } | Effect::MarkerAbandoned { .. } => {}
+        }
+    }
+
+    fn append_to_txn_log(
+        &mut self,
+        partition: i32,
+        timestamp: Timestamp,
+        records: Vec<LogRecord>,
+    ) -> Result<(), ErrorCode> {
+        let state = &mut *self.state;
+        records.iter().for_each(|it| state.watch.logged(it));
+        self.hooks.txn_log_append()?;
+        let max_bytes = state.config.coordinator.tombstone_batch_bytes;
+        if let Some(batch) = state
+            .replicas
+            .txn_log
+            .append(partition, timestamp, records, max_bytes)?
+        {
+            let at = TopicPartition::new(TRANSACTIONS_TOPIC, partition);
+            state.store.append(&state.replicas.topics, &at, batch);
+        }
+        Ok(())
+    }
+
+    fn send_marker(&mut self, ticket: MarkerTicket, at: TopicPartition) {
+        if at.topic.as_str() != OFFSETS_TOPIC && self.state.replicas.topics.get(&at).is_none() {
+            return self.marker_completed(ticket, at, MarkerOutcome::NoSuchPartition);
+        }
+        let token = self
+            .state
+            .pending
+            .register(Waiter::Marker(ticket.clone(), at.clone()));
+        let marker = WriteTxnMarker {
+            request: RequestId(token),
+            producer_id: ticket.producer.producer_id,
+            producer_epoch: ticket.producer.producer_epoch,
+            result: ticket.result,
+            coordinator_epoch: ticket.coordinator_epoch,
+            transaction_version: ticket.transaction_version,
+        };
+        self.state.queue.push(Work::marker(at, marker));
+    }
+
+    /// Consecutive results for one transaction are batched, as in a WriteTxnMarkers response.
+    fn marker_completed(
+        &mut self,
+        ticket: MarkerTicket,
+        at: TopicPartition,
+        outcome: MarkerOutcome,
+    ) {
+        let queue = &mut self.state.queue;
+        match queue.last_for_coordinator() {
+            Some(Input::MarkersAnswered(last, outcomes)) if *last == ticket => {
+                outcomes.push((at, outcome))
+            }
+            _ => queue.push(Input::MarkersAnswered(ticket, vec![(at, outcome)])),
+        }
+    }
+
+    fn step_partition(&mut self, at: &TopicPartition, event: partition::Event, now: Timestamp) {
+        use partition::{Effect, Event};
+        let Some(replica) = self.state.replicas.topics.get_mut(at) else {
+            if let Some(request) = event.request() {
+                self.complete(
+                    request.0,
+                    Outcome::Rejected(ResponseError::UnknownTopicOrPartition),
+                );
+            }
+            return;
+        };
+        for effect in replica.handle(event, now) {
+            match self.hooks.partition_effect(effect) {
+                Effect::Append(batch) => {
+                    let result = match self.append(at, batch) {
+                        Ok(up_to) => Event::Replicated { up_to },
+                        Err(from) => Event::AppendFailed { from },
+                    };
+                    self.state
+                        .queue
+                        .push_append_result(Work::Partition(at.clone(), result));
+                }
+                Effect::AskCoordinator {
+                    request,
+                    transactional_id,
+                    producer_id,
+                    producer_epoch,
+                    verify_only,
+                } => {
+                    let producer = ProducerIdAndEpoch {
+                        producer_id,
+                        producer_epoch,
+                    };
+                    self.verify(
+                        (at.clone(), request),
+                        transactional_id,
+                        producer,
+                        verify_only,
+                    );
+                }
+                Effect::Reply { request, answer } => {
+                    let log = self.state.replicas.topics.get(at).map(Partition::log);
+                    self.complete(request.0, partition_outcome(log, answer));
+                }
+                Effect::Truncate { .. } => {}
+            }
+        }
+    }
+
+    fn step_group(&mut self, partition: i32, event: group::Event, now: Timestamp) {
+        use group::{Event, Output};
+        let Some(coordinator) = self.state.replicas.groups.get_mut(partition) else {
+            return;
+        };
+        let before = group_log::Before::of(coordinator, &event);
+        let outputs = coordinator.handle(event, now);
+        if let Some(before) = before {
+            before.log_changes(coordinator);
+        }
+        let at = || TopicPartition::new(OFFSETS_TOPIC, partition);
+        for output in outputs {
+            match self.hooks.group_output(output) {
+                Output::Append(batch) => {
+                    let result = match self.append(&at(), batch) {
+                        Ok(up_to) => Event::Replicated { up_to },
+                        Err(from) => Event::AppendFailed { from },
+                    };
+                    self.state
+                        .queue
+                        .push_append_result(Work::Group(partition, result));
+                }
+                Output::AskCoordinator {
+                    request,
+                    transactional_id,
+                    producer,
+                    verify_only,
+                } => self.verify((at(), request), transactional_id, producer, verify_only),
+                Output::Reply { request, response } => {
+                    self.complete(request.0, Outcome::Group(response))
+                }
+                Output::Truncate { .. } => {}
+                output => unreachable!("no route for {output:?}"),
+            }
+        }
+    }
+
+    /// Gives a batch its journal position. Returns the offset after the batch, or on failure its base offset.
+    fn append(&mut self, at: &TopicPartition, batch: RecordBatch) -> Result<Offset, Offset> {
+        let state = &mut *self.state;
+        state.watch.appended(at, &batch);
+        if self.hooks.fails_append() {
+            return Err(batch.base_offset());
+        }
+        let next_offset = batch.next_offset();
+        state.store.append(&state.replicas.topics, at, batch);
+        Ok(next_offset)
+    }
+
+    /// Asks the coordinator to verify or add the partition of a write (KIP-890). As in Kafka, all partitions of a Produce request
+    /// share one AddPartitionsToTxn, so the transaction is logged once.
+    fn verify(
+        &mut self,
+        write: (TopicPartition, RequestId),
+        transactional_id: TransactionalId,
+        producer: ProducerIdAndEpoch,
+        verify_only: bool,
+    ) {
+        let State { queue, pending, .. } = self.state;
+        let form = match verify_only {
+            true => AddPartitionsToTxnForm::VerifyOnly,
+            false => AddPartitionsToTxnForm::Broker,
+        };
+        let claim = Claim {
+            producer_id: Some(producer.producer_id),
+            producer_epoch: Some(producer.producer_epoch),
+        };
+        let partition = (write.0.clone(), PartitionAccess::Allowed);
+        if let Some(Input::Request(Correlation(token), Request::AddPartitionsToTxn(last))) =
+            queue.last_for_coordinator()
+            && (last.form, last.claim, &last.transactional_id) == (form, claim, &transactional_id)
+            && let Some(Waiter::Verification(writes)) = pending.waiter_mut(*token)
+        {
+            last.partitions.push(partition);
+            return writes.push(write);
+        }
+        let token = pending.register(Waiter::Verification(vec![write]));
+        let request = Request::AddPartitionsToTxn(AddPartitionsToTxn {
+            form,
+            transactional_id,
+            claim,
+            partitions: vec![partition],
+            authorization: Authorization::Allowed,
+        });
+        queue.push(Input::Request(Correlation(token), request));
+    }
+
+    /// Delivers an outcome to the waiter with this token.
+    pub(crate) fn complete(&mut self, token: u64, outcome: Outcome) {
+        let error = |code| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
+        match self.state.pending.take_waiter(token) {
+            Some(Waiter::Operation { request, index }) => {
+                self.state.pending.set_outcome(request, index, outcome);
+                self.respond_if_complete(request);
+            }
+            Some(Waiter::Verification(writes)) => {
+                for (code, (at, request)) in outcome
+                    .partition_codes(writes.len())
+                    .into_iter()
+                    .zip(writes)
+                {
+                    let result = if code == 0 { Ok(()) } else { Err(error(code)) };
+                    self.state.queue.push(Work::verified(at, request, result));
+                }
+            }
+            Some(Waiter::Marker(ticket, at)) => {
+                self.marker_completed(ticket, at, MarkerOutcome::Answered(error(outcome.code())))
+            }
+            None => {}
+        }
+    }
+
+    pub(crate) fn respond_if_complete(&mut self, request: u64) {
+        if let Some((origin, body)) = self.state.pending.finish(request) {
+            self.respond(&origin, body);
+        }
+    }
+
+    /// Emits a response. It depends on everything appended so far: a duplicate or a rejection reveals another request's append.
+    pub(crate) fn respond(&mut self, origin: &Origin, mut body: Body) {
+        let State {
+            connections,
+            watch,
+            store,
+            ..
+        } = self.state;
+        let Origin {
+            connection, head, ..
+        } = origin;
+        if self.hooks.drops_response(head.api_key) {
+            body = Err(RequestError::Injected);
+        }
+        let reply = match body.and_then(|body| Ok(body.map(|it| head.frame(&it)).transpose()?)) {
+            Ok(frame) => frame.map_or(Reply::Nothing, Reply::Frame),
+            Err(error) => {
+                connections.set_close_reason(*connection, error);
+                Reply::Close
+            }
+        };
+        watch.answered(origin.exchange, head, &reply);
+        let after = if origin.awaits_commit {
+            store.position()
+        } else {
+            Position::default()
+        };
+        connections.respond(Outgoing {
+            connection: *connection,
+            reply,
+            after,
+        });
+    }
+}
+
+fn partition_outcome(log: Option<&Log>, answer: partition::Answer) -> Outcome {
+    use partition::Answer;
+    let base_offset = match answer {
+        Answer::Produce(Ok(produced)) => produced.base_offset,
+        Answer::WriteTxnMarker(Ok(())) => return Outcome::MarkerWritten,
+        Answer::Produce(Err(code)) | Answer::WriteTxnMarker(Err(code)) => {
+            return Outcome::Rejected(response_error(code));
+        }
+    };
+    // The original of a duplicate may be in segments only. The client then keeps its own timestamp.
+    let batch = log.and_then(|log| log.batches_from(base_offset).next());
+    let batch = batch.filter(|it| it.base_offset() == base_offset && it.has_append_time());
+    Outcome::Produced(Produced {
+        base_offset,
+        log_start_offset: log.map_or(Offset::ZERO, Log::start_offset),
+        log_append_time: batch.map(|it| it.header().max_timestamp),
+    })
+}

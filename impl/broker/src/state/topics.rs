@@ -1,0 +1,282 @@
+//! The topic catalogue, and the partitions of user topics.
+
+use std::collections::BTreeMap;
+
+use fencepost::group;
+use fencepost::partition::{Event, Partition, PartitionConfig};
+use fencepost::types::{self, LeaderEpoch, Offset, Timestamp, TopicPartition};
+use fencepost_storage::{Config, PartitionId};
+use kafka_protocol::ResponseError;
+use uuid::Uuid;
+
+use super::checks::{Checks, Writes};
+use super::topic_settings::record_rules;
+
+/// The internal topic of committed offsets and group metadata.
+pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The internal topic of transaction states.
+pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+/// The longest topic name in bytes, as in Kafka.
+pub(crate) const MAX_TOPIC_NAME: usize = 249;
+
+pub(crate) fn is_internal(topic: &str) -> bool {
+    matches!(topic, OFFSETS_TOPIC | TRANSACTIONS_TOPIC)
+}
+
+/// A user topic or an internal topic.
+#[derive(Debug)]
+pub(crate) struct Topic {
+    pub(crate) id: Uuid,
+    /// The configs that are set on the topic itself.
+    pub(crate) config: Config,
+    /// Empty for an internal topic, whose replicas belong to its coordinator.
+    pub(crate) partitions: Vec<Partition>,
+    /// The start offset of the current leader epoch in each partition.
+    epoch_starts: Vec<Offset>,
+}
+
+impl Topic {
+    pub(crate) fn partition_count(&self) -> i32 {
+        i32::try_from(self.epoch_starts.len()).unwrap_or(i32::MAX)
+    }
+}
+
+/// All topics, by name and by ID.
+#[derive(Debug)]
+pub(crate) struct Topics {
+    /// The leader epoch of every partition. Only a restart changes it.
+    pub(crate) leader_epoch: LeaderEpoch,
+    /// Each topic's record validation rules, shared with the network threads.
+    pub(crate) checks: Checks,
+    partition_config: PartitionConfig,
+    /// Broker-wide defaults of topic configs.
+    defaults: Config,
+    by_name: BTreeMap<String, Topic>,
+    names: BTreeMap<Uuid, String>,
+    user_partitions: usize,
+    /// The group coordinators' view. It is updated in place, so that they can compare versions cheaply.
+    group_view: group::Topics,
+    is_group_view_stale: bool,
+    deleted: Vec<group::Event>,
+}
+
+impl Topics {
+    pub(crate) fn new(partition_config: PartitionConfig, defaults: Config) -> Self {
+        Self {
+            leader_epoch: LeaderEpoch::new(0),
+            checks: Checks::default(),
+            partition_config,
+            defaults,
+            by_name: BTreeMap::new(),
+            names: BTreeMap::new(),
+            user_partitions: 0,
+            group_view: group::Topics::default(),
+            is_group_view_stale: false,
+            deleted: Vec::new(),
+        }
+    }
+
+    /// Adds a topic without partitions, replacing any topic of that name.
+    pub(crate) fn insert(&mut self, id: Uuid, name: &str, config: Config) {
+        self.take(name);
+        let topic = Topic {
+            id,
+            config: Config::new(),
+            partitions: Vec::new(),
+            epoch_starts: Vec::new(),
+        };
+        self.names.insert(id, name.to_owned());
+        self.by_name.insert(name.to_owned(), topic);
+        self.configure(name, config);
+    }
+
+    /// Appends replicas to a user topic and makes them leaders.
+    pub(crate) fn add_partitions(
+        &mut self,
+        name: &str,
+        replicas: impl IntoIterator<Item = Partition>,
+    ) {
+        let Some(topic) = self.by_name.get_mut(name) else {
+            return;
+        };
+        let leader_epoch = self.leader_epoch;
+        for mut replica in replicas {
+            // Becoming leader has no effects and does not depend on the time.
+            replica.handle(
+                Event::BecomeLeader { leader_epoch },
+                Timestamp::from_millis(0),
+            );
+            topic.epoch_starts.push(replica.log().end_offset());
+            topic.partitions.push(replica);
+            self.user_partitions += 1;
+        }
+        self.update_group_view(name);
+    }
+
+    pub(crate) fn add_empty_partitions(&mut self, name: &str, count: i32) {
+        let config = self.partition_config;
+        self.add_partitions(name, (0..count).map(|_| Partition::new(config)));
+    }
+
+    /// Records the partitions of an internal topic at the start of a leader epoch.
+    pub(crate) fn start_epoch<'a>(
+        &mut self,
+        name: &str,
+        replicas: impl IntoIterator<Item = &'a Partition>,
+    ) {
+        if let Some(topic) = self.by_name.get_mut(name) {
+            topic.epoch_starts = replicas
+                .into_iter()
+                .map(|it| it.log().end_offset())
+                .collect();
+        }
+        self.update_group_view(name);
+    }
+
+    pub(crate) fn configure(&mut self, name: &str, config: Config) {
+        if let Some(topic) = self.by_name.get_mut(name) {
+            let rules = record_rules(&config, &self.defaults);
+            self.checks.set_rules(name, topic.id, rules);
+            topic.config = config;
+        }
+    }
+
+    /// Removes a topic. Its committed offsets go with it (KAFKA-16168).
+    pub(crate) fn remove(&mut self, name: &str) {
+        if let Some(topic) = self.take(name) {
+            let (name, id) = (types::TopicName::new(name), Some(topic.id.into_bytes()));
+            self.deleted.push(group::Event::TopicDeleted { name, id });
+        }
+    }
+
+    fn take(&mut self, name: &str) -> Option<Topic> {
+        let topic = self.by_name.remove(name)?;
+        self.names.remove(&topic.id);
+        self.checks.forget(name, topic.id);
+        self.user_partitions -= topic.partitions.len();
+        self.update_group_view(name);
+        Some(topic)
+    }
+
+    fn update_group_view(&mut self, name: &str) {
+        let key = types::TopicName::new(name);
+        match self.by_name.get(name) {
+            Some(topic) => self.group_view.insert(
+                key,
+                group::Topic {
+                    id: topic.id.into_bytes(),
+                    partitions: topic.partition_count(),
+                },
+            ),
+            None => self.group_view.remove(&key),
+        }
+        self.is_group_view_stale = true;
+    }
+
+    /// The events that bring a group coordinator up to date with the changes since the last call.
+    pub(crate) fn take_group_events(&mut self) -> Vec<group::Event> {
+        let changed = std::mem::take(&mut self.is_group_view_stale)
+            .then(|| group::Event::TopicsChanged(self.group_view.clone()));
+        changed.into_iter().chain(self.deleted.drain(..)).collect()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &Topic)> {
+        self.by_name
+            .iter()
+            .map(|(name, topic)| (name.as_str(), topic))
+    }
+
+    pub(crate) fn topic(&self, name: &str) -> Option<&Topic> {
+        self.by_name.get(name)
+    }
+
+    pub(crate) fn user_topic(&self, name: &str) -> Option<&Topic> {
+        self.topic(name).filter(|_| !is_internal(name))
+    }
+
+    /// The number of partitions in all user topics.
+    pub(crate) fn user_partitions(&self) -> usize {
+        self.user_partitions
+    }
+
+    pub(crate) fn name(&self, id: Uuid) -> Option<&str> {
+        self.names.get(&id).map(String::as_str)
+    }
+
+    /// The name of a topic that a request identifies by name or by ID (KIP-516). `None` for an unknown ID.
+    pub(crate) fn resolve<'a>(&'a self, name: &'a str, id: Uuid) -> Option<&'a str> {
+        if id.is_nil() {
+            Some(name)
+        } else {
+            self.name(id)
+        }
+    }
+
+    /// Whether the effective `cleanup.policy` of a topic includes `policy`.
+    pub(crate) fn has_cleanup_policy(&self, topic: &Topic, policy: &str) -> bool {
+        let value = [&topic.config, &self.defaults]
+            .into_iter()
+            .find_map(|it| it.get("cleanup.policy"));
+        value.map_or("delete", String::as_str).contains(policy)
+    }
+
+    /// How storage identifies a partition.
+    pub(crate) fn partition_id(&self, at: &TopicPartition) -> Option<PartitionId> {
+        Some(PartitionId {
+            topic: self.topic(at.topic.as_str())?.id,
+            partition: at.partition,
+        })
+    }
+
+    pub(crate) fn partition_name(&self, id: PartitionId) -> Option<TopicPartition> {
+        Some(TopicPartition::new(self.name(id.topic)?, id.partition))
+    }
+
+    /// A partition of a user topic.
+    pub(crate) fn get(&self, at: &TopicPartition) -> Option<&Partition> {
+        self.topic(at.topic.as_str())?
+            .partitions
+            .get(usize::try_from(at.partition).ok()?)
+    }
+
+    pub(crate) fn get_mut(&mut self, at: &TopicPartition) -> Option<&mut Partition> {
+        self.by_name
+            .get_mut(at.topic.as_str())?
+            .partitions
+            .get_mut(usize::try_from(at.partition).ok()?)
+    }
+
+    /// The partitions of all user topics.
+    pub(crate) fn partitions_mut(&mut self) -> impl Iterator<Item = &mut Partition> {
+        self.by_name.values_mut().flat_map(|it| &mut it.partitions)
+    }
+
+    pub(crate) fn epoch_start(&self, at: &TopicPartition) -> Option<Offset> {
+        self.topic(at.topic.as_str())?
+            .epoch_starts
+            .get(usize::try_from(at.partition).ok()?)
+            .copied()
+    }
+
+    /// KIP-320: a request with another leader epoch is based on older or newer metadata than the broker's.
+    pub(crate) fn check_leader_epoch(&self, requested: i32) -> Result<(), ResponseError> {
+        match LeaderEpoch::from_wire(requested) {
+            Some(epoch) if epoch < self.leader_epoch => Err(ResponseError::FencedLeaderEpoch),
+            Some(epoch) if epoch > self.leader_epoch => Err(ResponseError::UnknownLeaderEpoch),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Whether each topic of a Produce request is still the one whose rules validated its records.
+    pub(crate) fn are_as_checked(&self, writes: &Writes) -> bool {
+        writes
+            .request
+            .topic_data
+            .iter()
+            .zip(&writes.topics)
+            .all(|(data, checked)| {
+                let name = self.resolve(&data.name, data.topic_id);
+                name.and_then(|name| self.topic(name)).map(|it| it.id) == *checked
+            })
+    }
+}
