@@ -5,3 +5,4 @@ pub mod clients;
 pub mod crashes;
 pub mod program;
 pub mod serve;
+pub mod setup;

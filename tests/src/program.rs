@@ -16,13 +16,16 @@ pub fn root() -> PathBuf {
         .to_owned()
 }
 
-/// Where it lies.
+/// Its path. The environment variable `FENCEPOST` selects another binary, such as an earlier release.
 ///
 /// # Panics
 /// Where it does not build.
 pub fn program() -> &'static Path {
     static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
     PROGRAM.get_or_init(|| {
+        if let Some(other) = std::env::var_os("FENCEPOST") {
+            return other.into();
+        }
         let mut build = Command::new(env!("CARGO"));
         build.args([
             "build",

@@ -1,8 +1,7 @@
 //! Unmodified clients run transactions: on Apache Kafka, which judges their programs, and on our own broker.
 //!
-//! A client whose runtime is missing prints a line and is left out; with `FENCEPOST_REQUIRE_ALL=1` that fails.
+//! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
-use std::env;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -12,23 +11,18 @@ use fencepost_tests::clients::{
     Broker, CLIENTS, Gap, KNOWN_GAPS, Missing, Outcome, Row, Running, STEPS, early_commit,
     markdown, run, unexpected,
 };
+use fencepost_tests::setup::skip;
 use kafka_protocol::messages::ListGroupsRequest;
 use kafka_protocol::protocol::StrBytes;
 
 /// One broker at a time: the programs have deadlines, and need the processor.
 static ONE_BROKER: Mutex<()> = Mutex::new(());
 
-fn left_out(what: &str, why: &str) {
-    let required = env::var_os("FENCEPOST_REQUIRE_ALL").is_some_and(|all| all == "1");
-    assert!(!required, "{what} must be tested, and {why}");
-    println!("{what} is not tested: {why}.");
-}
-
 fn start(broker: Broker) -> Option<Running> {
     match broker.start() {
         Ok(running) => Some(running),
         Err(StartError::Missing(what)) => {
-            left_out("Apache Kafka", &what);
+            skip("Apache Kafka", &what);
             None
         }
         Err(problem) => panic!("{problem}"),
@@ -41,7 +35,7 @@ fn rows(broker: &Running) -> Vec<Row> {
     let rows = rows.filter_map(|(row, client)| match row {
         Ok(row) => Some(row),
         Err(Missing(what)) => {
-            left_out(client.name, &what);
+            skip(client.name, &what);
             None
         }
     });
@@ -98,7 +92,7 @@ fn the_tutorials_producer_commits_to_both_topics() {
         };
         match CLIENTS[0].run(running.address, &["tutorial"]) {
             Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{broker:?}"),
-            Err(Missing(what)) => left_out("The tutorial's producer", &what),
+            Err(Missing(what)) => skip("the tutorial's producer", &what),
         }
     }
 }
@@ -113,7 +107,7 @@ fn a_group_changes_its_protocol_while_it_works() {
         };
         match CLIENTS[0].run(running.address, &["migration"]) {
             Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{broker:?}"),
-            Err(Missing(what)) => left_out("A group that changes its protocol", &what),
+            Err(Missing(what)) => skip("a group that changes its protocol", &what),
         }
     }
 }
@@ -129,7 +123,7 @@ fn kafkas_producer_may_end_a_transaction_before_it_writes_to_it() {
         };
         match early_commit(running.address) {
             Ok(outcome) => assert_eq!(outcome, "InvalidTxnStateException", "{broker:?}"),
-            Err(Missing(what)) => left_out("The producer's early commit", &what),
+            Err(Missing(what)) => skip("the producer's early commit", &what),
         }
     }
 }

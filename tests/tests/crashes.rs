@@ -1,7 +1,6 @@
 //! Real clients under load while the broker is killed, stands still, and comes back with another time of day: our own broker,
 //! and Apache Kafka, which shows that the load and its judge are right.
 
-use std::env;
 use std::net::SocketAddr;
 use std::thread::sleep;
 use std::time::Duration;
@@ -11,6 +10,7 @@ use fencepost_tests::clients::Missing;
 use fencepost_tests::crashes::{Trouble, Troubled, run};
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
+use fencepost_tests::setup::skip;
 
 struct Kafka(KafkaServer);
 
@@ -52,14 +52,8 @@ fn keeps_its_word(
             let least = troubles.len() * transactions;
             assert!(report.committed() >= least, "{}", report.committed());
         }
-        Err(Missing(what)) => left_out(&what),
+        Err(Missing(what)) => skip("the crash test", &what),
     }
-}
-
-fn left_out(what: &str) {
-    let required = env::var_os("FENCEPOST_REQUIRE_ALL").is_some_and(|all| all == "1");
-    assert!(!required, "crashes must be tested, and {what}");
-    println!("Crashes are not tested: {what}.");
 }
 
 /// Shorter than any time-out of the clients: they wait.
@@ -75,7 +69,7 @@ fn apache_kafka_keeps_its_word_through_crashes() {
             let kills = troubles.iter().filter(|it| **it == Trouble::Kill).count();
             keeps_its_word(&mut Kafka(server), &troubles, 20, 2 * kills);
         }
-        Err(StartError::Missing(what)) => left_out(&what),
+        Err(StartError::Missing(what)) => skip("the crash test", &what),
         Err(problem) => panic!("{problem}"),
     }
 }

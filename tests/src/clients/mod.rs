@@ -12,10 +12,11 @@ mod table;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 
+pub use crate::setup::Missing;
 pub use broker::{Broker, Running};
 pub use early_commit::early_commit;
 pub use gaps::{Gap, KNOWN_GAPS, unexpected};
-pub use program::{CLIENTS, Client, Missing};
+pub use program::{CLIENTS, Client};
 pub use table::markdown;
 
 /// What every client is asked to do, in this order.
@@ -57,6 +58,11 @@ pub struct Row {
 /// Runs the clients on a broker, a few at a time; in the order of `clients`, each with its row or what it lacks here.
 #[must_use]
 pub fn run(clients: &[&'static Client], broker: SocketAddr) -> Vec<Result<Row, Missing>> {
+    // Install first: a compiler would take the CPU from the clients that already run, which have deadlines.
+    // `Client::run` reports an absent runtime.
+    for client in clients {
+        let _ = client.runtime.command();
+    }
     let queue = Mutex::new(clients.iter().enumerate());
     let done = Mutex::new(Vec::new());
     std::thread::scope(|scope| {

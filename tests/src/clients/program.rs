@@ -7,7 +7,8 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use super::Outcome;
-use super::runtime::{Runtime, folder};
+use super::runtime::Runtime;
+use crate::setup::{Missing, folder};
 
 /// For all steps together; each program gives up a single step sooner.
 const ALL_STEPS_WITHIN: Duration = Duration::from_secs(240);
@@ -37,15 +38,11 @@ const fn client(name: &'static str, runtime: Runtime) -> Client {
     Client { name, runtime }
 }
 
-/// What a client needs and this machine has not.
-#[derive(Debug)]
-pub struct Missing(pub String);
-
 impl Client {
     /// Runs these steps on a broker, and gives an outcome for each.
     ///
     /// # Errors
-    /// Where its runtime is missing, or was not installed.
+    /// If its runtime is absent.
     ///
     /// # Panics
     /// Where its program does not build or start.

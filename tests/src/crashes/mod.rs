@@ -15,8 +15,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use fencepost_simulation::history::{Event, Kind, Violation, What, check, lines};
 
-use crate::clients::Missing;
-use crate::clients::runtime::{folder, java};
+use crate::clients::runtime::java;
+use crate::setup::{Missing, folder};
 
 pub use history::History;
 pub use unmarked::Transaction;
@@ -84,7 +84,7 @@ impl Report {
 /// Troubles the broker, each time once every producer has ended `transactions` more, and reads what is there.
 ///
 /// # Errors
-/// Where Java is missing, or `tests/clients/install` was not run.
+/// If the JDK or Maven is absent.
 ///
 /// # Panics
 /// Where a client's program or the broker does not do its part at all, or nothing moves for a minute.

@@ -1,9 +1,8 @@
 //! `fencepost bench broker` on our own broker alone: that it measures, not how fast anything is.
 //!
-//! Without java or mvn a line is printed; with `FENCEPOST_REQUIRE_ALL=1` that fails.
+//! Without java or mvn it is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
-use std::env;
-
+use fencepost_tests::setup::skip;
 use serde_json::Value;
 
 use crate::support::{code, fencepost, json, stderr};
@@ -20,9 +19,7 @@ fn measured(load: &[&str]) -> Option<Value> {
     let output = fencepost(&[&["bench", "broker", "--json"], load].concat());
     let said = stderr(&output);
     if code(&output) == 3 && said.contains("cannot run here") {
-        let required = env::var_os("FENCEPOST_REQUIRE_ALL").is_some_and(|all| all == "1");
-        assert!(!required, "{said}");
-        println!("The measurement of brokers is not tested: {said}");
+        skip("the broker benchmark", said.trim());
         return None;
     }
     assert_eq!(code(&output), 0, "{said}");

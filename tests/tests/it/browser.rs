@@ -1,11 +1,11 @@
 //! The Explorer in a headless Chromium: `tests/browser/`, run by Node.js.
 //!
-//! Without Node.js, Chromium or the test's packages it prints a line and passes; with
-//! `FENCEPOST_REQUIRE_ALL=1` it fails.
+//! Without Node.js or Chromium it is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` it fails.
 
 use crate::support::{program, root};
+use fencepost_tests::setup::{Missing, install, skip};
 use std::env;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 /// Where Chromium may be; `CHROMIUM` names another place.
@@ -22,38 +22,28 @@ fn on_path(name: &str) -> Option<PathBuf> {
     files.find(|file| file.is_file())
 }
 
-/// Node.js and Chromium, or what is missing.
-fn needs(tests: &Path) -> Result<(PathBuf, PathBuf), String> {
-    let node = on_path("node").ok_or("there is no Node.js (node)")?;
+/// Installs the test's packages and returns the browser's path.
+fn set_up() -> Result<PathBuf, Missing> {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
     let chromium = named.or_else(|| BROWSERS.into_iter().find_map(on_path));
-    let chromium = chromium.ok_or_else(|| format!("there is none of {}", BROWSERS.join(", ")))?;
-    if !tests.join("node_modules/playwright-core").is_dir() {
-        return Err("`npm ci` was not run in tests/browser".to_owned());
-    }
-    Ok((node, chromium))
+    let advice = "install Chromium (Debian: chromium), or set CHROMIUM to its path";
+    let chromium = chromium.ok_or_else(|| Missing(advice.to_owned()))?;
+    install("browser")?;
+    Ok(chromium)
 }
 
 #[test]
 fn the_explorer_works_in_a_browser() {
-    let tests = root().join("tests/browser");
-    let (node, chromium) = match needs(&tests) {
-        Ok(found) => found,
-        Err(missing) => {
-            let required = env::var_os("FENCEPOST_REQUIRE_ALL").is_some_and(|all| all == "1");
-            assert!(
-                !required,
-                "the Explorer must be tested in a browser, and {missing}"
-            );
-            println!("The Explorer is not tested in a browser: {missing}.");
-            return;
-        }
+    let chromium = match set_up() {
+        Ok(chromium) => chromium,
+        Err(Missing(reason)) => return skip("the Explorer in a browser", &reason),
     };
-    let output = Command::new(node)
-        .args(["--test", "explorer.test.js"])
+    let output = Command::new("node")
+        // The default reporter depends on the Node.js version.
+        .args(["--test", "--test-reporter=tap", "explorer.test.js"])
         .env("FENCEPOST", program())
         .env("CHROMIUM", chromium)
-        .current_dir(tests)
+        .current_dir(root().join("tests/browser"))
         .output()
         .expect("Node.js runs");
     let said = String::from_utf8_lossy(&output.stdout);
