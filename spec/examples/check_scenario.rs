@@ -1,0 +1,47 @@
+//! Model-checks one scenario under both transaction versions and prints the shortest counterexample.
+//!
+//! ```text
+//! cargo run --release -p fencepost-spec --example check_scenario
+//! ```
+//!
+//! In `retry`, a producer resends a request while the first copy is still in flight. Under version 1, a late EndTxn can
+//! end the next transaction (KAFKA-17754). Version 2 bumps the epoch with every transaction (KIP-890), which fences it.
+
+use fencepost_search::{Checks, Options, Outcome, run_bfs};
+use fencepost_spec::properties;
+use fencepost_spec::scenario::{self, RuleSet};
+use fencepost_spec::trace::Line;
+use fencepost_spec::world::{Action, State, World};
+
+fn check(rules: RuleSet) -> Outcome<State, Action> {
+    let retry = scenario::find("retry").expect("it is in the catalogue");
+    let world = World::new(retry.scenario(rules), retry.rules(rules));
+    let checks = Checks::new(
+        properties::NAMES.iter().copied(),
+        |world: &World, state| u64::from(properties::violated(world, state)),
+        |world: &World, state| u64::from(properties::violated_terminally(world, state)),
+    );
+    let checks = checks.expect("there are at most 64 properties");
+
+    let outcome = run_bfs(&world, &checks, &Options::default());
+    assert!(outcome.incomplete.is_none(), "the search is exhaustive");
+    let violated: Vec<_> = outcome.violations.iter().map(|it| &it.name).collect();
+    println!(
+        "{}: {} states, violated: {violated:?}",
+        rules.name(),
+        outcome.distinct
+    );
+    outcome
+}
+
+fn main() {
+    assert!(check(RuleSet::Tv2).violations.is_empty());
+
+    let violations = check(RuleSet::Tv1).violations;
+    let aborted_read = violations.iter().find(|it| it.name == "S2");
+    let aborted_read = aborted_read.expect("version 1 violates S2");
+    println!("The shortest trace that violates S2 (no aborted read):");
+    for action in &aborted_read.trace.actions {
+        println!("  {}", Line::from(action));
+    }
+}
