@@ -1,0 +1,64 @@
+# shellcheck shell=bash
+# Installs runtimes and tools that are absent. Sourced by the other scripts, from the repository's root.
+# Rust and Go must be there already: Debian's versions are too old.
+
+tools=${XDG_CACHE_HOME:-$HOME/.cache}/fencepost/tools
+
+has() {
+    command -v "$1" >/dev/null
+}
+
+apt_install() {
+    has apt-get || {
+        echo "install your system's equivalent of these Debian packages: $*" >&2
+        exit 1
+    }
+    local as_root=(env DEBIAN_FRONTEND=noninteractive)
+    [ "$(id -u)" = 0 ] || as_root=(sudo "${as_root[@]}")
+    "${as_root[@]}" apt-get update -qq
+    "${as_root[@]}" apt-get install -y -qq --no-install-recommends "$@"
+}
+
+need_java() {
+    has javac || apt_install default-jdk-headless
+    has mvn || apt_install maven
+}
+
+need_runtimes() {
+    need_java
+    has npm || apt_install nodejs npm
+    python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
+}
+
+need_browser() {
+    if [ -n "${CHROMIUM-}" ] || has chromium || has google-chrome; then
+        return
+    elif grep -qsx ID=ubuntu /etc/os-release; then
+        # Ubuntu has Chromium as a snap only.
+        tests/clients/install browser
+        (cd tests/browser && npx --no-install playwright-core install --with-deps chromium)
+        CHROMIUM=$(cd tests/browser && node -p 'require("playwright-core").chromium.executablePath()')
+        export CHROMIUM
+    else
+        apt_install chromium fonts-liberation
+    fi
+}
+
+# need_tool NAME VERSION: puts it on PATH, as conda-forge's binary if micromamba can fetch one, else built from source.
+need_tool() {
+    local prefix=$tools/$1-$2
+    PATH=$prefix/bin:$PATH
+    if [ -x "$prefix/bin/$1" ]; then
+        return
+    elif has micromamba && micromamba create -q -y -p "$prefix" -c conda-forge "$1=$2"; then
+        return
+    fi
+    case $1 in
+    actionlint) GOBIN=$prefix/bin go install "github.com/rhysd/actionlint/cmd/actionlint@v$2" ;;
+    *) cargo install --locked --root "$prefix" "$1@$2" ;;
+    esac
+}
+
+need_cargo_deny() {
+    need_tool cargo-deny 0.19.0
+}
