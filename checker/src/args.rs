@@ -6,14 +6,16 @@ mod check;
 mod conform;
 mod limits;
 mod simulate;
+mod txn;
 
 pub use bench::{Bench, BrokerLoad, FsyncArg, LoadArg, Rival, Subject};
-pub use broker::{Audit, Serve, Txn, TxnCommand};
+pub use broker::Serve;
 pub use check::{Check, CheckProfile, Mode, Switch};
 pub use conform::{Conform, ConformProfile};
 pub use limits::Limits;
 use limits::time;
 pub use simulate::Simulate;
+pub use txn::{Audit, Hanging, Txn, TxnCommand};
 
 use crate::own::Own;
 use clap::{Args, Parser, Subcommand, ValueEnum};

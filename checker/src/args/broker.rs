@@ -1,65 +1,7 @@
-//! The commands that run a broker, or ask one.
+//! The arguments of `fencepost serve`.
 
-use clap::{Args, Subcommand};
+use clap::Args;
 use std::path::PathBuf;
-use std::time::Duration;
-
-use super::limits::time;
-
-/// `fencepost txn`.
-#[derive(Debug, Args)]
-pub struct Txn {
-    /// What to do.
-    #[command(subcommand)]
-    pub command: TxnCommand,
-    /// Any broker of the cluster, or several with commas between.
-    #[arg(
-        long,
-        value_name = "HOST:PORT",
-        global = true,
-        default_value = "127.0.0.1:9092"
-    )]
-    pub bootstrap: String,
-}
-
-/// What `fencepost txn` does.
-#[derive(Debug, Subcommand)]
-pub enum TxnCommand {
-    /// Every transactional id, with what its last transaction is doing.
-    List,
-    /// One id: its state, its producer, its partitions.
-    Describe {
-        /// The transactional id.
-        id: String,
-    },
-    /// Transactions that partitions hold open and no coordinator will end: they stop every read_committed consumer there.
-    Hanging {
-        /// Abort them: whatever they wrote is never read.
-        #[arg(long)]
-        abort: bool,
-    },
-    /// What the logs show: transactions without a marker, batches of fenced producers, batches that are there twice.
-    Audit(Audit),
-    /// Fence the producer of an id, which aborts what it has open.
-    Abort {
-        /// The transactional id.
-        id: String,
-    },
-}
-
-/// `fencepost txn audit`.
-#[derive(Debug, Args)]
-pub struct Audit {
-    /// The topics to read; without one, all of the cluster.
-    #[arg(value_name = "TOPIC")]
-    pub topics: Vec<String>,
-    /// Read only what was written in the last so long.
-    #[arg(long, value_name = "TIME", value_parser = time)]
-    pub last: Option<Duration>,
-    /// Read the segments in these folders, each a partition's, and ask no broker.
-    #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = ["topics", "last"])]
-    pub files: Vec<PathBuf>,
-}
 
 /// `fencepost serve`.
 ///

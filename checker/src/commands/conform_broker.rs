@@ -237,10 +237,7 @@ fn known(path: &Path) -> Result<KnownFailures, Failure> {
 /// # Errors
 /// [`Failure::Usage`] for a part that is no HOST:PORT, whether an earlier one answers or not.
 pub fn address(bootstrap: &str) -> Result<SocketAddr, Failure> {
-    let mut addresses = Vec::new();
-    for part in bootstrap.split(',') {
-        addresses.extend(resolved(part)?);
-    }
+    let addresses = addresses(bootstrap)?;
     if addresses.len() > 1 {
         let answers = |it: &SocketAddr| TcpStream::connect_timeout(it, PATIENCE).is_ok();
         // Where none answers, whoever asks the first says so.
@@ -248,6 +245,15 @@ pub fn address(bootstrap: &str) -> Result<SocketAddr, Failure> {
         return Ok(addresses[first]);
     }
     Ok(addresses[0])
+}
+
+/// Resolves every entry of `HOST:PORT[,HOST:PORT..]`.
+///
+/// # Errors
+/// As [`resolved`].
+pub fn addresses(bootstrap: &str) -> Result<Vec<SocketAddr>, Failure> {
+    let entries: Result<Vec<_>, _> = bootstrap.split(',').map(resolved).collect();
+    Ok(entries?.concat())
 }
 
 /// What HOST:PORT stands for: one address at least.

@@ -73,15 +73,15 @@ impl Flaw {
     pub const fn rule(&self) -> &'static str {
         match self {
             Self::Unmarked(_) => {
-                "A transaction without a marker ends as the next one of its producer does, whatever its application was told. \
-                 Apache Kafka 4.4.0 drops the marker of a partition that has no leader, as after a crash (KAFKA-20734)."
+                "A transaction without a marker takes the outcome of its producer's next transaction, whatever was acknowledged. \
+                 Apache Kafka 4.4.0 drops the marker for a partition that has no leader, for example after a crash (KAFKA-20734)."
             }
             Self::Late => {
-                "A producer that is fenced, or whose transaction is over, writes nothing: its next transaction, or none, decides \
-                 over such records."
+                "The broker must reject a batch with a stale producer epoch. Such records join the producer's next transaction, \
+                 or hang."
             }
             Self::Repeated(_) => {
-                "A batch that is sent again is not written again: readers get its records twice."
+                "The broker must deduplicate a retried batch. Consumers receive these records twice."
             }
         }
     }
@@ -98,11 +98,11 @@ impl fmt::Display for Flaw {
                 };
                 write!(
                     out,
-                    "a transaction without a marker; the next one's, at offset {offset}, says {says}"
+                    "a transaction without a marker; the next marker, at offset {offset}, is {says}"
                 )
             }
-            Self::Late => out.write_str("written too late"),
-            Self::Repeated(offset) => write!(out, "the batch of offset {offset} again"),
+            Self::Late => out.write_str("written with a stale producer epoch"),
+            Self::Repeated(offset) => write!(out, "a duplicate of the batch at offset {offset}"),
         }
     }
 }

@@ -18,3 +18,4 @@ mod started;
 mod support;
 mod tidy;
 mod told;
+mod txn;

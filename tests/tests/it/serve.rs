@@ -154,7 +154,7 @@ fn a_transaction_without_a_marker_shows_in_the_log() {
 
     let found = fencepost(&audit);
     let says = String::from_utf8_lossy(&found.stdout).into_owned();
-    let first = "orders-0, offset 0: a transaction without a marker; the next one's, at offset 2, says COMMIT";
+    let first = "orders-0, offset 0: a transaction without a marker; the next marker, at offset 2, is COMMIT";
     assert!(says.starts_with(first), "{says}");
     assert_eq!((says.lines().count(), code(&found)), (3, 1), "{says}");
     // These records say that they are from 1970.

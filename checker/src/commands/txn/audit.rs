@@ -1,17 +1,17 @@
-//! `fencepost txn audit`: what the logs of partitions show of their transactions, flaw by flaw.
+//! `fencepost txn audit`: scans partition logs for violations of the transaction protocol.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fencepost::types::TransactionResult;
-use fencepost_conformance::audit::{Finding, Flaw, LogAudit, read_live, read_partition};
+use fencepost_conformance::audit::{Finding, Flaw, LiveError, LogAudit, read_live, read_partition};
 use fencepost_conformance::wire::TopicPartition;
 use serde::Serialize;
 
 use super::cluster::Cluster;
-use super::{named, printable};
+use super::error::{Error, check};
+use super::text::{named, printable};
 use crate::args::Audit;
 use crate::exit::{Exit, Failure};
 use crate::numbers::{count, several, utc};
@@ -22,8 +22,10 @@ use crate::progress::{self, Pace};
 struct Report {
     findings: Vec<Row>,
     partitions: Vec<Partition>,
-    /// Partitions that nobody leads.
     not_read: Vec<String>,
+    /// The cause for each entry of `not_read`.
+    #[serde(skip)]
+    errors: Vec<Error>,
 }
 
 #[derive(Debug, Serialize)]
@@ -57,54 +59,67 @@ struct Marker {
     commits: bool,
 }
 
-/// Reads whole partitions, of a cluster or of folders.
-pub(super) fn run(bootstrap: SocketAddr, args: &Audit, json: bool) -> Result<Exit, Failure> {
+/// Scans partition directories.
+pub fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure> {
     let mut report = Report::default();
-    if args.files.is_empty() {
-        live(bootstrap, args, &mut report)?;
-    } else {
-        for folder in &args.files {
-            let mut audit = LogAudit::default();
-            let read = read_partition(folder, &mut audit);
-            read.map_err(|error| Failure::Usage(error.to_string()))?;
-            report.take(name(folder), &audit);
-        }
+    for directory in directories {
+        let mut audit = LogAudit::default();
+        let read = read_partition(directory, &mut audit);
+        read.map_err(|error| Failure::Usage(error.to_string()))?;
+        report.add(name(directory), &audit);
     }
-    progress::clear();
-    report.tell(json)
+    report.print(json)
 }
 
-fn live(bootstrap: SocketAddr, args: &Audit, report: &mut Report) -> Result<(), Failure> {
-    let since = args.last.map(before_now);
-    let mut cluster = Cluster::ask(bootstrap)?;
-    let mut partitions: BTreeSet<TopicPartition> = cluster.partitions().collect();
-    if !args.topics.is_empty() {
-        let topics: BTreeSet<String> = partitions.iter().map(|it| it.topic.clone()).collect();
-        let unknown = args.topics.iter().find(|it| !topics.contains(*it));
-        if let Some(unknown) = unknown {
-            return Err(Failure::Usage(format!(
-                "no topic {unknown:?} in this cluster"
-            )));
-        }
-        partitions.retain(|it| args.topics.contains(&it.topic));
+/// Scans the partitions of a cluster. A partition whose leader moves is scanned again from the start.
+pub fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Exit, Failure> {
+    let exists = |topic: &String| cluster.partitions().any(|it| it.topic == *topic);
+    if let Some(unknown) = args.topics.iter().find(|it| !exists(it)) {
+        return Err(Failure::Usage(format!(
+            "topic {unknown:?} does not exist, or this client may not describe it"
+        )));
     }
+    let mut partitions: Vec<TopicPartition> = cluster.partitions().cloned().collect();
+    partitions.retain(|it| args.topics.is_empty() || args.topics.contains(&it.topic));
+    if partitions.is_empty() {
+        let message = "inconclusive: this client sees no topic in the cluster";
+        return Err(Failure::Usage(message.to_owned()));
+    }
+    let since = args.last.map(before_now);
     progress::begin(partitions.len());
     let pace = Pace::of(false);
-    for partition in &partitions {
-        let name = named(partition);
-        pace.tell(|| name.clone());
-        match cluster.leader(partition) {
-            Ok(leader) => {
-                let mut audit = LogAudit::default();
-                read_live(leader, partition, since, |batch| audit.take(batch))
-                    .map_err(|error| Failure::Unreachable(format!("{name}: {error}")))?;
-                report.take(name, &audit);
-            }
-            Err(_) => report.not_read.push(name),
-        }
+    let mut report = Report::default();
+    let results = cluster.on_each_leader(partitions, |leader, partition| {
+        pace.tell(|| named(partition));
+        let mut audit = LogAudit::default();
+        read_live(leader, partition, since, |batch| audit.take(batch)).map_err(classify)?;
         progress::done();
+        // Only the summary is kept: the audit holds state for every producer in the log.
+        let mut part = Report::default();
+        part.add(named(partition), &audit);
+        Ok(part)
+    });
+    for (partition, result) in results {
+        match result {
+            Ok(part) => {
+                report.findings.extend(part.findings);
+                report.partitions.extend(part.partitions);
+            }
+            Err(error) => {
+                report.not_read.push(named(&partition));
+                report.errors.push(error);
+            }
+        }
     }
-    Ok(())
+    report.print(json)
+}
+
+fn classify(error: LiveError) -> Error {
+    match error {
+        LiveError::Wire(error) => error.into(),
+        LiveError::Refused(code) if let Err(error) = check("the leader", code.0) => error,
+        other => Error::Permanent(other.to_string()),
+    }
 }
 
 fn before_now(time: Duration) -> i64 {
@@ -113,14 +128,14 @@ fn before_now(time: Duration) -> i64 {
     then.map_or(0, |it| i64::try_from(it.as_millis()).unwrap_or(i64::MAX))
 }
 
-/// A partition's folder has its name.
+/// Kafka names a partition's directory after the partition.
 fn name(folder: &Path) -> String {
     let name = folder.file_name().unwrap_or(folder.as_os_str());
     name.to_string_lossy().into_owned()
 }
 
 impl Report {
-    fn take(&mut self, partition: String, audit: &LogAudit) {
+    fn add(&mut self, partition: String, audit: &LogAudit) {
         let found = audit.findings();
         self.findings
             .extend(found.iter().map(|it| Row::of(&partition, it)));
@@ -131,10 +146,15 @@ impl Report {
         });
     }
 
-    fn tell(&self, json: bool) -> Result<Exit, Failure> {
-        let exit = match self.findings.is_empty() && self.not_read.is_empty() {
-            true => Exit::AsExpected,
-            false => Exit::Finding,
+    fn print(&self, json: bool) -> Result<Exit, Failure> {
+        for (partition, error) in self.not_read.iter().zip(&self.errors) {
+            error
+                .about(&format!("{} was not read", printable(partition)))
+                .tell();
+        }
+        let exit = match self.errors.iter().all(|it| matches!(it, Error::NoLeader)) {
+            true => Exit::of_report(self.findings.is_empty() && self.not_read.is_empty()),
+            false => Exit::Unreachable,
         };
         if json {
             say_json(exit == Exit::AsExpected, self)?;
@@ -142,12 +162,6 @@ impl Report {
         }
         for row in &self.findings {
             say(&row.text())?;
-        }
-        for partition in &self.not_read {
-            say(&format!(
-                "{}: nobody leads it, so it was not read\n",
-                printable(partition)
-            ))?;
         }
         let rules: BTreeSet<&str> = self.findings.iter().map(|it| it.rule).collect();
         for rule in rules {
@@ -162,6 +176,10 @@ impl Report {
             count(ended),
             count(open as u64),
         ))?;
+        if !self.not_read.is_empty() {
+            let unread = several(self.not_read.len(), "partition");
+            say(&format!("inconclusive: {unread} could not be read\n"))?;
+        }
         Ok(exit)
     }
 }

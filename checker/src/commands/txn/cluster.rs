@@ -1,45 +1,229 @@
-//! The brokers of a cluster, and the partitions that each leads.
+//! Cluster metadata and connections: routes requests to leaders and coordinators, and retries when they move.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::{Connection, TopicPartition};
+use fencepost_conformance::wire::{Connection, CoordinatorKey, TopicPartition};
+use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 
-use super::{lost, named, open};
-use crate::commands::conform_broker::resolved;
-use crate::exit::Failure;
+use super::error::{Error, Result, check};
 
-/// A connection to each of them.
-pub(super) struct Cluster {
-    pub brokers: BTreeMap<i32, Connection>,
-    leaders: BTreeMap<TopicPartition, i32>,
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+const FIRST_BACKOFF: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
+
+pub const TRANSACTION_STATE: &str = "__transaction_state";
+
+pub type BrokerId = i32;
+pub type PerPartition<T> = BTreeMap<TopicPartition, Result<T>>;
+
+pub struct Cluster {
+    bootstrap: Vec<SocketAddr>,
+    retry_timeout: Duration,
+    brokers: BTreeMap<BrokerId, (String, u16)>,
+    /// A failure stays here until the next refresh, so that a dead broker costs one timeout per attempt.
+    connections: BTreeMap<BrokerId, Result<Connection>>,
+    /// -1 for a partition without a leader.
+    leaders: BTreeMap<TopicPartition, BrokerId>,
+}
+
+/// Exponential backoff. Its deadline runs from the first failure, so a long first attempt still gets retries.
+#[derive(Default)]
+pub struct Backoff {
+    first_failure: Option<Instant>,
+    delay: Duration,
 }
 
 impl Cluster {
-    pub fn ask(bootstrap: SocketAddr) -> Result<Self, Failure> {
-        let mut first = open(bootstrap)?;
-        let mut brokers = BTreeMap::new();
-        for broker in first.brokers().map_err(lost)? {
-            let at = resolved(&format!("{}:{}", broker.host, broker.port))?;
-            brokers.insert(broker.id, open(at[0])?);
-        }
-        let mut leaders = BTreeMap::new();
-        for topic in first.list_topics().map_err(lost)? {
-            let (_, partitions) = first.leaders(&topic).map_err(lost)?;
-            let led = partitions.iter();
-            leaders.extend(led.map(|it| (TopicPartition::new(&topic, it.partition), it.leader)));
-        }
-        Ok(Self { brokers, leaders })
+    /// Fails without retrying if no bootstrap address responds.
+    pub fn connect(bootstrap: Vec<SocketAddr>, retry_timeout: Duration) -> Result<Self> {
+        let mut cluster = Self {
+            bootstrap,
+            retry_timeout,
+            brokers: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            leaders: BTreeMap::new(),
+        };
+        cluster.refresh()?;
+        Ok(cluster)
     }
 
-    /// Every partition of every topic, internal ones too.
-    pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
-        self.leaders.keys().cloned()
+    /// Reloads brokers and leaders. On failure the previous metadata stays.
+    pub fn refresh(&mut self) -> Result<()> {
+        self.connections.retain(|_, it| it.is_ok());
+        let response = self.on_any(metadata)?;
+        let brokers = response.brokers.iter().filter_map(|it| {
+            let port = u16::try_from(it.port).ok()?;
+            Some((it.node_id.0, (it.host.to_string(), port)))
+        });
+        self.brokers = brokers.collect();
+        self.leaders.clear();
+        for topic in &response.topics {
+            let Some(name) = &topic.name else { continue };
+            for it in &topic.partitions {
+                let partition = TopicPartition::new(name, it.partition_index);
+                self.leaders.insert(partition, it.leader_id.0);
+            }
+        }
+        Ok(())
     }
 
-    pub fn leader(&mut self, partition: &TopicPartition) -> Result<&mut Connection, Failure> {
-        let leader = self.leaders.get(partition);
-        let leader = leader.and_then(|it| self.brokers.get_mut(it));
-        leader.ok_or_else(|| Failure::Unreachable(format!("{} has no leader", named(partition))))
+    pub fn brokers(&self) -> Vec<BrokerId> {
+        self.brokers.keys().copied().collect()
     }
+
+    /// Every partition that the caller may describe, including those of internal topics.
+    pub fn partitions(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.leaders.keys()
+    }
+
+    pub fn leader(&self, partition: &TopicPartition) -> Result<BrokerId> {
+        let unknown = Error::Rejected("Metadata", ResponseError::UnknownTopicOrPartition);
+        match self.leaders.get(partition).ok_or(unknown)? {
+            leader if self.brokers.contains_key(leader) => Ok(*leader),
+            _ => Err(Error::NoLeader),
+        }
+    }
+
+    /// Waits and refreshes the metadata before a retry; false once the timeout has passed.
+    pub fn prepare_retry(&mut self, backoff: &mut Backoff) -> bool {
+        let since = backoff.first_failure.get_or_insert_with(Instant::now);
+        if since.elapsed() >= self.retry_timeout {
+            return false;
+        }
+        backoff.delay = (backoff.delay * 2).clamp(FIRST_BACKOFF, MAX_BACKOFF);
+        std::thread::sleep(backoff.delay);
+        // If this fails, so does the retry, which reports the cause.
+        let _ = self.refresh();
+        true
+    }
+
+    /// One attempt on one broker.
+    pub fn on_broker<T>(
+        &mut self,
+        id: BrokerId,
+        request: impl FnOnce(&mut Connection) -> Result<T>,
+    ) -> Result<T> {
+        let offline = || Error::Connection(format!("broker {id} is not in the cluster metadata"));
+        let (host, port) = self.brokers.get(&id).ok_or_else(offline)?;
+        let slot = self.connections.entry(id).or_insert_with(|| {
+            let resolved = (host.as_str(), *port).to_socket_addrs();
+            open(resolved.map_err(|error| Error::Connection(format!("{host}:{port}: {error}")))?)
+        });
+        match request(slot.as_mut().map_err(|error| error.clone())?) {
+            Err(Error::Connection(cause)) => {
+                let error = Error::Connection(format!("{host}:{port}: {cause}"));
+                *slot = Err(error.clone());
+                Err(error)
+            }
+            result => result,
+        }
+    }
+
+    /// One attempt on the first broker that responds, preferring open connections.
+    pub fn on_any<T>(&mut self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
+        let mut brokers = self.brokers();
+        brokers.sort_by_key(|id| !self.connections.contains_key(id));
+        for id in brokers {
+            match self.on_broker(id, &request) {
+                Err(Error::Connection(_)) => {}
+                result => return result,
+            }
+        }
+        request(&mut open(self.bootstrap.iter().copied())?)
+    }
+
+    /// Runs `request` on the coordinator of a transactional ID, looking it up again before every retry.
+    pub fn on_coordinator<T>(
+        &mut self,
+        id: &str,
+        mut request: impl FnMut(&mut Connection) -> Result<T>,
+    ) -> Result<T> {
+        let mut backoff = Backoff::default();
+        loop {
+            let coordinator = self.on_any(|broker| {
+                let found = broker.find_coordinator(CoordinatorKey::Transaction(id))?;
+                check("FindCoordinator", found.error.0).map(|()| found.node_id)
+            });
+            match coordinator.and_then(|it| self.on_broker(it, &mut request)) {
+                Err(error) if error.is_retriable() && self.prepare_retry(&mut backoff) => {}
+                result => return result,
+            }
+        }
+    }
+
+    /// Runs `request` on each leader for up to `batch_size` of its partitions at a time, and retries the partitions that
+    /// fail. The result has an entry for every partition.
+    pub fn on_leaders<T>(
+        &mut self,
+        mut pending: Vec<TopicPartition>,
+        batch_size: usize,
+        mut request: impl FnMut(&mut Connection, &[TopicPartition]) -> Result<PerPartition<T>>,
+    ) -> PerPartition<T> {
+        let mut results = PerPartition::new();
+        let mut backoff = Backoff::default();
+        loop {
+            let mut by_leader: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
+            for partition in &pending {
+                match self.leader(partition) {
+                    Ok(leader) => by_leader.entry(leader).or_default().push(partition.clone()),
+                    Err(error) => results.extend([(partition.clone(), Err(error))]),
+                }
+            }
+            for (leader, partitions) in by_leader {
+                for batch in partitions.chunks(batch_size) {
+                    let mut response = self.on_broker(leader, |it| request(it, batch));
+                    results.extend(batch.iter().map(|it| (it.clone(), take(&mut response, it))));
+                }
+            }
+            pending.retain(|it| results[it].as_ref().is_err_and(Error::is_retriable));
+            if pending.is_empty() || !self.prepare_retry(&mut backoff) {
+                return results;
+            }
+        }
+    }
+
+    /// As [`Self::on_leaders`], one partition at a time.
+    pub fn on_each_leader<T>(
+        &mut self,
+        partitions: Vec<TopicPartition>,
+        mut request: impl FnMut(&mut Connection, &TopicPartition) -> Result<T>,
+    ) -> PerPartition<T> {
+        self.on_leaders(partitions, 1, |leader, batch| {
+            let value = request(leader, &batch[0])?;
+            Ok([(batch[0].clone(), Ok(value))].into())
+        })
+    }
+}
+
+/// One partition's part of a batched response.
+pub fn take<T>(response: &mut Result<PerPartition<T>>, partition: &TopicPartition) -> Result<T> {
+    let parts = response.as_mut().map_err(|error| error.clone())?;
+    let omitted = || Error::Permanent("the response omits the partition".to_owned());
+    parts.remove(partition).ok_or_else(omitted)?
+}
+
+fn open(addresses: impl Iterator<Item = SocketAddr>) -> Result<Connection> {
+    let mut failures = Vec::new();
+    for address in addresses {
+        match Connection::open(address, REQUEST_TIMEOUT).and_then(Connection::negotiate) {
+            Ok(connection) => return Ok(connection),
+            Err(error) => failures.push(format!("{address}: {}", Error::from(error))),
+        }
+    }
+    Err(Error::Connection(failures.join("; ")))
+}
+
+fn metadata(broker: &mut Connection) -> Result<MetadataResponse> {
+    let request = MetadataRequest::default()
+        .with_topics(None)
+        .with_allow_auto_topic_creation(false);
+    let response = broker.call_within(4..=12, &request)?;
+    // A broker that is still starting reports an empty cluster, which must not read as "no transactions".
+    if response.brokers.is_empty() {
+        return Err(Error::Connection("Metadata lists no brokers".to_owned()));
+    }
+    Ok(response)
 }

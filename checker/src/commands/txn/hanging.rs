@@ -1,182 +1,263 @@
-//! `fencepost txn hanging`: transactions that a partition holds open and no coordinator will end. Source: KIP-664.
+//! `fencepost txn hanging`: transactions that a partition holds open and no coordinator will end (KIP-664).
 //!
-//! They hold back every read_committed consumer of the partition for ever, and ending the producer's id does not help: its
-//! coordinator does not know that the partition takes part.
+//! The order of the requests is the argument: partitions, coordinators, partitions again. A transaction that is open at the
+//! same offset both times was open while its coordinator responded, so a healthy one is in that response.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::time::Duration;
 
-use fencepost_conformance::wire::{
-    ActiveProducer, Connection, ErrorCode, Marker, TopicPartition, TransactionResult,
-};
+use fencepost_conformance::wire::TopicPartition;
 use serde::Serialize;
 
-use super::cluster::Cluster;
-use super::{lost, named, printable, refused};
+use super::cluster::{Cluster, TRANSACTION_STATE};
+use super::coordinators;
+use super::error::Error;
+use super::producers::{self, OpenTransaction};
+use super::text::{age_ms, named, printable};
+use super::verdict::{Evidence, Verdict, decide};
+use crate::args::Hanging;
 use crate::exit::{Exit, Failure};
 use crate::numbers::several;
 use crate::output::{say, say_json};
 
-/// A transaction that is being ended while we ask is complete by then.
-const PAUSE: std::time::Duration = std::time::Duration::from_secs(1);
+/// Lets markers in flight arrive, and shows a producer that is still writing whatever its timestamps say.
+const SETTLE: Duration = Duration::from_secs(1);
+/// One unavailable broker can account for thousands of unchecked partitions.
+const UNCHECKED_SHOWN: usize = 10;
 
-/// What a partition has open, by partition and first offset.
-type Open = BTreeMap<(TopicPartition, i64), ActiveProducer>;
+/// An open transaction that its coordinator did not confirm as healthy.
+struct Suspect {
+    partition: TopicPartition,
+    open: OpenTransaction,
+    verdict: Verdict,
+    /// The transactional ID and its state.
+    owner: Option<(String, String)>,
+}
 
-#[derive(Debug, Serialize)]
-struct Hanging {
+#[derive(Default, Serialize)]
+struct Report {
+    hanging: Vec<Row>,
+    /// Open transactions whose coordinator state is unknown.
+    inconclusive: Vec<Row>,
+    /// Partitions that could not be described, with the cause.
+    not_checked: BTreeMap<String, String>,
+    /// Of the first failed request.
+    #[serde(skip)]
+    failure: Option<Exit>,
+}
+
+#[derive(Serialize)]
+struct Row {
     partition: String,
     start_offset: i64,
     producer_id: i64,
     producer_epoch: i16,
-    /// The id whose producer it is, where the coordinator knows one.
     transactional_id: Option<String>,
-    /// What the coordinator says of that id's last transaction.
     state: Option<String>,
+    /// Age of the last batch's timestamp.
+    idle_ms: Option<i64>,
     aborted: bool,
+    /// Why `--abort` did not, or would not, abort it.
+    reason: Option<String>,
 }
 
-impl Cluster {
-    fn open_in(&mut self, partition: &TopicPartition) -> Result<Open, Failure> {
-        let answer = self.leader(partition)?.describe_producers(partition);
-        let (error, producers) = answer.map_err(lost)?;
-        if error != ErrorCode::NONE {
-            return Err(refused(&named(partition), error));
-        }
-        let open = producers
-            .into_iter()
-            .filter(|it| it.current_txn_start_offset >= 0);
-        let entry = |it: ActiveProducer| ((partition.clone(), it.current_txn_start_offset), it);
-        Ok(open.map(entry).collect())
+pub fn run(cluster: &mut Cluster, args: &Hanging, json: bool) -> Result<Exit, Failure> {
+    let mut report = Report::default();
+    let partitions = cluster.partitions();
+    let partitions = partitions.filter(|it| it.topic != TRANSACTION_STATE);
+    let partitions = partitions.cloned().collect();
+    let open = report.describe(cluster, partitions);
+    let suspects = suspects(cluster, open);
+    if !suspects.is_empty() {
+        std::thread::sleep(SETTLE);
+        // Kafka's followers serve DescribeProducers too, so a former leader would respond with old state.
+        cluster.refresh()?;
     }
-
-    /// The ids of these producers, each with its state and the partitions that its coordinator will end.
-    fn known(&mut self, open: &Open) -> Result<BTreeMap<i64, Known>, Failure> {
-        let ids: BTreeSet<i64> = open.values().map(|it| it.producer.id).collect();
-        let ids: Vec<i64> = ids.into_iter().collect();
-        let mut known = BTreeMap::new();
-        for broker in self.brokers.values_mut() {
-            let (error, listed) = broker.list_transactions(&[], &ids, -1).map_err(lost)?;
-            if error != ErrorCode::NONE {
-                return Err(refused("ListTransactions", error));
-            }
-            for it in listed {
-                let id = it.transactional_id;
-                let found = broker.describe_transaction(&id).map_err(lost)?;
-                let (state, partitions) = (found.state, found.partitions);
-                known.insert(
-                    it.producer_id,
-                    Known {
-                        id,
-                        state,
-                        partitions,
-                    },
-                );
-            }
-        }
-        Ok(known)
-    }
-}
-
-struct Known {
-    id: String,
-    state: String,
-    partitions: Vec<TopicPartition>,
-}
-
-/// Looks at every partition; with `abort` it ends what it finds.
-pub(super) fn run(bootstrap: SocketAddr, abort: bool, json: bool) -> Result<Exit, Failure> {
-    let mut cluster = Cluster::ask(bootstrap)?;
-    let mut open = Open::new();
-    for partition in cluster.partitions().collect::<Vec<_>>() {
-        open.extend(cluster.open_in(&partition)?);
-    }
-    let known = if open.is_empty() {
-        BTreeMap::new()
-    } else {
-        cluster.known(&open)?
-    };
-    open.retain(|(partition, _), it| {
-        let known = known.get(&it.producer.id);
-        !known.is_some_and(|known| known.partitions.contains(partition))
-    });
-    if !open.is_empty() {
-        std::thread::sleep(PAUSE);
-    }
-    let mut found = Vec::new();
-    for ((partition, start_offset), producer) in open {
-        // Whoever is still there began before the coordinator was asked, and was not ended since.
-        let place = (partition, start_offset);
-        if !cluster.open_in(&place.0)?.contains_key(&place) {
+    let partitions: BTreeSet<_> = suspects.iter().map(|it| it.partition.clone()).collect();
+    let later = report.describe(cluster, partitions.into_iter().collect());
+    for suspect in suspects {
+        let later = later.get(&suspect.partition);
+        let Some(current) = later.and_then(|it| suspect.open.find_in(it)) else {
             continue;
-        }
-        if abort {
-            end(cluster.leader(&place.0)?, &place.0, producer)?;
-        }
-        let known = known.get(&producer.producer.id);
-        found.push(Hanging {
-            partition: named(&place.0),
-            start_offset,
-            producer_id: producer.producer.id,
-            producer_epoch: producer.producer.epoch,
-            transactional_id: known.map(|it| it.id.clone()),
-            state: known.map(|it| it.state.clone()),
-            aborted: abort,
-        });
-    }
-    tell(found, abort, json)
-}
-
-/// Writes the marker that no coordinator writes.
-fn end(
-    leader: &mut Connection,
-    partition: &TopicPartition,
-    open: ActiveProducer,
-) -> Result<(), Failure> {
-    let marker = Marker {
-        producer: open.producer,
-        result: TransactionResult::Abort,
-        // A producer that never had a marker has none; the first coordinator's is not above anybody's.
-        coordinator_epoch: open.coordinator_epoch.max(0),
-        transaction_version: 0,
-        partition: partition.clone(),
-    };
-    match leader.write_txn_markers(1, &marker).map_err(lost)? {
-        ErrorCode::NONE => Ok(()),
-        error => Err(refused(&named(partition), error)),
-    }
-}
-
-fn tell(hanging: Vec<Hanging>, abort: bool, json: bool) -> Result<Exit, Failure> {
-    let exit = match hanging.is_empty() || abort {
-        true => Exit::AsExpected,
-        false => Exit::Finding,
-    };
-    if json {
-        #[derive(Serialize)]
-        struct Report {
-            hanging: Vec<Hanging>,
-        }
-        say_json(exit == Exit::AsExpected, &Report { hanging })?;
-        return Ok(exit);
-    }
-    for it in &hanging {
-        let whose = match (&it.transactional_id, &it.state) {
-            (Some(id), Some(state)) => format!("{} is {state}", printable(id)),
-            _ => "no coordinator knows it".to_owned(),
         };
-        say(&format!(
-            "{} from offset {}: producer {} at epoch {}; {whose}\n",
-            it.partition, it.start_offset, it.producer_id, it.producer_epoch
-        ))?;
-    }
-    let count = several(hanging.len(), "hanging transaction");
-    say(&match (hanging.is_empty(), abort) {
-        (true, _) => "no hanging transaction\n".to_owned(),
-        (false, true) => format!("{count} aborted\n"),
-        (false, false) => {
-            format!("{count}: `fencepost txn hanging --abort` aborts what they wrote\n")
+        let mut row = Row::new(&suspect, &current, args);
+        if args.abort && row.reason.is_none() {
+            match producers::abort(cluster, &suspect.partition, &current) {
+                Ok(()) => row.aborted = true,
+                Err(error) => {
+                    row.reason = Some(format!("the abort is unconfirmed: {error}"));
+                    report.failed(error);
+                }
+            }
         }
-    })?;
+        match suspect.verdict {
+            Verdict::Inconclusive(_) if !row.aborted => report.inconclusive.push(row),
+            _ => report.hanging.push(row),
+        }
+    }
+    let exit = report.exit(args.abort);
+    match json {
+        true => say_json(exit == Exit::AsExpected, &report)?,
+        false => say(&report.text(args.abort))?,
+    }
     Ok(exit)
+}
+
+type Open = BTreeMap<TopicPartition, Vec<OpenTransaction>>;
+
+fn suspects(cluster: &mut Cluster, open: Open) -> Vec<Suspect> {
+    let ids: BTreeSet<i64> = open.values().flatten().map(|it| it.producer.id).collect();
+    if ids.is_empty() {
+        return Vec::new();
+    }
+    let listing = coordinators::list(cluster, &Vec::from_iter(ids));
+    let doubt = listing.doubt();
+    let unlisted = doubt.as_deref().map_or(Evidence::Absent, Evidence::Unknown);
+    let owners = listing.transactions.iter();
+    let owners: BTreeMap<_, _> = owners.map(|it| (it.1.producer.id, it)).collect();
+    let mut suspects = Vec::new();
+    for (partition, transactions) in open {
+        for open in transactions {
+            let owner = owners.get(&open.producer.id).copied();
+            let evidence = owner.map_or(unlisted, |(_, it)| Evidence::Described(it));
+            suspects.push(Suspect {
+                partition: partition.clone(),
+                open,
+                verdict: decide(&partition, open.producer.epoch, evidence),
+                owner: owner.map(|(id, it)| (id.clone(), it.state.clone())),
+            });
+        }
+    }
+    suspects.retain(|it| it.verdict != Verdict::Healthy);
+    suspects
+}
+
+/// Why the transaction must not be aborted.
+fn objection(suspect: &Suspect, current: &OpenTransaction, args: &Hanging) -> Option<String> {
+    let id = current.producer.id;
+    let is_forced = args.force.contains(&id);
+    match &suspect.verdict {
+        Verdict::Healthy | Verdict::ProducerActive => {
+            let advice = "its producer has a transaction in progress; fence it first with `fencepost txn abort`";
+            return Some(advice.to_owned());
+        }
+        Verdict::PossiblyCommitted if !is_forced => {
+            return Some(format!(
+                "it may be a commit whose marker was lost (KAFKA-20734); --force {id} discards its records"
+            ));
+        }
+        Verdict::Inconclusive(reason) if !is_forced => {
+            return Some(format!("its coordinator's state is unknown ({reason})"));
+        }
+        Verdict::Hanging | Verdict::PossiblyCommitted | Verdict::Inconclusive(_) => {}
+    }
+    if *current != suspect.open {
+        return Some("its producer is still writing".to_owned());
+    }
+    let idle = age_ms(current.last_timestamp).map(|ms| Duration::from_millis(ms.unsigned_abs()));
+    (idle.unwrap_or_default() < args.min_age).then(|| match idle {
+        Some(idle) => format!(
+            "its last write was {} s ago, and --min-age is {} s",
+            idle.as_secs(),
+            args.min_age.as_secs()
+        ),
+        None => "its records have no timestamp; --min-age 0 skips the age check".to_owned(),
+    })
+}
+
+impl Row {
+    fn new(suspect: &Suspect, current: &OpenTransaction, args: &Hanging) -> Self {
+        let (transactional_id, state) = suspect.owner.clone().unzip();
+        Self {
+            partition: named(&suspect.partition),
+            start_offset: current.start_offset,
+            producer_id: current.producer.id,
+            producer_epoch: current.producer.epoch,
+            transactional_id,
+            state,
+            idle_ms: age_ms(current.last_timestamp),
+            aborted: false,
+            reason: objection(suspect, current, args),
+        }
+    }
+
+    fn text(&self) -> String {
+        let owner = match (&self.transactional_id, &self.state) {
+            (Some(id), Some(state)) => printable(&format!("{id} is {state}")),
+            _ => "no coordinator lists it".to_owned(),
+        };
+        let outcome = match &self.reason {
+            Some(reason) => format!("\n  not aborted: {reason}"),
+            None if self.aborted => "; aborted".to_owned(),
+            None => String::new(),
+        };
+        format!(
+            "{} from offset {}: producer {} at epoch {}; {owner}{outcome}\n",
+            printable(&self.partition),
+            self.start_offset,
+            self.producer_id,
+            self.producer_epoch
+        )
+    }
+}
+
+impl Report {
+    /// Describes partitions, and records those that fail.
+    fn describe(&mut self, cluster: &mut Cluster, partitions: Vec<TopicPartition>) -> Open {
+        let mut open = Open::new();
+        for (partition, result) in producers::open_transactions(cluster, partitions) {
+            match result {
+                Ok(transactions) => open.extend([(partition, transactions)]),
+                Err(error) => {
+                    self.not_checked
+                        .insert(named(&partition), error.to_string());
+                    self.failed(error);
+                }
+            }
+        }
+        open
+    }
+
+    fn failed(&mut self, error: Error) {
+        self.failure.get_or_insert(Failure::from(error).exit());
+    }
+
+    fn exit(&self, abort: bool) -> Exit {
+        let remains = self.hanging.iter().any(|it| !it.aborted);
+        match self.failure {
+            Some(exit) if abort || !remains => exit,
+            _ if remains => Exit::Finding,
+            _ if self.inconclusive.is_empty() => Exit::AsExpected,
+            _ => Exit::Usage,
+        }
+    }
+
+    fn text(&self, abort: bool) -> String {
+        let rows = self.hanging.iter().chain(&self.inconclusive);
+        let mut text: String = rows.map(Row::text).collect();
+        for (partition, cause) in self.not_checked.iter().take(UNCHECKED_SHOWN) {
+            text += &format!("{}: not checked: {cause}\n", printable(partition));
+        }
+        if !self.hanging.is_empty() {
+            let found = several(self.hanging.len(), "hanging transaction");
+            let eligible = self.hanging.iter().filter(|it| it.reason.is_none()).count();
+            text += &match abort {
+                true => format!("{found}, {eligible} aborted\n"),
+                false => {
+                    format!("{found}; `fencepost txn hanging --abort` would abort {eligible}\n")
+                }
+            };
+        }
+        if !self.inconclusive.is_empty() || !self.not_checked.is_empty() {
+            text += &format!(
+                "inconclusive: {} and {} could not be checked\n",
+                several(self.inconclusive.len(), "open transaction"),
+                several(self.not_checked.len(), "partition")
+            );
+        }
+        if text.is_empty() {
+            text += "no hanging transaction\n";
+        }
+        text
+    }
 }

@@ -12,11 +12,12 @@ use super::{StartError, kafka_folder};
 static RESOLVING: Mutex<()> = Mutex::new(());
 
 /// The classpath, from Maven's output folder where an earlier run left it and every file of it is
-/// still there.
-pub fn resolve() -> Result<String, StartError> {
+/// still there. `release` overrides the version in `pom.xml`.
+pub fn resolve(release: Option<&str>) -> Result<String, StartError> {
     let _alone = RESOLVING.lock().unwrap_or_else(PoisonError::into_inner);
     run("java", Command::new("java").arg("-version"))?;
-    let kept = kafka_folder().join("target").join("classpath");
+    let name = release.map_or_else(|| "classpath".to_owned(), |it| format!("classpath-{it}"));
+    let kept = kafka_folder().join("target").join(name);
     if let Some(classpath) = fs::read_to_string(&kept).ok().filter(|it| complete(it)) {
         return Ok(classpath);
     }
@@ -29,6 +30,7 @@ pub fn resolve() -> Result<String, StartError> {
         Command::new("mvn")
             .args(["-q", "-B", "dependency:build-classpath", "-f"])
             .arg(kafka_folder().join("pom.xml"))
+            .args(release.map(|it| format!("-Dkafka.version={it}")))
             .arg(format!("-Dmdep.outputFile={}", fresh.display())),
     )?;
     if !output.status.success() {
@@ -52,7 +54,9 @@ fn complete(classpath: &str) -> bool {
 
 fn run(program: &str, command: &mut Command) -> Result<Output, StartError> {
     command.output().map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => StartError::Missing(format!("no {program} on the path")),
+        io::ErrorKind::NotFound => StartError::Missing(format!(
+            "no {program} on the path: install JDK 17 or later and Maven"
+        )),
         _ => StartError::Failed(format!("{program}: {error}")),
     })
 }

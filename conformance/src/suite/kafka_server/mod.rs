@@ -123,7 +123,7 @@ impl From<io::Error> for StartError {
 /// # Errors
 /// As [`KafkaServer::start`].
 pub fn classpath() -> Result<String, StartError> {
-    classpath::resolve()
+    classpath::resolve(None)
 }
 
 /// A running Kafka. Dropping it stops every node and removes the directory.
@@ -141,7 +141,16 @@ impl KafkaServer {
     /// node's log otherwise.
     pub fn start(config: &KafkaConfig) -> Result<Self, StartError> {
         let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(config, &common, QUICK_START)
+        Self::start_with(None, config, &common, QUICK_START)
+    }
+
+    /// As [`Self::start`] with another release, such as `3.7.2`. Kafka 3 ignores the configured `transaction.version`.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_release(release: &str, config: &KafkaConfig) -> Result<Self, StartError> {
+        let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
+        Self::start_with(Some(release), config, &common, QUICK_START)
     }
 
     /// One node as its users have it, to be measured: with the Java options of Kafka's own start scripts, and Kafka's default
@@ -155,20 +164,26 @@ impl KafkaServer {
             properties: properties.iter().map(owned).collect(),
             ..KafkaConfig::one_node(2)
         };
-        Self::start_with(&config, ONE_NODE, AS_RELEASED)
+        Self::start_with(None, &config, ONE_NODE, AS_RELEASED)
     }
 
     fn start_with(
+        release: Option<&str>,
         config: &KafkaConfig,
         common: &str,
         java_options: &'static [&'static str],
     ) -> Result<Self, StartError> {
-        let classpath = classpath::resolve()?;
+        let classpath = classpath::resolve(release)?;
         let mut server = Self {
             nodes: Vec::new(),
             directory: fresh_directory()?,
         };
         let controller = free_address()?;
+        let is_kafka_3 = release.is_some_and(|it| it.starts_with("3."));
+        let common = &match is_kafka_3 {
+            true => format!("{common}\ncontroller.quorum.voters=1@{controller}"),
+            false => format!("{common}\ncontroller.quorum.bootstrap.servers={controller}"),
+        };
         for id in 1..=config.nodes.max(1) {
             let node = Node {
                 id,
@@ -183,7 +198,7 @@ impl KafkaServer {
                 node.properties(),
                 properties(config, common, &node, controller),
             )?;
-            node.format(config.transaction_version)?;
+            node.format((!is_kafka_3).then_some(config.transaction_version))?;
             server.nodes.push(node);
         }
         for node in &mut server.nodes {
@@ -324,7 +339,6 @@ fn properties(config: &KafkaConfig, common: &str, node: &Node, controller: Socke
             }
         ),
         format!("node.id={}", node.id),
-        format!("controller.quorum.bootstrap.servers={controller}"),
         format!("listeners={listeners}"),
         format!("advertised.listeners=PLAINTEXT://{address}"),
         format!("log.dirs={}", node.directory.join("data").display()),

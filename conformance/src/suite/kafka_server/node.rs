@@ -38,8 +38,8 @@ impl Node {
         self.directory.join("server.properties")
     }
 
-    /// Formats the node's empty storage; the controller's holds the feature level.
-    pub fn format(&self, transaction_version: i16) -> Result<(), StartError> {
+    /// Formats the node's empty storage; the controller's holds the feature level, which Kafka 3 does not have.
+    pub fn format(&self, transaction_version: Option<i16>) -> Result<(), StartError> {
         let mut command = Command::new("java");
         command
             .args([
@@ -51,12 +51,15 @@ impl Node {
             ])
             .args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"])
             .arg(self.properties());
-        if self.id == 1 {
-            command
-                .args(["--standalone", "--feature"])
-                .arg(format!("transaction.version={transaction_version}"));
-        } else {
-            command.arg("--no-initial-controllers");
+        match transaction_version {
+            Some(level) if self.id == 1 => {
+                let feature = format!("transaction.version={level}");
+                command.args(["--standalone", "--feature", &feature]);
+            }
+            Some(_) => {
+                command.arg("--no-initial-controllers");
+            }
+            None => {}
         }
         let output = command.output()?;
         if output.status.success() {

@@ -1,7 +1,9 @@
 //! One TCP connection: frames out, frames in, each checked before it is decoded.
 
+use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -37,6 +39,8 @@ pub struct Connection {
     next_correlation_id: i32,
     next_expected_id: i32,
     asked: Option<Frame>,
+    /// The broker's versions by API key, after [`Self::negotiate`].
+    pub(super) supported: Option<BTreeMap<i16, RangeInclusive<i16>>>,
 }
 
 impl Connection {
@@ -68,6 +72,7 @@ impl Connection {
             next_correlation_id: 1,
             next_expected_id: 1,
             asked: None,
+            supported: None,
         })
     }
 
@@ -83,6 +88,43 @@ impl Connection {
     ) -> Result<R::Response, WireError> {
         self.put(version, request)?;
         self.take::<R>(version)
+    }
+
+    /// As [`Self::call`], in the version that [`Self::version`] selects.
+    ///
+    /// # Errors
+    /// As those two.
+    pub fn call_within<R: Request>(
+        &mut self,
+        versions: RangeInclusive<i16>,
+        request: &R,
+    ) -> Result<R::Response, WireError> {
+        self.call(self.version::<R>(versions)?, request)
+    }
+
+    /// Whether the broker supports any version of an API; true before [`Self::negotiate`].
+    #[must_use]
+    pub fn supports<R: Request>(&self) -> bool {
+        self.version::<R>(0..=i16::MAX).is_ok()
+    }
+
+    /// The highest of `versions` that the broker supports; the highest of all before [`Self::negotiate`].
+    ///
+    /// # Errors
+    /// [`WireError::Unencodable`] if the broker supports none of them.
+    pub fn version<R: Request>(&self, versions: RangeInclusive<i16>) -> Result<i16, WireError> {
+        let (min, max) = versions.into_inner();
+        let Some(supported) = &self.supported else {
+            return Ok(max);
+        };
+        let unsupported = match supported.get(&R::KEY) {
+            Some(it) if min <= *it.end() && *it.start() <= max => return Ok(max.min(*it.end())),
+            Some(_) => format!("{} v{min} to v{max}", api_name(R::KEY)),
+            None => api_name(R::KEY),
+        };
+        Err(WireError::Unencodable(format!(
+            "the broker does not support {unsupported}"
+        )))
     }
 
     /// Sends one of the protocol crate's requests and waits for the body of its answer.
@@ -206,11 +248,11 @@ impl Connection {
     #[must_use]
     pub fn asked(&self) -> Option<String> {
         let frame = self.asked?;
-        let version = frame.api_version;
-        Some(match ApiKey::try_from(frame.api_key) {
-            Ok(key) => format!("{key:?} v{version}"),
-            Err(()) => format!("API {} v{version}", frame.api_key),
-        })
+        Some(format!(
+            "{} v{}",
+            api_name(frame.api_key),
+            frame.api_version
+        ))
     }
 
     /// Whether an answer is still to come.
@@ -233,6 +275,10 @@ impl Connection {
         };
         self.receive(plain).map(|_| ())
     }
+}
+
+fn api_name(key: i16) -> String {
+    ApiKey::try_from(key).map_or_else(|()| format!("API {key}"), |key| format!("{key:?}"))
 }
 
 /// The frame of a request that the protocol crate knows.

@@ -36,6 +36,7 @@ pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
         26 => &END_TXN,
         27 => &WRITE_TXN_MARKERS,
         28 => &TXN_OFFSET_COMMIT,
+        29 => &DESCRIBE_ACLS,
         42 => &DELETE_GROUPS,
         61 => &DESCRIBE_PRODUCERS,
         65 => &DESCRIBE_TRANSACTIONS,
@@ -322,6 +323,21 @@ pub static WRITE_TXN_MARKERS: Shape = Shape {
 static TXN_OFFSET_COMMIT: Shape = Shape {
     flexible_from: 3,
     fields: &[INT32, PARTITION_ERRORS],
+};
+
+static DESCRIBE_ACLS: Shape = Shape {
+    flexible_from: 2,
+    fields: &[
+        INT32,
+        INT16,
+        TEXT,
+        Field::always(Array(&[
+            INT8,
+            TEXT,
+            INT8,
+            Field::always(Array(&[TEXT, TEXT, INT8, INT8])),
+        ])),
+    ],
 };
 
 static DESCRIBE_PRODUCERS: Shape = Shape {

@@ -42,6 +42,17 @@ impl ApiVersionsAnswer {
 }
 
 impl Connection {
+    /// Requests the broker's API versions. From then on FindCoordinator, ListOffsets, Fetch and [`Self::call_within`] fall back to
+    /// a version that it supports.
+    ///
+    /// # Errors
+    /// As [`Connection::call`].
+    pub fn negotiate(mut self) -> Result<Self, WireError> {
+        let apis = self.api_versions()?.apis.into_iter();
+        self.supported = Some(apis.map(|(key, it)| (key, it.min..=it.max)).collect());
+        Ok(self)
+    }
+
     /// ApiVersions v3; v0 of a broker that refuses v3 (KIP-511: it does so in the format of v0).
     ///
     /// # Errors

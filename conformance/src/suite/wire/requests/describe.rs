@@ -1,6 +1,7 @@
 //! DescribeTransactions and DescribeProducers (KIP-664): what coordinator and partition believe.
 
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
+use kafka_protocol::messages::describe_transactions_response::TransactionState;
 use kafka_protocol::messages::{DescribeProducersRequest, DescribeTransactionsRequest};
 
 use super::{ErrorCode, Producer, TopicPartition, WireError, only, topic_name, transactional_id};
@@ -42,31 +43,26 @@ impl Connection {
     /// # Errors
     /// As [`Connection::call`].
     pub fn describe_transaction(&mut self, id: &str) -> Result<TransactionDescription, WireError> {
+        Ok(only(self.describe_transactions(&[id])?, "transactions")?.1)
+    }
+
+    /// DescribeTransactions v0 for several distinct IDs.
+    ///
+    /// # Errors
+    /// As [`Connection::call`]; [`WireError::Malformed`] if the response has another number of entries.
+    pub fn describe_transactions(
+        &mut self,
+        ids: &[&str],
+    ) -> Result<Vec<(String, TransactionDescription)>, WireError> {
         let request = DescribeTransactionsRequest::default()
-            .with_transactional_ids(vec![transactional_id(id)]);
-        let found = only(self.call(0, &request)?.transaction_states, "transactions")?;
-        let mut partitions: Vec<TopicPartition> = found
-            .topics
-            .iter()
-            .flat_map(|topic| {
-                topic
-                    .partitions
-                    .iter()
-                    .map(|partition| TopicPartition::new(&topic.topic, *partition))
-            })
-            .collect();
-        partitions.sort();
-        Ok(TransactionDescription {
-            error: ErrorCode(found.error_code),
-            state: found.transaction_state.to_string(),
-            producer: Producer {
-                id: found.producer_id.0,
-                epoch: found.producer_epoch,
-            },
-            timeout_ms: found.transaction_timeout_ms,
-            start_time_ms: found.transaction_start_time_ms,
-            partitions,
-        })
+            .with_transactional_ids(ids.iter().copied().map(transactional_id).collect());
+        let states = self.call_within(0..=0, &request)?.transaction_states;
+        if states.len() != ids.len() {
+            let counts = format!("{} transactions, asked for {}", states.len(), ids.len());
+            return Err(WireError::Malformed(counts));
+        }
+        let entry = |it: &TransactionState| (it.transactional_id.to_string(), description(it));
+        Ok(states.iter().map(entry).collect())
     }
 
     /// DescribeProducers v0 for one partition, sorted by producer id.
@@ -102,5 +98,30 @@ impl Connection {
             .collect::<Result<Vec<_>, WireError>>()?;
         producers.sort_by_key(|active| active.producer);
         Ok((ErrorCode(answer.error_code), producers))
+    }
+}
+
+fn description(found: &TransactionState) -> TransactionDescription {
+    let mut partitions: Vec<TopicPartition> = found
+        .topics
+        .iter()
+        .flat_map(|topic| {
+            topic
+                .partitions
+                .iter()
+                .map(|partition| TopicPartition::new(&topic.topic, *partition))
+        })
+        .collect();
+    partitions.sort();
+    TransactionDescription {
+        error: ErrorCode(found.error_code),
+        state: found.transaction_state.to_string(),
+        producer: Producer {
+            id: found.producer_id.0,
+            epoch: found.producer_epoch,
+        },
+        timeout_ms: found.transaction_timeout_ms,
+        start_time_ms: found.transaction_start_time_ms,
+        partitions,
     }
 }

@@ -128,7 +128,7 @@ impl Connection {
             .with_session_id(0)
             .with_session_epoch(-1)
             .with_topics(vec![topic]);
-        let answer = self.call(12, &request)?;
+        let answer = self.call_within(4..=12, &request)?;
         if answer.error_code != 0 {
             return Err(WireError::Malformed(format!(
                 "Fetch session error {}",

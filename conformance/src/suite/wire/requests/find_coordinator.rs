@@ -43,7 +43,7 @@ impl Connection {
         let request = FindCoordinatorRequest::default()
             .with_key(text(key))
             .with_key_type(key_type);
-        let answer = self.call(3, &request)?;
+        let answer = self.call_within(1..=3, &request)?;
         Ok(CoordinatorAnswer {
             error: ErrorCode(answer.error_code),
             node_id: answer.node_id.0,

@@ -32,7 +32,9 @@ impl Connection {
             .with_state_filters(states.iter().copied().map(text).collect())
             .with_producer_id_filters(producer_ids.iter().copied().map(ProducerId).collect())
             .with_duration_filter(min_duration_ms);
-        let answer = self.call(1, &request)?;
+        // The duration filter (KIP-994) came with v1, in Kafka 3.8.
+        let oldest = i16::from(min_duration_ms >= 0);
+        let answer = self.call_within(oldest..=1, &request)?;
         let mut listed: Vec<ListedTransaction> = answer
             .transaction_states
             .iter()

@@ -1,0 +1,119 @@
+//! `fencepost txn list` and `fencepost txn describe`.
+
+use std::cmp::Reverse;
+
+use fencepost_conformance::wire::TransactionDescription;
+use serde::Serialize;
+
+use super::cluster::Cluster;
+use super::coordinators;
+use super::text::{age_ms, named, printable};
+use crate::clues::is_open;
+use crate::exit::{Exit, Failure};
+use crate::numbers::several;
+use crate::output::{say, say_json};
+
+#[derive(Serialize)]
+struct Row {
+    transactional_id: String,
+    state: String,
+    producer_id: i64,
+    producer_epoch: i16,
+    timeout_ms: i32,
+    open_for_ms: Option<i64>,
+    partitions: Vec<String>,
+}
+
+impl Row {
+    fn new((transactional_id, found): (String, TransactionDescription)) -> Self {
+        Self {
+            transactional_id,
+            // The coordinator keeps the start time of a completed transaction.
+            open_for_ms: age_ms(found.start_time_ms).filter(|_| is_open(&found.state)),
+            state: found.state,
+            producer_id: found.producer.id,
+            producer_epoch: found.producer.epoch,
+            timeout_ms: found.timeout_ms,
+            partitions: found.partitions.iter().map(named).collect(),
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct Report {
+    transactions: Vec<Row>,
+    /// Why transactional IDs may be missing.
+    incomplete: Option<String>,
+}
+
+/// Lists every transactional ID, the oldest open transaction first.
+pub fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
+    let listing = coordinators::list(cluster, &[]);
+    let mut report = Report {
+        incomplete: listing.doubt(),
+        transactions: listing.transactions.into_iter().map(Row::new).collect(),
+    };
+    report
+        .transactions
+        .sort_by_key(|it| Reverse(it.open_for_ms));
+    if json {
+        say_json(listing.unavailable.is_none(), &report)?;
+    } else {
+        say(&table(&report.transactions))?;
+        if listing.unavailable.is_none() {
+            let count = several(report.transactions.len(), "transactional ID");
+            let caveat = listing.caveat.map(|it| format!(" ({it})"));
+            say(&format!("{count}{}\n", caveat.unwrap_or_default()))?;
+        }
+    }
+    match listing.unavailable {
+        Some((subject, error)) => Err(error.about(&format!("the list is incomplete: {subject}"))),
+        None => Ok(Exit::AsExpected),
+    }
+}
+
+fn table(rows: &[Row]) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
+    let mut text = format!("{:<15} producer ID  transactional ID\n", "state");
+    for it in rows {
+        let mut line = format!(
+            "{:<15} {:>11}  {}",
+            it.state, it.producer_id, it.transactional_id
+        );
+        if let Some(ms) = it.open_for_ms {
+            line += &format!("  open for {} s: {}", ms / 1000, it.partitions.join(", "));
+        }
+        text += &(printable(&line) + "\n");
+    }
+    text
+}
+
+/// Describes one transactional ID.
+pub fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
+    let found = cluster.on_coordinator(id, |it| coordinators::describe(it, id));
+    let found = found.map_err(|error| error.about(&printable(id)))?;
+    let row = Row::new((id.to_owned(), found));
+    if json {
+        say_json(true, &row)?;
+        return Ok(Exit::AsExpected);
+    }
+    let mut text = printable(&format!("{id}: {}", row.state));
+    if let Some(ms) = row.open_for_ms {
+        text += &format!(
+            ", open for {} s (timeout {} s)",
+            ms / 1000,
+            row.timeout_ms / 1000
+        );
+    }
+    text += &format!(
+        "\nproducer {} at epoch {}\n",
+        row.producer_id, row.producer_epoch
+    );
+    for partition in &row.partitions {
+        text += &format!("  {}\n", printable(partition));
+    }
+    say(&text)?;
+    Ok(Exit::AsExpected)
+}

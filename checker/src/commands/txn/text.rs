@@ -1,0 +1,26 @@
+//! Names and ages as the subcommands print them.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use fencepost_conformance::wire::TopicPartition;
+
+/// `topic-partition`, as Kafka writes it.
+pub fn named(partition: &TopicPartition) -> String {
+    format!("{}-{}", partition.topic, partition.partition)
+}
+
+/// Escapes control characters: clients choose their transactional IDs freely.
+pub fn printable(text: &str) -> String {
+    let escape = |it: char| match it.is_control() {
+        true => it.escape_default().to_string(),
+        false => it.to_string(),
+    };
+    text.chars().map(escape).collect()
+}
+
+/// Milliseconds since a timestamp, by this machine's clock; `None` for Kafka's "no timestamp".
+pub fn age_ms(timestamp_ms: i64) -> Option<i64> {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    let now = now.map_or(0, |it| i64::try_from(it.as_millis()).unwrap_or(i64::MAX));
+    (timestamp_ms >= 0).then(|| (now - timestamp_ms).max(0))
+}

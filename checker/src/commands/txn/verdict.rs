@@ -1,0 +1,101 @@
+//! Decides from the coordinator's state whether an open transaction is hanging, and whether aborting it is safe.
+
+use fencepost_conformance::wire::{TopicPartition, TransactionDescription};
+
+/// What is known about a producer ID on the coordinator's side.
+#[derive(Clone, Copy)]
+pub enum Evidence<'a> {
+    Described(&'a TransactionDescription),
+    /// Missing from a listing that is known to be complete.
+    Absent,
+    /// Missing from a listing that may be incomplete, for this reason.
+    Unknown(&'a str),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The coordinator will write a marker to the partition.
+    Healthy,
+    /// No coordinator will write a marker, and nothing indicates a commit.
+    Hanging,
+    /// Hanging, but the coordinator's last commit may be this transaction's, with its marker lost (KAFKA-20734).
+    PossiblyCommitted,
+    /// Hanging, but the producer has a transaction in progress at the same epoch and may still add the partition to it.
+    ProducerActive,
+    Inconclusive(String),
+}
+
+/// `epoch` is the producer epoch that the partition held before the coordinator was queried.
+pub fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<'_>) -> Verdict {
+    let coordinator = match evidence {
+        Evidence::Described(coordinator) => coordinator,
+        Evidence::Absent => return Verdict::Hanging,
+        Evidence::Unknown(reason) => return Verdict::Inconclusive(reason.to_owned()),
+    };
+    let is_included = coordinator.partitions.contains(partition);
+    let epochs_ahead = i32::from(coordinator.producer.epoch) - i32::from(epoch);
+    match (coordinator.state.as_str(), epochs_ahead) {
+        ("Ongoing" | "PrepareCommit" | "PrepareAbort" | "PrepareEpochFence", _) if is_included => {
+            Verdict::Healthy
+        }
+        (_, ..0) => Verdict::Inconclusive(
+            "the coordinator holds an older producer epoch than the partition".to_owned(),
+        ),
+        // KIP-890: under transaction.version 2 the commit itself bumps the epoch.
+        ("PrepareCommit" | "CompleteCommit", 0 | 1) => Verdict::PossiblyCommitted,
+        ("Ongoing", 0) => Verdict::ProducerActive,
+        ("PrepareCommit" | "CompleteCommit", 2..)
+        | ("Ongoing", 1..)
+        | ("Empty" | "PrepareAbort" | "CompleteAbort" | "PrepareEpochFence" | "Dead", 0..) => {
+            Verdict::Hanging
+        }
+        (state, 0..) => Verdict::Inconclusive(format!("unknown transaction state {state:?}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fencepost_conformance::wire::{ErrorCode, Producer};
+
+    use super::*;
+
+    /// The verdict on a transaction that orders-0 holds at epoch 5.
+    fn verdict(state: &str, epoch: i16, included: i32) -> Verdict {
+        let coordinator = TransactionDescription {
+            error: ErrorCode::NONE,
+            state: state.to_owned(),
+            producer: Producer { id: 7, epoch },
+            timeout_ms: 60_000,
+            start_time_ms: 0,
+            partitions: vec![TopicPartition::new("orders", included)],
+        };
+        let partition = TopicPartition::new("orders", 0);
+        decide(&partition, 5, Evidence::Described(&coordinator))
+    }
+
+    #[test]
+    fn the_coordinators_state_decides() {
+        for (state, epoch, included, expected) in [
+            ("Ongoing", 5, 0, Verdict::Healthy),
+            ("PrepareCommit", 6, 0, Verdict::Healthy),
+            ("PrepareAbort", 6, 0, Verdict::Healthy),
+            ("Ongoing", 5, 1, Verdict::ProducerActive),
+            ("Ongoing", 6, 1, Verdict::Hanging),
+            ("PrepareCommit", 6, 1, Verdict::PossiblyCommitted),
+            ("CompleteCommit", 5, 1, Verdict::PossiblyCommitted),
+            ("CompleteCommit", 6, 1, Verdict::PossiblyCommitted),
+            ("CompleteCommit", 7, 1, Verdict::Hanging),
+            ("CompleteAbort", 5, 1, Verdict::Hanging),
+            ("Empty", 5, 1, Verdict::Hanging),
+        ] {
+            assert_eq!(verdict(state, epoch, included), expected, "{state} {epoch}");
+        }
+    }
+
+    #[test]
+    fn a_stale_or_unknown_state_is_no_evidence() {
+        for (state, epoch) in [("CompleteAbort", 4), ("", 5), ("Suspended", 6)] {
+            assert!(matches!(verdict(state, epoch, 1), Verdict::Inconclusive(_)));
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! A raw transactional client, and the command under test, for any broker.
+
+use std::net::SocketAddr;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use fencepost_conformance::wire::{
+    Batch, Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Producer,
+    TopicPartition, TopicSpec, TransactionResult,
+};
+use serde_json::Value;
+
+use crate::support::{code, fencepost, stderr};
+
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// No test runs long enough for a transaction to time out.
+const TRANSACTION_TIMEOUT_MS: i32 = 900_000;
+
+/// Polls until `attempt` yields a value.
+#[track_caller]
+pub fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+    let start = Instant::now();
+    while start.elapsed() < TIMEOUT {
+        match attempt() {
+            Some(value) => return value,
+            None => sleep(Duration::from_millis(50)),
+        }
+    }
+    panic!("no result within {TIMEOUT:?}");
+}
+
+fn ok(error: ErrorCode) -> Option<()> {
+    (error == ErrorCode::NONE).then_some(())
+}
+
+/// A cluster, by its bootstrap address.
+#[derive(Clone, Copy)]
+pub struct Fixture(pub SocketAddr);
+
+impl Fixture {
+    /// The exit code and the JSON report of `fencepost txn ARGUMENTS`.
+    pub fn txn(self, arguments: &str) -> (i32, Value) {
+        let line = format!("txn {arguments} --json --bootstrap {}", self.0);
+        let output = fencepost(&line.split(' ').collect::<Vec<_>>());
+        let report = serde_json::from_slice(&output.stdout);
+        (
+            code(&output),
+            report.unwrap_or_else(|_| stderr(&output).into()),
+        )
+    }
+
+    #[track_caller]
+    pub fn expect(self, exit: i32, arguments: &str) -> Value {
+        let (actual, report) = self.txn(arguments);
+        assert_eq!(actual, exit, "txn {arguments}: {report}");
+        report
+    }
+
+    pub fn connect(self) -> Connection {
+        Connection::open(self.0, TIMEOUT).expect("the broker listens")
+    }
+
+    fn broker(self, id: i32) -> Option<Connection> {
+        let brokers = self.connect().brokers().ok()?;
+        let port = brokers.iter().find(|it| it.id == id)?.port;
+        Connection::open(SocketAddr::new(self.0.ip(), port), TIMEOUT).ok()
+    }
+
+    pub fn leader_id(self, at: &TopicPartition) -> Option<i32> {
+        let (_, leaders) = self.connect().leaders(&at.topic).ok()?;
+        Some(
+            leaders
+                .iter()
+                .find(|it| it.partition == at.partition)?
+                .leader,
+        )
+    }
+
+    fn coordinator(self, id: &str) -> Option<Connection> {
+        let found = self
+            .connect()
+            .find_coordinator(CoordinatorKey::Transaction(id));
+        self.broker(found.ok()?.node_id)
+    }
+
+    /// Creates a topic on broker 1 whose records carry the current time. Returns its last partition.
+    pub fn topic(self, name: &str, partitions: u16) -> TopicPartition {
+        let topic = TopicSpec {
+            name: name.to_owned(),
+            replicas: vec![1; partitions.into()],
+            configs: vec![("message.timestamp.type".into(), "LogAppendTime".into())],
+        };
+        eventually(|| ok(self.connect().create_topic(&topic).ok()?));
+        TopicPartition::new(name, i32::from(partitions) - 1)
+    }
+
+    pub fn init(self, id: &str) -> Producer {
+        let request = InitProducerId {
+            timeout_ms: TRANSACTION_TIMEOUT_MS,
+            ..InitProducerId::plain(id)
+        };
+        eventually(|| {
+            let response = self.coordinator(id)?.init_producer_id(4, request).ok()?;
+            ok(response.error).map(|()| response.producer)
+        })
+    }
+
+    /// Writes without AddPartitionsToTxn, which hangs if the broker does not verify partitions.
+    pub fn write(self, id: &str, producer: Producer, at: &TopicPartition) {
+        let batch = Batch::transactional(producer, 0, id);
+        eventually(|| {
+            let mut leader = self.broker(self.leader_id(at)?)?;
+            ok(leader.produce(9, Some(id), at, &batch).ok()?.error)
+        });
+    }
+
+    /// Opens a healthy transaction with one record.
+    pub fn begin(self, id: &str, at: &TopicPartition) -> Producer {
+        let (producer, partitions) = (self.init(id), std::slice::from_ref(at));
+        eventually(|| {
+            let added = self
+                .coordinator(id)?
+                .add_partitions_to_txn(3, id, producer, partitions);
+            ok(added.ok()?[0].1)
+        });
+        self.write(id, producer, at);
+        producer
+    }
+
+    pub fn commit(self, id: &str, producer: Producer) {
+        let commit = TransactionResult::Commit;
+        eventually(|| {
+            ok(self
+                .coordinator(id)?
+                .end_txn(3, id, producer, commit)
+                .ok()?
+                .error)
+        });
+    }
+
+    /// Whether each marker of the partition is a commit, once no transaction is open there.
+    pub fn markers(self, at: &TopicPartition) -> Vec<bool> {
+        eventually(|| {
+            let mut leader = self.broker(self.leader_id(at)?)?;
+            let log = leader.fetch(at, 0, IsolationLevel::ReadCommitted).ok()?;
+            let markers = log.batches.iter().filter_map(|it| it.control);
+            let markers: Vec<bool> = markers.map(|it| it.committed).collect();
+            (log.last_stable_offset == log.high_watermark && !markers.is_empty()).then_some(markers)
+        })
+    }
+}

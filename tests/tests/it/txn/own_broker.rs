@@ -1,0 +1,116 @@
+//! Against our own broker.
+
+use fencepost::coordinator::partition_for;
+use fencepost::types::TransactionVersion;
+use fencepost_broker::testing::{Api, ErrorCode, TestBroker};
+use fencepost_conformance::loopback::{Loopback, LoopbackConfig, Order};
+use fencepost_conformance::wire::Producer;
+use fencepost_tests::serve::Serve;
+
+use super::fixture::Fixture;
+use crate::support::program;
+
+const ABORT_NOW: &str = "hanging --abort --min-age 0 --timeout 0";
+
+fn config() -> LoopbackConfig {
+    LoopbackConfig {
+        verification: false,
+        ..LoopbackConfig::new(TransactionVersion::V1)
+    }
+}
+
+fn start() -> (Loopback, Fixture) {
+    let broker = Loopback::start(config()).expect("a free port");
+    let cluster = Fixture(broker.address());
+    (broker, cluster)
+}
+
+#[test]
+fn a_commit_survives_hanging_abort_while_its_coordinator_is_unavailable() {
+    let own = partition_for("shop", config().coordinator.transaction_log_partitions);
+    for outage in [None, Some(Order::ResignOne(own)), Some(Order::Unload)] {
+        let (broker, cluster) = start();
+        let orders = cluster.topic("orders", 1);
+        let producer = cluster.begin("shop", &orders);
+        let begun = outage.map_or_else(|| broker.coordinate(false), |it| broker.operate(it));
+        begun.expect("the broker runs");
+
+        let report = cluster.expect(2, ABORT_NOW);
+        assert_eq!(report["inconclusive"][0]["producer_id"], producer.id);
+        assert!(cluster.expect(2, "list --timeout 0")["incomplete"].is_string());
+
+        broker.coordinate(true).expect("the broker runs");
+        broker.operate(Order::FailOver).expect("the broker runs");
+        cluster.expect(0, ABORT_NOW);
+        cluster.commit("shop", producer);
+        assert_eq!(cluster.markers(&orders), [true], "{outage:?}");
+    }
+}
+
+#[test]
+fn a_producer_that_no_coordinator_knows_is_aborted_once_it_is_old_enough() {
+    let (_broker, cluster) = start();
+    // The last partition is in the second DescribeProducers request.
+    let orders = cluster.topic("orders", 501);
+    cluster.write("expired", Producer { id: 4711, epoch: 3 }, &orders);
+    let young = cluster.expect(1, "hanging --abort --force 4711");
+    let reason = young["hanging"][0]["reason"].to_string();
+    assert!(reason.contains("--min-age is 900 s"), "{young}");
+    cluster.expect(0, "hanging --abort --min-age 1s");
+    assert_eq!(cluster.markers(&orders), [false]);
+}
+
+#[test]
+fn records_that_may_belong_to_a_commit_are_aborted_only_by_force() {
+    let (_broker, cluster) = start();
+    let (orders, stock) = (cluster.topic("orders", 1), cluster.topic("stock", 1));
+    let producer = cluster.begin("shop", &orders);
+    cluster.write("shop", producer, &stock);
+    let forced = |id: i64| format!("{ABORT_NOW} --force {id}");
+    let active = cluster.expect(1, &forced(producer.id));
+    assert!(active.to_string().contains("in progress"), "{active}");
+    cluster.commit("shop", producer);
+    let committed = cluster.expect(1, &forced(producer.id + 1));
+    assert!(committed.to_string().contains("KAFKA-20734"), "{committed}");
+    cluster.expect(0, &forced(producer.id));
+    assert_eq!(cluster.markers(&stock), [false]);
+}
+
+#[test]
+fn abort_retries_and_reports_the_coordinators_decision() {
+    let broker = TestBroker::start().expect("a free port");
+    let cluster = Fixture(broker.address());
+    let orders = cluster.topic("orders", 1);
+    cluster.begin("shop", &orders);
+    for (api, code) in [
+        (Api::FindCoordinator, ErrorCode::CoordinatorNotAvailable),
+        (Api::InitProducerId, ErrorCode::NotCoordinator),
+    ] {
+        broker.refuse_next(api, code).expect("the broker runs");
+    }
+    assert_eq!(
+        cluster.expect(0, "abort shop --timeout 2m")["outcome"],
+        "aborted"
+    );
+
+    let producer = cluster.begin("shop", &orders);
+    broker.operate(Order::HoldMarkers).expect("the broker runs");
+    cluster.commit("shop", producer);
+    let error = cluster.expect(2, "abort shop --timeout 0").to_string();
+    assert!(error.contains("is committing"), "{error}");
+    broker.operate(Order::LetGo).expect("the broker runs");
+    assert_eq!(cluster.markers(&orders), [false, true]);
+}
+
+#[test]
+fn abort_works_after_the_maximum_timeout_was_lowered() {
+    let mut broker = Serve::start(program(), &[]).expect("the broker starts");
+    let cluster = Fixture(broker.address());
+    let producer = cluster.init("shop");
+    broker.kill().expect("the broker runs");
+    let lowered = ["--set", "transaction.max.timeout.ms=5000"];
+    broker.restart_with(&lowered).expect("the broker starts");
+    let report = cluster.expect(0, "abort shop");
+    assert_eq!(report["producer_epoch"], producer.epoch + 1);
+    assert_eq!(report["outcome"], "nothing_open");
+}
