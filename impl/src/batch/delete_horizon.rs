@@ -1,20 +1,16 @@
-//! Until when compaction leaves deletions and markers in a batch: KIP-534.
+//! The delete horizon (KIP-534): the time after which compaction may remove a batch's tombstones or marker.
 //!
-//! Whoever reads has so much time to hear of them, counted from the first compaction that came by, however old they were by
-//! then. The batch keeps that time where those of its records count from, so they are written anew.
+//! The first compaction pass sets it. It replaces the base timestamp, so the records' deltas are re-encoded.
 
 use super::error::BatchError;
-use super::header::{CRC_AT, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD};
+use super::header::{CRC_COVERS_FROM, DELETE_HORIZON_BIT};
+use super::open::{DecodeOnly, no_codecs};
 use super::record_batch::RecordBatch;
-use super::varint::{put_i32, put_i64, take_i32, take_i64};
+use super::rewrite::Rewrite;
 use crate::types::Timestamp;
 
-/// In the low byte of the attributes.
-const DELETE_HORIZON_BIT: u8 = 0b100_0000;
-const BASE_TIMESTAMP_AT: usize = 27;
-
 impl RecordBatch {
-    /// From when on compaction may take deletions and markers out of this batch; none before it has come by.
+    /// The delete horizon, if compaction has set one.
     #[must_use]
     pub fn delete_horizon(&self) -> Option<Timestamp> {
         let is_set = self.bytes()[CRC_COVERS_FROM + 1] & DELETE_HORIZON_BIT != 0;
@@ -27,38 +23,11 @@ impl RecordBatch {
     /// [`BatchError::Compressed`], or what a malformed record gives.
     pub fn with_delete_horizon(&self, horizon: Timestamp) -> Result<Self, BatchError> {
         self.check_records()?;
-        let old = self.header().base_timestamp;
-        let mut out = self.bytes()[..HEADER_LEN].to_vec();
-        let mut records = self.records()?;
-        let mut body = Vec::new();
-        for index in 0..self.header().record_count {
-            let malformed = BatchError::Record { index };
-            let mut record = records.rest();
-            let _length = take_i32(&mut record).ok_or(malformed)?;
-            records.next();
-            let end = record.len() - records.rest().len();
-            let (attributes, mut rest) = record[..end].split_first().ok_or(malformed)?;
-            let delta = take_i64(&mut rest).ok_or(malformed)?;
-            body.clear();
-            body.push(*attributes);
-            put_i64(&mut body, old.plus_millis(delta).millis_since(horizon));
-            body.extend_from_slice(rest);
-            put_i32(&mut out, length(body.len())?);
-            out.extend_from_slice(&body);
-        }
-        let length = length(out.len() - LOG_OVERHEAD)?;
-        out[8..LOG_OVERHEAD].copy_from_slice(&length.to_be_bytes());
-        out[CRC_COVERS_FROM + 1] |= DELETE_HORIZON_BIT;
-        out[BASE_TIMESTAMP_AT..BASE_TIMESTAMP_AT + 8]
-            .copy_from_slice(&horizon.as_millis().to_be_bytes());
-        let crc = crc32c::crc32c(&out[CRC_COVERS_FROM..]);
-        out[CRC_AT..CRC_COVERS_FROM].copy_from_slice(&crc.to_be_bytes());
-        Self::parse(out.into())
+        let rewrite = Rewrite::of(self).delete_horizon(horizon);
+        rewrite
+            .write(&DecodeOnly(&no_codecs))
+            .map_err(|it| it.batch_error())
     }
-}
-
-fn length(bytes: usize) -> Result<i32, BatchError> {
-    i32::try_from(bytes).map_err(|_| BatchError::Length(i32::MAX))
 }
 
 #[cfg(test)]

@@ -22,7 +22,12 @@ pub(super) const MAX_TIMESTAMP_AT: usize = 35;
 /// Where the magic lies, in every format.
 pub(super) const MAGIC_AT: usize = 16;
 
-const COMPRESSION_MASK: i16 = 0b0111;
+pub(super) const BASE_TIMESTAMP_AT: usize = 27;
+pub(super) const RECORD_COUNT_AT: usize = 57;
+
+/// Whether the base timestamp is a delete horizon, in the low byte of the attributes.
+pub(super) const DELETE_HORIZON_BIT: u8 = 0b100_0000;
+pub(super) const COMPRESSION_MASK: i16 = 0b0111;
 /// Whether the log has set the records' time, in the low byte of the attributes.
 pub(super) const LOG_APPEND_TIME_BIT: u8 = 0b1000;
 const TRANSACTIONAL_BIT: i16 = 0b1_0000;
@@ -44,6 +49,11 @@ pub enum Compression {
 }
 
 impl Compression {
+    /// The codec's number in the attributes, which is the order of the variants.
+    pub(super) fn id(self) -> u8 {
+        self as u8
+    }
+
     fn from_attributes(attributes: i16) -> Result<Self, BatchError> {
         match attributes & COMPRESSION_MASK {
             0 => Ok(Self::None),

@@ -1,7 +1,10 @@
 //! The records of a batch that may be compressed. The codecs are the caller's: this crate reads what they give.
 
+use std::io::{self, Read, Write};
+
 use bytes::Bytes;
 
+use super::codecs::{Codecs, Encoder};
 use super::error::BatchError;
 use super::header::{Compression, HEADER_LEN};
 use super::record::Records;
@@ -15,6 +18,28 @@ pub type Decompress<'a> = &'a dyn Fn(Compression, &[u8]) -> Option<Bytes>;
 #[must_use]
 pub fn no_codecs(_compression: Compression, _records: &[u8]) -> Option<Bytes> {
     None
+}
+
+/// Adapts a [`Decompress`] function to [`Codecs`].
+pub(crate) struct DecodeOnly<'a>(pub(crate) Decompress<'a>);
+
+impl Codecs for DecodeOnly<'_> {
+    fn decoder<'a>(
+        &'a self,
+        codec: Compression,
+        input: &'a [u8],
+    ) -> io::Result<Box<dyn Read + 'a>> {
+        let plain = (self.0)(codec, input).ok_or(io::ErrorKind::InvalidData)?;
+        Ok(Box::new(io::Cursor::new(plain)))
+    }
+
+    fn encoder<'a>(
+        &self,
+        _: Compression,
+        _: &'a mut dyn Write,
+    ) -> io::Result<Box<dyn Encoder + 'a>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 }
 
 /// The records of a batch as they are without compression.

@@ -65,11 +65,6 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// The bytes of the records that have not been read.
-    pub(super) fn rest(&self) -> &'a [u8] {
-        self.bytes
-    }
-
     fn read(&mut self) -> Result<Record<'a>, BatchError> {
         let malformed = BatchError::Record { index: self.index };
         let length = take_i32(&mut self.bytes)

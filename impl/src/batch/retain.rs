@@ -1,14 +1,10 @@
 //! Takes records out of a batch, for compaction.
 
-use bytes::BytesMut;
-
 use super::error::BatchError;
-use super::header::{CRC_AT, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAX_TIMESTAMP_AT};
+use super::open::{DecodeOnly, no_codecs};
 use super::record::Record;
 use super::record_batch::RecordBatch;
-
-/// Where the number of records lies.
-const RECORD_COUNT_AT: usize = 57;
+use super::rewrite::Rewrite;
 
 impl RecordBatch {
     /// The batch with only those records that `keep` chooses. Each keeps its bytes and its offset, and the batch keeps its
@@ -18,32 +14,15 @@ impl RecordBatch {
     /// # Errors
     /// [`BatchError::Compressed`], or what a malformed record gives.
     pub fn retain(&self, mut keep: impl FnMut(&Record<'_>) -> bool) -> Result<Self, BatchError> {
-        let mut out = BytesMut::from(&self.bytes()[..HEADER_LEN]);
-        let mut count = 0_i32;
-        let mut latest = None;
-        let mut records = self.records()?;
-        loop {
-            let before = records.rest();
-            let Some(record) = records.next() else { break };
-            let record = record?;
-            if keep(&record) {
-                let length = before.len() - records.rest().len();
-                out.extend_from_slice(&before[..length]);
-                latest = latest.max(Some(record.timestamp));
-                count += 1;
-            }
-        }
-        if count == self.header().record_count {
+        let retained = self.records()?.map(|record| record.map(|it| keep(&it)));
+        let retained = retained.collect::<Result<Vec<_>, _>>()?;
+        if !retained.contains(&false) {
             return Ok(self.clone());
         }
-        let length = (out.len() - LOG_OVERHEAD) as i32;
-        out[8..LOG_OVERHEAD].copy_from_slice(&length.to_be_bytes());
-        let latest = latest.unwrap_or(self.header().max_timestamp).as_millis();
-        out[MAX_TIMESTAMP_AT..MAX_TIMESTAMP_AT + 8].copy_from_slice(&latest.to_be_bytes());
-        out[RECORD_COUNT_AT..HEADER_LEN].copy_from_slice(&count.to_be_bytes());
-        let crc = crc32c::crc32c(&out[CRC_COVERS_FROM..]);
-        out[CRC_AT..CRC_COVERS_FROM].copy_from_slice(&crc.to_be_bytes());
-        Self::parse(out.freeze())
+        let rewrite = Rewrite::of(self).retain(&retained);
+        rewrite
+            .write(&DecodeOnly(&no_codecs))
+            .map_err(|it| it.batch_error())
     }
 }
 

@@ -62,7 +62,7 @@ pub fn scan(bytes: Bytes) -> Scan {
 }
 
 /// A write that was cut off has nothing whole after it. A whole batch further on, at a later offset, says that these
-/// bytes were once good (B2 of the seeds: damage in the middle never passes as a torn tail). A record value that happens
+/// bytes were once good (damage in the middle never passes as a torn tail). A record value that happens
 /// to hold such a batch makes a torn tail look like damage: that errs towards asking.
 fn is_torn(rest: &Bytes, expected: Option<Offset>) -> bool {
     !(1..rest.len()).any(|at| {

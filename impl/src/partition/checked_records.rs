@@ -1,14 +1,19 @@
-//! What a topic's configuration asks of the records that clients write, compressed ones too.
+//! Validates a produced batch against its topic's configuration, like Kafka's `LogValidator`.
 //!
-//! It needs no partition, so that a large batch can be opened by its connection and not by the one thread that owns the
-//! cores.
+//! This needs no partition state, so it runs on the connection's thread and not on the one that owns the state machines.
 
 use bytes::Bytes;
 use thiserror::Error;
 
-use crate::batch::{BatchError, Compression, Decompress, Record, RecordBatch};
+use crate::batch::{
+    BatchError, Codecs, Compression, DecodeOnly, Decompress, RecordBatch, RecordSummary, Rewrite,
+    StreamError,
+};
 use crate::error_code::ErrorCode;
 use crate::types::Timestamp;
+
+/// The most record errors reported for one batch.
+const MAX_RECORD_ERRORS: usize = 10_000;
 
 /// Whose time a record has: `message.timestamp.type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -46,6 +51,25 @@ impl Default for RecordRules {
     }
 }
 
+/// The part of a topic's configuration that is about compression. The defaults are Kafka's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct CompressionRules {
+    /// `compression.type`; `None` keeps the producer's codec.
+    pub codec: Option<Compression>,
+    /// `max.decompressed.message.bytes`: the largest record of a compressed batch.
+    pub max_record_bytes: usize,
+}
+
+impl Default for CompressionRules {
+    fn default() -> Self {
+        Self {
+            codec: None,
+            max_record_bytes: 2_147_483_639,
+        }
+    }
+}
+
 /// Why a client's records are not written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecordsRefused {
@@ -74,6 +98,42 @@ impl From<BatchError> for RecordsRefused {
     }
 }
 
+/// A rejected batch, with the details for the Produce response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BatchRejection {
+    /// The error code.
+    pub reason: RecordsRefused,
+    /// Why the records could not be decoded or re-encoded.
+    pub message: Option<String>,
+    /// The invalid records by index (KIP-467); empty if the batch is invalid as a whole.
+    pub record_errors: Vec<(i32, ErrorCode)>,
+}
+
+impl From<RecordsRefused> for BatchRejection {
+    fn from(reason: RecordsRefused) -> Self {
+        Self {
+            reason,
+            message: None,
+            record_errors: Vec::new(),
+        }
+    }
+}
+
+impl From<StreamError> for BatchRejection {
+    fn from(error: StreamError) -> Self {
+        let code = match error {
+            StreamError::Malformed(error) => error.code(),
+            StreamError::Codec(_) | StreamError::RecordTooLarge { .. } => ErrorCode::InvalidRecord,
+            StreamError::BatchTooLarge(_) => ErrorCode::MessageTooLarge,
+        };
+        Self {
+            message: Some(error.to_string()),
+            ..RecordsRefused::With(code).into()
+        }
+    }
+}
+
 /// One batch of a client that keeps the rules of its topic.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct CheckedRecords {
@@ -81,8 +141,7 @@ pub struct CheckedRecords {
 }
 
 impl CheckedRecords {
-    /// Checks the records of a Produce request of this version for one partition, and sets the times that the log
-    /// keeps.
+    /// Like [`Self::validate`], for a caller that only decompresses: the batch is never re-encoded.
     ///
     /// # Errors
     /// [`RecordsRefused`]: INVALID_RECORD, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP,
@@ -94,22 +153,50 @@ impl CheckedRecords {
         decompress: Decompress<'_>,
         now: Timestamp,
     ) -> Result<Self, RecordsRefused> {
-        if records.is_empty() {
-            return Err(RecordsRefused::With(ErrorCode::InvalidRecord));
+        let batch = parse(records, version, rules)?;
+        let scan = RecordScan::of(&batch, rules, usize::MAX, &DecodeOnly(decompress), now);
+        let scan = scan.map_err(|it| it.reason)?;
+        scan.check_offsets().map_err(|it| it.batch_error())?;
+        Ok(Self::stamped(batch, &scan, rules, now))
+    }
+
+    /// Validates one partition's records of a Produce request while decompressing them, converts them to the topic's codec,
+    /// and sets the batch's timestamps.
+    ///
+    /// # Errors
+    /// The codes of [`Self::check`], with details.
+    pub fn validate(
+        records: Bytes,
+        version: i16,
+        rules: &RecordRules,
+        compression: &CompressionRules,
+        codecs: &dyn Codecs,
+        now: Timestamp,
+    ) -> Result<Self, BatchRejection> {
+        let mut batch = parse(records, version, rules)?;
+        let scan = RecordScan::of(&batch, rules, compression.max_record_bytes, codecs, now)?;
+        let source = batch.header().compression;
+        let target = compression.codec.unwrap_or(source);
+        if target != source {
+            let rewrite = Rewrite::of(&batch).codec(target).renumber();
+            batch = rewrite.max_bytes(rules.max_message_bytes).write(codecs)?;
+        } else if let Some(index) = scan.misnumbered
+            && source != Compression::None
+        {
+            // Kafka 4.4 repairs offset deltas only when it converts a batch, and ignores them only in an uncompressed one.
+            return Err(StreamError::from(BatchError::Record { index }).into());
+        } else {
+            scan.check_offsets()?;
         }
-        let batch = RecordBatch::parse(records)?;
-        if version < 7 && batch.header().compression == Compression::Zstd {
-            return Err(RecordsRefused::CompressionType);
-        }
-        if batch.bytes().len() > rules.max_message_bytes {
-            return Err(RecordsRefused::With(ErrorCode::MessageTooLarge));
-        }
-        let latest = latest_timestamp(&batch, rules, decompress, now)?;
+        Ok(Self::stamped(batch, &scan, rules, now))
+    }
+
+    fn stamped(batch: RecordBatch, scan: &RecordScan, rules: &RecordRules, now: Timestamp) -> Self {
         let batch = match rules.timestamp_type {
-            TimestampType::CreateTime => batch.with_max_timestamp(latest, false),
+            TimestampType::CreateTime => batch.with_max_timestamp(scan.max_timestamp, false),
             TimestampType::LogAppendTime => batch.with_max_timestamp(now, true),
         };
-        Ok(Self { batch })
+        Self { batch }
     }
 
     /// The batch.
@@ -123,35 +210,81 @@ impl CheckedRecords {
     }
 }
 
-/// Reads every record once. As in Kafka, a wrong time is told before anything else that is wrong with a record.
-fn latest_timestamp(
-    batch: &RecordBatch,
-    rules: &RecordRules,
-    decompress: Decompress<'_>,
-    now: Timestamp,
-) -> Result<Timestamp, RecordsRefused> {
-    let mut latest = Timestamp::from_millis(-1);
-    let mut lacks_key = false;
-    // That the log has set the time is for the log to say.
-    let mut has_wrong_time = batch.has_append_time();
-    for record in batch.open(decompress)?.iter() {
-        let record = record?;
-        latest = latest.max(record.timestamp);
-        lacks_key |= rules.is_compacted && record.key.is_none();
-        has_wrong_time |= !has_valid_time(&record, rules, now);
-    }
-    if has_wrong_time {
-        return Err(RecordsRefused::With(ErrorCode::InvalidTimestamp));
-    }
-    if lacks_key {
+/// The checks that need only the header.
+fn parse(records: Bytes, version: i16, rules: &RecordRules) -> Result<RecordBatch, RecordsRefused> {
+    if records.is_empty() {
         return Err(RecordsRefused::With(ErrorCode::InvalidRecord));
     }
-    Ok(latest)
+    let batch = RecordBatch::parse(records)?;
+    if version < 7 && batch.header().compression == Compression::Zstd {
+        return Err(RecordsRefused::CompressionType);
+    }
+    if batch.bytes().len() > rules.max_message_bytes {
+        return Err(RecordsRefused::With(ErrorCode::MessageTooLarge));
+    }
+    Ok(batch)
 }
 
-/// The records that are to blame where [`CheckedRecords::check`] refuses a batch for INVALID_RECORD or INVALID_TIMESTAMP, by
-/// their place in it and with the error of each. KIP-467: their client may send the others again. None where the batch as a
-/// whole is wrong.
+/// The result of one pass over valid records.
+struct RecordScan {
+    max_timestamp: Timestamp,
+    /// The first record whose offset delta is not its index.
+    misnumbered: Option<i32>,
+    /// The first record whose offset is outside the batch.
+    out_of_range: Option<i32>,
+}
+
+impl RecordScan {
+    fn of(
+        batch: &RecordBatch,
+        rules: &RecordRules,
+        max_record_bytes: usize,
+        codecs: &dyn Codecs,
+        now: Timestamp,
+    ) -> Result<Self, BatchRejection> {
+        let mut scan = Self {
+            max_timestamp: Timestamp::from_millis(-1),
+            misnumbered: None,
+            out_of_range: None,
+        };
+        let mut record_errors = Vec::new();
+        // A few compressed bytes can hold millions of invalid records; the response must stay proportional to the request.
+        let max_errors = MAX_RECORD_ERRORS.min(batch.bytes().len());
+        // Only the broker may set LogAppendTime.
+        let mut has_wrong_time = batch.has_append_time();
+        batch.visit_records(codecs, max_record_bytes, |record| {
+            scan.max_timestamp = scan.max_timestamp.max(record.timestamp);
+            if record.offset != batch.base_offset().plus(record.index.into()) {
+                scan.misnumbered.get_or_insert(record.index);
+            }
+            if record.offset.is_none() {
+                scan.out_of_range.get_or_insert(record.index);
+            }
+            if let Some(code) = record_error(&record, rules, now) {
+                has_wrong_time |= code == ErrorCode::InvalidTimestamp;
+                if record_errors.len() < max_errors {
+                    record_errors.push((record.index, code));
+                }
+            }
+        })?;
+        let code = match (has_wrong_time, record_errors.is_empty()) {
+            (true, _) => ErrorCode::InvalidTimestamp,
+            (false, false) => ErrorCode::InvalidRecord,
+            (false, true) => return Ok(scan),
+        };
+        Err(BatchRejection {
+            record_errors,
+            ..RecordsRefused::With(code).into()
+        })
+    }
+
+    fn check_offsets(&self) -> Result<(), StreamError> {
+        self.out_of_range
+            .map_or(Ok(()), |index| Err(BatchError::Record { index }.into()))
+    }
+}
+
+/// The [`BatchRejection::record_errors`] of a batch that [`CheckedRecords::check`] rejected.
 #[must_use]
 pub fn rejected_records(
     records: Bytes,
@@ -159,25 +292,21 @@ pub fn rejected_records(
     decompress: Decompress<'_>,
     now: Timestamp,
 ) -> Vec<(i32, ErrorCode)> {
-    let batch = RecordBatch::parse(records);
-    let Ok(opened) = batch.as_ref().map(|batch| batch.open(decompress)) else {
+    let Ok(batch) = RecordBatch::parse(records) else {
         return Vec::new();
     };
-    let opened = opened.ok();
-    let records = opened.iter().flat_map(|opened| opened.iter().flatten());
-    let error = |record: &Record<'_>| {
-        if rules.is_compacted && record.key.is_none() {
-            return Some(ErrorCode::InvalidRecord);
-        }
-        (!has_valid_time(record, rules, now)).then_some(ErrorCode::InvalidTimestamp)
-    };
-    (0..)
-        .zip(records)
-        .filter_map(|(index, record)| Some((index, error(&record)?)))
-        .collect()
+    let scan = RecordScan::of(&batch, rules, usize::MAX, &DecodeOnly(decompress), now);
+    scan.err().map(|it| it.record_errors).unwrap_or_default()
 }
 
-fn has_valid_time(record: &Record<'_>, rules: &RecordRules, now: Timestamp) -> bool {
+fn record_error(record: &RecordSummary, rules: &RecordRules, now: Timestamp) -> Option<ErrorCode> {
+    if rules.is_compacted && !record.has_key {
+        return Some(ErrorCode::InvalidRecord);
+    }
+    (!has_valid_time(record, rules, now)).then_some(ErrorCode::InvalidTimestamp)
+}
+
+fn has_valid_time(record: &RecordSummary, rules: &RecordRules, now: Timestamp) -> bool {
     match rules.timestamp_type {
         TimestampType::LogAppendTime => true,
         // -1 says that the producer gave none.

@@ -33,7 +33,8 @@ use im::OrdMap;
 pub use aborted_index::{AbortedIndex, AbortedTxn, ENTRY_LEN, IndexError};
 pub(crate) use append::CoordinatorAppend;
 pub use checked_records::{
-    CheckedRecords, RecordRules, RecordsRefused, TimestampType, rejected_records,
+    BatchRejection, CheckedRecords, CompressionRules, RecordRules, RecordsRefused, TimestampType,
+    rejected_records,
 };
 pub use checkpoint::{Checkpoint, Recovery};
 pub use compat::{Input, Produce};

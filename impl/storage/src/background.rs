@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use fencepost::types::{Offset, Timestamp};
 
-use crate::Options;
 use crate::backlog::Chunk;
 use crate::checkpoint::Checkpoint;
 use crate::cleaner::{KEY_BYTES, Trouble};
@@ -20,13 +19,13 @@ use crate::logs::{Logs, SharedLog, read, write};
 use crate::metadata::{Metadata, MetadataImage, PartitionId};
 use crate::reserve;
 use crate::segments::{self, StoredLog};
-use crate::settings::Settings;
+use crate::settings::Defaults;
 
 /// Writes segments and checkpoints.
 #[derive(Debug)]
 pub struct Background {
     pub(crate) logs: Arc<Logs>,
-    pub(crate) options: Options,
+    pub(crate) defaults: Defaults,
     pub(crate) metadata: MetadataImage,
     pub(crate) chunks: VecDeque<Chunk>,
     /// Where the journal goes on after what was followed.
@@ -62,14 +61,14 @@ pub struct Stored {
 impl Background {
     pub(crate) fn new(
         logs: Arc<Logs>,
-        options: Options,
+        defaults: Defaults,
         metadata: MetadataImage,
         saved: Option<Start>,
         replayed: Chunk,
     ) -> Self {
         Self {
             logs,
-            options,
+            defaults,
             saved,
             metadata,
             journal: replayed.begins(),
@@ -143,7 +142,10 @@ impl Background {
         if self.lacks_room(&done) {
             // Room for the journal of the next starts, and for a checkpoint once something is deleted.
             self.make_room()?;
-            reserve::keep(self.logs.disk.as_ref(), self.options.journal_file_bytes)?;
+            reserve::keep(
+                self.logs.disk.as_ref(),
+                self.defaults.options.journal_file_bytes,
+            )?;
         }
         done
     }
@@ -205,7 +207,7 @@ impl Background {
         let (mut changed, mut lagging) = (BTreeMap::new(), Lagging::new());
         let logs = self.logs.all();
         for (at, log) in &logs {
-            let limits = Settings::of(&self.options, &self.metadata, *at).segments();
+            let limits = self.defaults.of(&self.metadata, *at).segments();
             let stored = read(log).store(self.logs.files(*at), limits, now);
             match stored {
                 Ok(new) => changed.extend(new.map(|new| (*at, Arc::new(new)))),
@@ -278,7 +280,7 @@ impl Background {
     pub fn expired(&self, now: Timestamp) -> Vec<(PartitionId, Offset)> {
         let mut expired = Vec::new();
         for (at, log) in self.logs.all() {
-            let settings = Settings::of(&self.options, &self.metadata, at);
+            let settings = self.defaults.of(&self.metadata, at);
             let stored = read(&log).stored().clone();
             if !settings.deletes() {
                 continue;

@@ -192,6 +192,7 @@ fn take_log(from: &mut Bytes) -> Result<StoredLog, FormatError> {
             max_timestamp_offset: take_offset(from)?,
             indexed_timestamp: from.try_get_i64()?,
             is_swapping: from.try_get_u8()? != 0,
+            created: None,
         });
     }
     Ok(log)

@@ -11,7 +11,6 @@ use crate::Background;
 use crate::logs::{SharedLog, read, write};
 use crate::metadata::PartitionId;
 use crate::segments::{self, Compaction, CompactionLimits, LogFiles, Step, StoredLog};
-use crate::settings::Settings;
 
 /// How much memory the keys of one log may take: `log.cleaner.dedupe.buffer.size`.
 pub(crate) const KEY_BYTES: usize = 128 << 20;
@@ -48,6 +47,11 @@ impl Trouble {
 }
 
 impl Background {
+    /// Sets `log.cleaner.dedupe.buffer.size`: the memory for keys in one compaction pass.
+    pub fn set_dedupe_buffer_bytes(&mut self, bytes: usize) {
+        self.key_bytes = bytes;
+    }
+
     /// Compacts the logs whose `cleanup.policy` says so, where enough has gathered. Checkpoints are written meanwhile when
     /// much waits for them.
     ///
@@ -58,7 +62,7 @@ impl Background {
     pub fn compact(&mut self, now: Timestamp) -> io::Result<()> {
         let mut failed = Ok(());
         let compacted = self.compact_while(now, |disk| {
-            if disk.new_bytes() as u64 >= disk.options.journal_file_bytes {
+            if disk.new_bytes() as u64 >= disk.defaults.options.journal_file_bytes {
                 failed = disk.store_or_make_room(now);
             }
             failed.is_ok()
@@ -88,9 +92,12 @@ impl Background {
     ) -> io::Result<()> {
         // Files of an earlier compaction have their names, and from here on a checkpoint says so.
         self.store_or_make_room(now)?;
+        if self.request_rolls(now) {
+            self.store_or_make_room(now)?;
+        }
         let mut told = Ok(());
         for (at, log) in self.logs.all() {
-            let settings = Settings::of(&self.options, &self.metadata, at);
+            let settings = self.defaults.of(&self.metadata, at);
             let is_lagging = self.lagging.contains_key(&at);
             let cannot = is_lagging || self.troubles.get(&at) == Some(&Trouble::Lasting);
             if !settings.compacts() || cannot {
@@ -113,6 +120,24 @@ impl Background {
             }
         }
         told
+    }
+
+    /// Marks the active segments that are overdue for compaction. Returns whether there are any.
+    fn request_rolls(&self, now: Timestamp) -> bool {
+        let mut has_any = false;
+        for (at, log) in self.logs.all() {
+            let settings = self.defaults.of(&self.metadata, at);
+            if settings.compacts()
+                && segments::must_roll(
+                    read(&log).stored(),
+                    &settings.compaction(now, self.key_bytes),
+                )
+            {
+                write(&log).request_roll();
+                has_any = true;
+            }
+        }
+        has_any
     }
 
     /// Whether the last checkpoint says all that the logs have followed, and which files have their names.
@@ -167,7 +192,7 @@ impl Background {
                 return Err(io::Error::new(ErrorKind::StorageFull, why));
             }
             match compaction.step(files, &stored)? {
-                Step::Learned => {}
+                Step::Indexed => {}
                 Step::Written(new, emptied) => self.swap((at, log), files, new, emptied)?,
                 Step::Done => return Ok(true),
             }

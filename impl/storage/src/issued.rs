@@ -1,18 +1,21 @@
-//! The file `issued`: which terms and producer ids were given out.
+//! The file `issued`: the terms and producer IDs that have been handed out.
 //!
-//! The journal says so too. But its end may be damaged, and whoever goes on without that has lost them: given out again they
-//! would let two producers pass for one, and two leaderships.
+//! The journal records them too, but an operator may truncate a corrupt journal, and reusing either would confuse two
+//! producers or two leaderships.
+//!
+//! A second record follows, which releases that did not compact compressed batches neither read nor overwrite. It repeats
+//! the term, so a start of such a release invalidates it.
 
 use std::io;
 
-use bytes::{Buf, BufMut};
+use bytes::Buf;
 
 use crate::disk::Disk;
 
 pub(crate) const NAME: &str = "issued";
 const MAGIC: u32 = 0x4650_4931;
-/// Magic, checksum, term and producer id: less than a sector, so that a power cut leaves the old bytes or the new ones.
-const LENGTH: usize = 20;
+/// Magic, checksum, term and one number. Both records fit in a sector, so power loss cannot tear them.
+const RECORD_LEN: usize = 20;
 
 /// What was given out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,22 +24,31 @@ pub(crate) struct Issued {
     pub(crate) term: i32,
     /// The first producer id that was certainly never given out.
     pub(crate) next_producer_id: i64,
+    /// Every release from this term to `term` compacted compressed batches.
+    pub(crate) compacts_compressed_since: Option<i32>,
 }
 
 impl Issued {
     /// Reads the file; nothing where an earlier release has written none, or where it is damaged: then the journal alone tells.
     pub(crate) fn read(disk: &dyn Disk) -> Self {
-        let mut bytes = [0; LENGTH];
-        let read = disk.open(NAME).and_then(|file| file.read_at(&mut bytes, 0));
-        let mut rest = &bytes[..];
-        let is_whole =
-            read.is_ok() && rest.get_u32() == MAGIC && rest.get_u32() == crc32c::crc32c(rest);
-        match is_whole {
-            false => Self::default(),
-            true => Self {
-                term: rest.get_i32(),
-                next_producer_id: rest.get_i64(),
-            },
+        let (term, next_producer_id) = read_record(disk, 0).unwrap_or_default();
+        let second = read_record(disk, RECORD_LEN).filter(|(written_in, _)| *written_in == term);
+        Self {
+            term,
+            next_producer_id,
+            compacts_compressed_since: second.and_then(|(_, since)| since.try_into().ok()),
+        }
+    }
+
+    /// The state at the start of `term`.
+    pub(crate) fn begin(self, term: i32) -> Self {
+        let since = self
+            .compacts_compressed_since
+            .filter(|_| self.term + 1 == term);
+        Self {
+            term,
+            compacts_compressed_since: since.or(Some(term)),
+            ..self
         }
     }
 
@@ -51,13 +63,10 @@ impl Issued {
 
     /// Makes it durable. A full disk may have no room for the file, and prevents nothing: the next time may find some.
     pub(crate) fn write(&self, disk: &dyn Disk) -> io::Result<()> {
-        let mut says = Vec::with_capacity(LENGTH);
-        says.put_i32(self.term);
-        says.put_i64(self.next_producer_id);
-        let mut bytes = Vec::with_capacity(LENGTH);
-        bytes.put_u32(MAGIC);
-        bytes.put_u32(crc32c::crc32c(&says));
-        bytes.extend(says);
+        let mut bytes = record(self.term, self.next_producer_id);
+        if let Some(since) = self.compacts_compressed_since {
+            bytes.extend(record(self.term, since.into()));
+        }
         let write = || {
             let found = disk.open(NAME);
             let is_new = found.is_err();
@@ -71,4 +80,25 @@ impl Issued {
             other => other,
         }
     }
+}
+
+fn record(term: i32, number: i64) -> Vec<u8> {
+    let body = [&term.to_be_bytes()[..], &number.to_be_bytes()].concat();
+    [
+        &MAGIC.to_be_bytes()[..],
+        &crc32c::crc32c(&body).to_be_bytes(),
+        &body,
+    ]
+    .concat()
+}
+
+fn read_record(disk: &dyn Disk, offset: usize) -> Option<(i32, i64)> {
+    let mut bytes = [0; RECORD_LEN];
+    disk.open(NAME)
+        .ok()?
+        .read_at(&mut bytes, offset as u64)
+        .ok()?;
+    let mut rest = &bytes[..];
+    let is_intact = rest.get_u32() == MAGIC && rest.get_u32() == crc32c::crc32c(rest);
+    is_intact.then(|| (rest.get_i32(), rest.get_i64()))
 }

@@ -73,7 +73,7 @@ impl Background {
         let disk = self.logs.disk.as_ref();
         let first_needed = self.needed_from().at.file;
         self.logs.backlog.pass(first_needed);
-        journal::reuse(disk, first_needed, self.options.journal_file_bytes)?;
-        reserve::keep(disk, self.options.journal_file_bytes)
+        journal::reuse(disk, first_needed, self.defaults.options.journal_file_bytes)?;
+        reserve::keep(disk, self.defaults.options.journal_file_bytes)
     }
 }

@@ -59,6 +59,7 @@ mod backlog;
 mod checkpoint;
 mod cleaner;
 mod codec;
+pub mod compression;
 mod directory;
 mod disk;
 mod doubt;
@@ -73,7 +74,9 @@ mod leftovers;
 mod logs;
 mod metadata;
 mod migrations;
+mod options;
 mod partition_log;
+mod random;
 mod recovery;
 mod reserve;
 mod segments;
@@ -88,12 +91,13 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fencepost::types::LeaderEpoch;
+use fencepost::types::{LeaderEpoch, Offset};
 
 use backlog::Chunk;
 use checkpoint::Checkpoint;
 use issued::Issued;
 use logs::Logs;
+use settings::Defaults;
 
 pub use background::{Background, Stored};
 pub use codec::FormatError;
@@ -103,36 +107,10 @@ pub use findings::Finding;
 pub use journal::{Entry, Group, Journal, Position, Writer};
 pub use logs::Reader;
 pub use metadata::{Config, Metadata, MetadataImage, PartitionId, Topic};
+pub use options::{Fsync, Options};
 pub use partition_log::RecoveredPartition;
-pub use sim_disk::{Random, SimDisk};
-
-/// What an answer waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fsync {
-    /// The flush of its group. What was answered survives a power cut.
-    Group,
-    /// The write to return. What was answered survives the end of the process. Metadata is flushed all the same.
-    Never,
-}
-
-/// Settings of a data directory.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Options {
-    /// What an answer waits for.
-    pub fsync: Fsync,
-    /// The size at which a journal file is closed.
-    pub journal_file_bytes: u64,
-    /// `segment.bytes` of topics that do not set it.
-    pub segment_bytes: u64,
-    /// `segment.ms` of topics that do not set it.
-    pub segment_ms: i64,
-    /// `retention.ms` of topics that do not set it; negative for ever.
-    pub retention_ms: i64,
-    /// `retention.bytes` of topics that do not set it; negative without limit.
-    pub retention_bytes: i64,
-    /// `producer.id.expiration.ms`.
-    pub producer_expiration_ms: i64,
-}
+pub use random::Random;
+pub use sim_disk::SimDisk;
 
 /// The parts of an open data directory, each for a thread of its own. The directory stays locked as long as one lives.
 #[derive(Debug)]
@@ -168,8 +146,24 @@ impl Storage {
     /// [`OpenError`]. Nothing is lost by one: logs and metadata are there for the next try. What it has made may stay: an
     /// empty directory made ours, and an empty journal file of a term that never began.
     pub fn open(disk: Arc<dyn Disk>, options: Options) -> Result<(Self, Recovered), OpenError> {
+        Self::open_with_defaults(disk, options, Config::new())
+    }
+
+    /// Like [`Self::open`], with broker-wide defaults by topic config name. They take precedence over `options`.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn open_with_defaults(
+        disk: Arc<dyn Disk>,
+        options: Options,
+        topic_defaults: Config,
+    ) -> Result<(Self, Recovered), OpenError> {
+        let defaults = Defaults {
+            options,
+            config: topic_defaults,
+        };
         let (lock, format) = directory::claim(disk.as_ref())?;
-        let (saved, mut metadata, stored) = match Checkpoint::read(disk.as_ref())? {
+        let (saved, mut metadata, mut stored) = match Checkpoint::read(disk.as_ref())? {
             Some(it) => (Some(it.journal), it.metadata, it.partitions),
             None => Default::default(),
         };
@@ -179,21 +173,34 @@ impl Storage {
         let issued = Issued::read(disk.as_ref());
         let term = replayed.term.max(issued.term) + 1;
         metadata.apply(&Metadata::NextProducerId(issued.next_producer_id));
-        let issued = Issued { term, ..issued };
+        let issued = issued.begin(term);
+        if saved.map(|start| start.at.file.term) < issued.compacts_compressed_since {
+            // The checkpoint's writer may have skipped compressed batches, so keys can repeat in its clean sections.
+            // Trusting them would remove a tombstone and keep the value that it deletes.
+            for log in stored.values_mut() {
+                Arc::make_mut(log).compacted_to = Offset::ZERO;
+            }
+        }
         let noted = issued.write(disk.as_ref());
         noted.map_err(|it| OpenError::io(disk.as_ref(), issued::NAME, it))?;
         let logs = Arc::new(Logs::new(disk.clone(), lock, &options, stored));
-        let writer = Writer::begin(logs.clone(), options, (issued, format.salt), replayed.last)
-            .map_err(|it| OpenError::io(disk.as_ref(), journal::DIR, it))?;
+        let mut writer = Writer::begin(
+            logs.clone(),
+            defaults.clone(),
+            (issued, format.salt),
+            replayed.last,
+        )
+        .map_err(|it| OpenError::io(disk.as_ref(), journal::DIR, it))?;
         let chunk = Chunk::replayed(
             replayed.start,
             replayed.entries,
             replayed.last,
             writer.location(),
         );
-        let mut background = Background::new(logs.clone(), options, metadata, saved, chunk);
+        let mut background = Background::new(logs.clone(), defaults, metadata, saved, chunk);
         let partitions = background.recover()?;
         let metadata = background.metadata().clone();
+        writer.configure(&metadata);
         let torn = replayed.torn.map(|at| {
             let path = disk.display(&at.file.path());
             format!(

@@ -36,6 +36,8 @@ pub(crate) struct PartitionLog {
     tail: BTreeMap<Offset, RecordBatch>,
     /// The producers at the end of `stored`, where its end was cut off and no snapshot says so yet.
     cut: Option<ProducerStates>,
+    /// Whether the next checkpoint closes the active segment.
+    must_roll: bool,
 }
 
 impl PartitionLog {
@@ -83,6 +85,7 @@ impl PartitionLog {
             let (stored, producers) = files.cut(&self.stored, to)?;
             self.stored = Arc::new(stored);
             self.cut = Some(producers);
+            self.must_roll = false;
         }
         self.tail.retain(|_, batch| batch.next_offset() <= to);
         self.end = Some(self.end().min(to));
@@ -105,7 +108,7 @@ impl PartitionLog {
         limits: SegmentLimits,
         now: Timestamp,
     ) -> io::Result<Option<StoredLog>> {
-        let is_stored = self.tail.is_empty() && self.cut.is_none();
+        let is_stored = self.tail.is_empty() && self.cut.is_none() && !self.must_roll;
         if is_stored && self.start() == self.stored.start {
             return Ok(None);
         }
@@ -116,14 +119,22 @@ impl PartitionLog {
                 None => files.producers(&log)?,
             };
             files.create_dir()?;
-            let mut appender = Appender::new(files, log, producers, limits);
+            let mut appender = Appender::new(files, log, producers, limits, now);
             for batch in self.tail.values() {
                 appender.append(batch)?;
             }
-            log = appender.finish(now)?;
+            if self.must_roll {
+                appender.roll_at_end()?;
+            }
+            log = appender.finish()?;
         }
         log.delete_below(self.start());
         Ok(Some(log))
+    }
+
+    /// Makes the next checkpoint close the active segment, which must not be empty.
+    pub(crate) fn request_roll(&mut self) {
+        self.must_roll = true;
     }
 
     /// Reads from these files from now on.
@@ -131,6 +142,7 @@ impl PartitionLog {
         self.stored = stored;
         self.tail.clear();
         self.cut = None;
+        self.must_roll = false;
     }
 
     /// Reads no segments any more that lie wholly below the log start. That the log has changed stays known.

@@ -14,7 +14,6 @@ use crate::logs::{SharedLog, read, write};
 use crate::metadata::{Metadata, PartitionId};
 use crate::partition_log::{PartitionLog, RecoveredPartition};
 use crate::segments::{self, LogFiles};
-use crate::settings::Settings;
 
 /// What the journal deletes that segments may still hold, or not any more: [`Background::make_room`] does not wait for a
 /// checkpoint.
@@ -92,7 +91,8 @@ impl Background {
             self.saved = None;
         }
         files.check(log.stored(), below)?;
-        files.mend(log.stored(), below, &names)
+        let limits = self.defaults.of(&self.metadata, at).segments();
+        files.mend(log.stored(), below, &names, limits.index_interval)
     }
 
     fn follow_journal(&mut self) -> io::Result<()> {
@@ -102,7 +102,7 @@ impl Background {
             self.store(now)?;
         }
         for (at, log) in self.logs.all() {
-            if Settings::of(&self.options, &self.metadata, at).compacts() {
+            if self.defaults.of(&self.metadata, at).compacts() {
                 // What a compaction has left that was broken off.
                 self.logs.files(at).tidy(read(&log).stored())?;
             }

@@ -1,48 +1,61 @@
-//! What a topic's settings say to storage, under Kafka's names.
+//! Resolves the topic configs that storage obeys: the topic's value, else the broker's default, else Kafka's.
+
+use std::str::FromStr;
 
 use fencepost::types::Timestamp;
 
 use crate::metadata::{Config, MetadataImage, PartitionId};
+use crate::options::Options;
 use crate::segments::{CompactionLimits, SegmentLimits};
-use crate::{Fsync, Options};
 
-/// Only closed segments are compacted. Kafka gives its two state topics this size: `offsets.topic.segment.bytes` and
-/// `transaction.state.log.segment.bytes`.
+/// The default segment size of compacted topics, because only closed segments are compacted. Kafka uses it for
+/// `offsets.topic.segment.bytes` and `transaction.state.log.segment.bytes`.
 const COMPACTED_SEGMENT_BYTES: u64 = 100 << 20;
 
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            fsync: Fsync::Group,
-            journal_file_bytes: 64 << 20,
-            segment_bytes: 1 << 30,
-            segment_ms: 7 * 86_400_000,
-            retention_ms: 7 * 86_400_000,
-            retention_bytes: -1,
-            producer_expiration_ms: 86_400_000,
+/// The broker-wide settings.
+#[derive(Clone, Debug)]
+pub(crate) struct Defaults {
+    pub(crate) options: Options,
+    /// By topic config name. These take precedence over `options`.
+    pub(crate) config: Config,
+}
+
+impl Defaults {
+    pub(crate) fn of<'a>(&'a self, image: &'a MetadataImage, at: PartitionId) -> Settings<'a> {
+        self.with(image.topics.get(&at.topic).map(|topic| &topic.config))
+    }
+
+    pub(crate) fn with<'a>(&'a self, config: Option<&'a Config>) -> Settings<'a> {
+        Settings {
+            defaults: self,
+            config,
         }
     }
 }
 
-/// The settings of one topic over those of the broker.
+/// The effective settings of one topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings<'a> {
-    options: &'a Options,
+    defaults: &'a Defaults,
     config: Option<&'a Config>,
 }
 
-impl<'a> Settings<'a> {
-    pub(crate) fn of(options: &'a Options, image: &'a MetadataImage, at: PartitionId) -> Self {
-        let config = image.topics.get(&at.topic).map(|topic| &topic.config);
-        Self { options, config }
+fn parse<T: FromStr>(config: &Config, name: &str) -> Option<T> {
+    config.get(name)?.trim().parse().ok()
+}
+
+impl Settings<'_> {
+    fn of_topic<T: FromStr>(&self, name: &str) -> Option<T> {
+        parse(self.config?, name)
     }
 
-    fn number(&self, key: &str) -> Option<i64> {
-        self.config?.get(key)?.parse().ok()
+    fn get<T: FromStr>(&self, name: &str) -> Option<T> {
+        self.of_topic(name)
+            .or_else(|| parse(&self.defaults.config, name))
     }
 
     fn has_policy(&self, policy: &str) -> Option<bool> {
-        let policies = self.config?.get("cleanup.policy")?;
+        let policies: String = self.get("cleanup.policy")?;
         Some(policies.split(',').any(|it| it.trim() == policy))
     }
 
@@ -54,46 +67,63 @@ impl<'a> Settings<'a> {
         self.has_policy("compact").unwrap_or(false)
     }
 
-    /// None where time deletes nothing.
+    /// `None` if unlimited.
     pub(crate) fn retention_ms(&self) -> Option<i64> {
         let ms = self
-            .number("retention.ms")
-            .unwrap_or(self.options.retention_ms);
+            .get("retention.ms")
+            .unwrap_or(self.defaults.options.retention_ms);
         (ms >= 0).then_some(ms)
     }
 
-    /// None where size deletes nothing.
+    /// `None` if unlimited.
     pub(crate) fn retention_bytes(&self) -> Option<u64> {
-        let bytes = self.number("retention.bytes");
-        u64::try_from(bytes.unwrap_or(self.options.retention_bytes)).ok()
+        let bytes = self.get("retention.bytes");
+        u64::try_from(bytes.unwrap_or(self.defaults.options.retention_bytes)).ok()
+    }
+
+    /// `None` if unlimited.
+    pub(crate) fn flush_messages(&self) -> Option<u64> {
+        self.get("flush.messages")
+            .filter(|it| *it < i64::MAX as u64)
+    }
+
+    /// `None` if unlimited.
+    pub(crate) fn flush_ms(&self) -> Option<u64> {
+        self.get("flush.ms").filter(|it| *it < i64::MAX as u64)
+    }
+
+    fn max_compaction_lag_ms(&self) -> i64 {
+        self.get("max.compaction.lag.ms").unwrap_or(i64::MAX)
     }
 
     pub(crate) fn segments(&self) -> SegmentLimits {
-        let set = self
-            .number("segment.bytes")
-            .and_then(|it| u64::try_from(it).ok());
-        let mut default = self.options.segment_bytes;
+        let Defaults { options, config } = self.defaults;
+        let mut default_bytes = parse(config, "segment.bytes").unwrap_or(options.segment_bytes);
+        let mut ms = self.get("segment.ms").unwrap_or(options.segment_ms);
         if self.compacts() {
-            default = default.min(COMPACTED_SEGMENT_BYTES);
+            default_bytes = default_bytes.min(COMPACTED_SEGMENT_BYTES);
+            ms = ms.min(self.max_compaction_lag_ms());
         }
+        let bytes = self
+            .get("internal.segment.bytes")
+            .or_else(|| self.of_topic("segment.bytes"));
         SegmentLimits {
-            bytes: set.unwrap_or(default),
-            ms: self.number("segment.ms").unwrap_or(self.options.segment_ms),
-            producer_expiration_ms: self.options.producer_expiration_ms,
+            bytes: bytes.unwrap_or(default_bytes),
+            ms,
+            jitter_ms: self.get("segment.jitter.ms").unwrap_or(0),
+            index_bytes: self.get("segment.index.bytes").unwrap_or(10 << 20),
+            index_interval: self.get("index.interval.bytes").unwrap_or(4096),
+            producer_expiration_ms: options.producer_expiration_ms,
         }
     }
 
-    /// `key_bytes` is what keys may take in memory.
     pub(crate) fn compaction(&self, now: Timestamp, key_bytes: usize) -> CompactionLimits {
-        let ratio = self
-            .config
-            .and_then(|it| it.get("min.cleanable.dirty.ratio"));
-        let ratio = ratio.and_then(|it| it.parse::<f64>().ok()).unwrap_or(0.5);
         CompactionLimits {
             segments: self.segments(),
-            delete_retention_ms: self.number("delete.retention.ms").unwrap_or(86_400_000),
-            min_lag_ms: self.number("min.compaction.lag.ms").unwrap_or(0),
-            dirty_percent: (ratio.clamp(0.0, 1.0) * 100.0) as u64,
+            delete_retention_ms: self.get("delete.retention.ms").unwrap_or(86_400_000),
+            min_lag_ms: self.get("min.compaction.lag.ms").unwrap_or(0),
+            max_lag_ms: self.max_compaction_lag_ms(),
+            min_dirty_ratio: self.get("min.cleanable.dirty.ratio").unwrap_or(0.5),
             key_bytes,
             now,
         }

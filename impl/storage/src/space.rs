@@ -38,14 +38,15 @@ impl Background {
     /// # Errors
     /// Those of the disk.
     pub fn is_low_on_space(&self) -> io::Result<bool> {
-        self.logs.is_low_on_space(self.options.journal_file_bytes)
+        self.logs
+            .is_low_on_space(self.defaults.options.journal_file_bytes)
     }
 
     /// Whether this much more can be written, and the journal has room for its next file all the same. Compaction may take some
     /// of what clients may not, since it frees more.
     pub(crate) fn has_room_for(&self, bytes: u64) -> io::Result<bool> {
         let waiting = self.waiting_bytes() as u64;
-        let needed = waiting + self.options.journal_file_bytes + bytes;
+        let needed = waiting + self.defaults.options.journal_file_bytes + bytes;
         Ok(self.logs.disk.available()? >= needed)
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencepost_broker::protocol::producer::topic_name;
 use kafka_protocol::messages::CreateTopicsRequest;
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 use super::group::committed_offsets;
 use super::processor::OUT;
@@ -17,10 +17,28 @@ use crate::plan::PARTITIONS;
 
 const RETRY: Duration = Duration::from_millis(20);
 
+/// Each topic gets one of these configurations.
+const CONFIGS: [&[(&str, &str)]; 4] = [
+    &[],
+    &[("compression.type", "lz4")],
+    &[("cleanup.policy", "compact")],
+    &[
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0.1"),
+    ],
+];
+
 /// Creates the topics.
 pub(crate) async fn create_topics(context: Context) {
     let topics = [TOPIC, OUT].into_iter().map(|name| {
+        let configs = CONFIGS[context.below(CONFIGS.len() as u64) as usize].iter();
+        let configs = configs.map(|&(name, value)| {
+            CreatableTopicConfig::default()
+                .with_name(name.into())
+                .with_value(Some(value.into()))
+        });
         CreatableTopic::default()
+            .with_configs(configs.collect())
             .with_name(topic_name(name))
             .with_num_partitions(PARTITIONS)
             .with_replication_factor(1)

@@ -1,16 +1,21 @@
-//! Records: a number each, and something that makes them longer.
+//! The clients' records: a unique number and padding, under that number as the key.
+//!
+//! Each batch ends with a filler record that consumers ignore. All fillers share one key, so compaction has to rewrite
+//! batches of every codec, but must not remove anything that the history checks.
 
 use std::collections::BTreeMap;
 
-use bytes::{BufMut, BytesMut};
-use fencepost::batch::{NewRecord, scan};
+use bytes::{BufMut, Bytes, BytesMut};
+use fencepost::batch::{Compression, NewRecord, RecordBatch, Rewrite, scan};
 use fencepost::client::read_committed;
 use fencepost::partition::AbortedTxn;
 use fencepost::types::{Offset, ProducerId, Timestamp};
 use fencepost_broker::protocol::producer::topic_name;
+use fencepost_storage::Random;
+use fencepost_storage::compression::KafkaCodecs;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
-use kafka_protocol::messages::{FetchRequest, FetchResponse};
+use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest};
 
 use super::Connection;
 use crate::history::{Key, Polled, Value};
@@ -19,6 +24,15 @@ use crate::network::Cut;
 /// The last version of Fetch that names topics.
 const VERSION: i16 = 12;
 const READ_COMMITTED: i8 = 1;
+/// Filler records per batch.
+pub(super) const FILLERS: usize = 1;
+const CODECS: [Compression; 5] = [
+    Compression::None,
+    Compression::Gzip,
+    Compression::Snappy,
+    Compression::Lz4,
+    Compression::Zstd,
+];
 
 /// A partition's key.
 pub(crate) fn key(topic: &str, partition: i32) -> Key {
@@ -43,10 +57,41 @@ pub(super) fn written(records: &[(Value, usize)], now: Timestamp) -> Vec<NewReco
     let record = |(value, padding): &(Value, usize)| {
         let mut bytes = BytesMut::with_capacity(8 + padding);
         bytes.put_u64(*value);
-        bytes.put_bytes(b'.', *padding);
-        NewRecord::new(now, None, Some(bytes.freeze()))
+        // Incompressible, so that compressed batches also span disk sectors.
+        let mut random = Random::new(*value);
+        (0..padding / 8).for_each(|_| bytes.put_u64(random.number()));
+        let bytes = bytes.freeze();
+        NewRecord::new(now, Some(bytes.slice(..8)), Some(bytes))
     };
-    records.iter().map(record).collect()
+    let filler = NewRecord::new(now, Some("filler".into()), Some(Bytes::new()));
+    records
+        .iter()
+        .map(record)
+        .chain(vec![filler; FILLERS])
+        .collect()
+}
+
+/// Compresses the request's batches with the codec that `choice` selects.
+pub(super) fn compress(request: &mut ProduceRequest, choice: u64) {
+    let partitions = request
+        .topic_data
+        .iter_mut()
+        .flat_map(|it| &mut it.partition_data);
+    for records in partitions.filter_map(|it| it.records.as_mut()) {
+        let batch = RecordBatch::parse(records.clone()).expect("the client wrote this batch");
+        *records = convert(&batch, CODECS[choice as usize % CODECS.len()])
+            .bytes()
+            .clone();
+    }
+}
+
+/// # Panics
+/// If the batch cannot be decoded.
+fn convert(batch: &RecordBatch, codec: Compression) -> RecordBatch {
+    let converted = Rewrite::of(batch)
+        .codec(codec)
+        .write(&KafkaCodecs::for_request());
+    converted.unwrap_or_else(|error| panic!("a client cannot decode a batch: {error}"))
 }
 
 /// What a fetch has brought.
@@ -133,6 +178,7 @@ fn values(position: &mut i64, data: PartitionData) -> Vec<(i64, Value)> {
     *position = consumed.position.get();
     let mut values = Vec::new();
     for batch in &consumed.batches {
+        let batch = convert(batch, Compression::None);
         let records = batch.records().into_iter().flatten().flatten();
         values.extend(records.filter_map(|record| {
             let value = record.value?.first_chunk()?;

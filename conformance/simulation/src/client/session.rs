@@ -21,7 +21,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::connection::Asked;
-use super::records::written;
+use super::records::{FILLERS, compress, written};
 use super::{Connection, Context};
 use crate::history::{Kind, Value, What};
 use crate::network::Cut;
@@ -111,7 +111,7 @@ impl Session {
     ) -> Result<(), CallError> {
         self.next_batch += 1;
         let batch = BatchId(self.next_batch);
-        let count = i32::try_from(records.len()).unwrap_or(i32::MAX);
+        let count = i32::try_from(records.len() + FILLERS).unwrap_or(i32::MAX);
         self.records.insert(batch, records);
         self.call(Call::Send {
             partition,
@@ -306,10 +306,11 @@ impl Session {
         let records = self.records.get(&batch.batch);
         let records = records.map_or(&[][..], Vec::as_slice);
         let records = written(records, self.context.time_of_day());
-        let request = match wire::produce(&self.transactional_id, batch, records) {
+        let mut request = match wire::produce(&self.transactional_id, batch, records) {
             Ok(request) => request,
             Err(error) => panic!("a batch that cannot be written: {error}"),
         };
+        compress(&mut request, batch.batch.0 + u64::from(self.process));
         let version = wire::produce_version(batch.version);
         self.connection().ask(version, &request)
     }

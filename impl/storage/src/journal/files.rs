@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::Position;
+use super::entry::Position;
 use crate::disk::Disk;
 
 /// The directory of the journal.

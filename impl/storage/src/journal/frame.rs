@@ -6,7 +6,7 @@
 use bytes::{Buf, BufMut, Bytes};
 use fencepost::batch::RecordBatch;
 
-use super::{Entry, Position};
+use super::entry::{Entry, Position};
 use crate::codec::{FormatError, put_bytes, take_bytes};
 use crate::metadata::{Metadata, put_partition, take_partition};
 

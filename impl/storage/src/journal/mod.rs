@@ -2,7 +2,9 @@
 //!
 //! The node's thread collects entries ([`Journal`]); a thread of its own writes them ([`Writer`]).
 
+mod entry;
 mod files;
+mod flush_policy;
 mod frame;
 mod replay;
 mod stored;
@@ -10,66 +12,14 @@ mod writer;
 
 use std::collections::HashMap;
 
-use fencepost::batch::RecordBatch;
 use fencepost::types::Offset;
-use uuid::Uuid;
 
+pub use entry::{Entry, Group, Position};
 pub(crate) use files::{DIR, FileName, Location, Start, reuse};
 pub(crate) use replay::replay;
 pub use writer::Writer;
 
 use crate::metadata::{Metadata, MetadataImage, PartitionId};
-
-/// The place of an entry in the journal, counted from 1. Zero lies before all entries.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Position(pub u64);
-
-impl Position {
-    /// The place after this one.
-    #[must_use]
-    pub(crate) fn next(self) -> Self {
-        Self(self.0 + 1)
-    }
-}
-
-/// What the journal takes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Entry {
-    /// A batch at the end of a partition's log.
-    Batch {
-        /// Where.
-        at: PartitionId,
-        /// The batch, with its offset and leader epoch in place.
-        batch: RecordBatch,
-    },
-    /// Anything else that must outlive the process.
-    Metadata(Metadata),
-}
-
-impl Entry {
-    /// The topic that it deletes.
-    pub(crate) fn deleted_topic(&self) -> Option<Uuid> {
-        match self {
-            Self::Metadata(Metadata::TopicDeleted { id }) => Some(*id),
-            Self::Batch { .. } | Self::Metadata(_) => None,
-        }
-    }
-}
-
-/// Entries that are written together.
-#[derive(Debug)]
-pub struct Group {
-    first: Position,
-    entries: Vec<Entry>,
-}
-
-impl Group {
-    /// The place of the last entry: what the writer answers with once the group is durable.
-    #[must_use]
-    pub fn last(&self) -> Position {
-        Position(self.first.0 + self.entries.len() as u64 - 1)
-    }
-}
 
 /// Collects entries on the node's thread. Nothing here touches the disk.
 #[derive(Debug)]

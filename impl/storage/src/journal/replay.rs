@@ -7,10 +7,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use fencepost::types::Offset;
 
+use super::entry::{Entry, Position};
 use super::files::{DIR, FileName, Location, Start};
 use super::frame::{self, HEADER_LEN, Header, SECTOR};
 use super::stored::Stored;
-use super::{Entry, Position};
 use crate::disk::{Disk, DiskFile};
 use crate::error::OpenError;
 use crate::format;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use fencepost::batch::RecordBatch;
 use fencepost::types::Offset;
 
-use super::Entry;
+use super::entry::Entry;
 use crate::metadata::{Metadata, PartitionId};
 
 /// Up to which offset each log is in segments.

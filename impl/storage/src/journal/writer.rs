@@ -2,16 +2,20 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
+use super::entry::{Entry, Group, Position};
 use super::files::{DIR, FileName, Location, is_spare};
+use super::flush_policy::FlushPolicy;
 use super::frame::{Frame, SECTOR};
-use super::{Entry, Group, Position};
 use crate::backlog::Chunk;
 use crate::disk::{Disk, DiskFile};
 use crate::issued::Issued;
 use crate::logs::Logs;
-use crate::metadata::Metadata;
-use crate::{Fsync, Options, reserve};
+use crate::metadata::{Metadata, MetadataImage};
+use crate::options::{Fsync, Options};
+use crate::reserve;
+use crate::settings::Defaults;
 
 /// A frame is closed once it has this many bytes, so that a long queue does not need its size in memory again.
 const FRAME_BYTES: usize = 4 << 20;
@@ -41,6 +45,7 @@ pub struct Writer {
     /// Whether the last frame says that all before it is durable.
     is_closed: bool,
     frame: Frame,
+    policy: FlushPolicy,
     logs: Arc<Logs>,
     /// Set by the first error: what is on the disk is not known from then on.
     has_failed: bool,
@@ -50,7 +55,7 @@ impl Writer {
     /// Begins a file for a new term. All entries up to `last` are durable.
     pub(crate) fn begin(
         logs: Arc<Logs>,
-        options: Options,
+        defaults: Defaults,
         (issued, salt): (Issued, u64),
         last: Position,
     ) -> io::Result<Self> {
@@ -60,7 +65,8 @@ impl Writer {
         };
         let (file, filled) = next_file(logs.disk.as_ref(), name)?;
         Ok(Self {
-            options,
+            options: defaults.options,
+            policy: FlushPolicy::new(defaults),
             issued,
             name,
             file,
@@ -105,7 +111,36 @@ impl Writer {
         Ok(durable)
     }
 
-    /// How often it has flushed what it wrote.
+    /// Applies the flush configs of the recovered topics.
+    pub(crate) fn configure(&mut self, image: &MetadataImage) {
+        for (id, topic) in &image.topics {
+            self.policy.configure(*id, &topic.config);
+        }
+    }
+
+    /// Fsyncs if a topic's `flush.ms` has passed. Call it after each write and periodically, with a monotonic clock.
+    ///
+    /// # Errors
+    /// As [`Self::write`].
+    pub fn flush_if_due(&mut self, elapsed: Duration) -> io::Result<()> {
+        match self.policy.is_due(elapsed) {
+            true => self.flush(),
+            false => Ok(()),
+        }
+    }
+
+    /// Makes everything written so far durable, whatever the [`Fsync`] mode. Call it at shutdown.
+    ///
+    /// # Errors
+    /// As [`Self::write`].
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.guarded(|writer| match writer.synced < writer.written {
+            true => writer.sync(),
+            false => Ok(()),
+        })
+    }
+
+    /// The number of fsyncs so far.
     #[must_use]
     pub fn flushes(&self) -> u64 {
         self.flushes
@@ -147,7 +182,7 @@ impl Writer {
             assert_eq!(group.first, last.next(), "a group is missing");
             last = group.last();
             for entry in &group.entries {
-                must_sync |= matches!(entry, Entry::Metadata(_));
+                must_sync |= self.policy.record(entry);
                 if let Entry::Metadata(Metadata::NextProducerId(next)) = entry {
                     next_producer_id = next_producer_id.max(*next);
                 }
@@ -222,6 +257,7 @@ impl Writer {
         self.file.sync()?;
         self.synced = self.written;
         self.flushes += 1;
+        self.policy.flushed();
         Ok(())
     }
 

@@ -7,8 +7,9 @@ use fencepost::partition::{AbortedTxn, ProducerStates};
 use fencepost::types::{Offset, Timestamp};
 
 use super::files::LogFiles;
+use super::limits::SegmentLimits;
+use super::stored_log::StoredLog;
 use super::writer::SegmentWriter;
-use super::{SegmentLimits, StoredLog};
 
 /// Adds batches to a log. Nothing counts before [`Appender::finish`] has returned and a checkpoint holds its answer; a
 /// failure leaves the log as it was, and the same batches may be added again.
@@ -18,8 +19,7 @@ pub(crate) struct Appender<'a> {
     writer: SegmentWriter<'a>,
     producers: ProducerStates,
     producer_expiration_ms: i64,
-    /// How many segments stay as they are.
-    closed: usize,
+    now: Timestamp,
 }
 
 impl<'a> Appender<'a> {
@@ -29,10 +29,11 @@ impl<'a> Appender<'a> {
         mut log: StoredLog,
         producers: ProducerStates,
         limits: SegmentLimits,
+        now: Timestamp,
     ) -> Self {
         let segments = std::mem::take(&mut log.segments);
         Self {
-            closed: segments.len().saturating_sub(1),
+            now,
             log,
             writer: SegmentWriter::new(files, limits, segments, false),
             producers,
@@ -41,13 +42,9 @@ impl<'a> Appender<'a> {
     }
 
     pub(crate) fn append(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        if self.writer.is_full(batch) {
+        if self.writer.is_full(batch, self.now) {
             // The first batch may begin below the end of the log, where DeleteRecords has cut into it.
-            let base = self.log.end.min(batch.base_offset());
-            if base > Offset::ZERO {
-                self.writer.files.write_snapshot(base, &self.producers)?;
-            }
-            self.writer.roll(base)?;
+            self.roll(self.log.end.min(batch.base_offset()))?;
         }
         let epochs = &mut self.log.epochs;
         if let Some(epoch) = batch.header().leader_epoch
@@ -57,6 +54,7 @@ impl<'a> Appender<'a> {
         }
         self.log.end = batch.next_offset();
         self.writer.push(batch)?;
+        self.writer.appended_at(self.now);
         let completed = self.producers.apply(batch).map_err(io::Error::other)?;
         match completed.and_then(|it| AbortedTxn::of(it, &self.producers)) {
             Some(aborted) => self.writer.push_aborted(aborted),
@@ -64,16 +62,25 @@ impl<'a> Appender<'a> {
         }
     }
 
+    /// Closes the active segment and starts an empty one.
+    pub(crate) fn roll_at_end(&mut self) -> io::Result<()> {
+        self.roll(self.log.end)
+    }
+
+    fn roll(&mut self, base: Offset) -> io::Result<()> {
+        if base > Offset::ZERO {
+            self.writer.files.write_snapshot(base, &self.producers)?;
+        }
+        self.writer.roll(base)
+    }
+
     /// Makes durable what was added, with a snapshot of the producers at the end. Those that have been silent for too
     /// long are not in it.
-    pub(crate) fn finish(mut self, now: Timestamp) -> io::Result<StoredLog> {
+    pub(crate) fn finish(mut self) -> io::Result<StoredLog> {
         let files = self.writer.files.clone();
         self.log.segments = self.writer.finish()?;
-        for segment in &mut self.log.segments[self.closed..] {
-            segment.written(now.as_millis());
-        }
         self.producers
-            .forget_silent(now, self.producer_expiration_ms);
+            .forget_silent(self.now, self.producer_expiration_ms);
         self.log.snapshot = None;
         if self.producers.iter().next().is_some() {
             files.write_snapshot(self.log.end, &self.producers)?;

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use fencepost::types::Offset;
 
 use super::files::{LogFiles, invalid, unless_full};
-use super::{DIR, Kind, SWAP, StoredLog, partitions};
+use super::layout::{DIR, Kind, SWAP, partitions};
+use super::stored_log::StoredLog;
 use crate::disk::Disk;
 use crate::error::OpenError;
 use crate::journal::Entry;
@@ -88,18 +89,4 @@ fn nothing_there(dir: &str) -> io::Error {
          `mkdir -p {dir} && touch {dir}/{MARKER}` and start the broker again"
     );
     io::Error::new(io::ErrorKind::NotFound, why)
-}
-
-impl StoredLog {
-    /// The log without any of its records. It goes on where it was.
-    pub(crate) fn emptied(&self) -> Self {
-        Self {
-            start: self.end,
-            end: self.end,
-            segments: Vec::new(),
-            epochs: self.epochs.clone(),
-            snapshot: None,
-            compacted_to: self.compacted_to,
-        }
-    }
 }

@@ -1,175 +1,60 @@
-//! Compaction: of each key only the last record stays.
+//! Compacts one log, in steps. `filter.rs` decides which records stay.
 //!
-//! It looks at closed segments below the last stable offset, where every transaction is decided. What stays keeps its
-//! offset. Records of aborted transactions go. A deletion goes after what it deletes, and the marker of a transaction after all
-//! its records, each so long that whoever has read the one hears of the other: [`Rules::may_lose_deletions`].
-//!
-//! Below [`StoredLog::compacted_to`] a key stands once. So only the keys behind it are learned, as many as memory has room
-//! for. Then all segments up to there are written anew, a group at a time: a group takes its place before the next one is
-//! read, which is sound since a record goes only where a later one of its key stays.
+//! A pass covers closed segments below the last stable offset. Keys are unique below [`StoredLog::compacted_to`], so only
+//! the dirty section after it is indexed, as far as memory allows. All segments up to that point are then rewritten, one
+//! group at a time. Each group is swapped in before the next is read, which is safe because a record is removed only if a
+//! later one with its key stays.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
-use bytes::Bytes;
-use fencepost::batch::{Compression, Record, RecordBatch};
-use fencepost::partition::{AbortedTxn, ProducerStates};
-use fencepost::types::{Offset, ProducerId, Timestamp};
+use fencepost::partition::AbortedTxn;
+use fencepost::types::{Offset, Timestamp};
 
 use super::files::LogFiles;
+use super::filter::Filter;
+use super::layout::{Kind, SWAP};
+use super::limits::{CompactionLimits, SegmentLimits};
+use super::segment::Segment;
+use super::stored_log::StoredLog;
 use super::writer::SegmentWriter;
-use super::{Kind, Segment, SegmentLimits, StoredLog};
 
-/// What a key takes beside its own bytes: its place in a table that may be less than half full, and its allocation.
-pub(crate) const KEY_OVERHEAD: usize = 128;
-
-/// When compaction does something, and what it keeps for a while.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct CompactionLimits {
-    pub(crate) segments: SegmentLimits,
-    /// `delete.retention.ms`: so long markers and deletions stay after the first compaction that comes by.
-    pub(crate) delete_retention_ms: i64,
-    /// `min.compaction.lag.ms`: records stay as they are for so long.
-    pub(crate) min_lag_ms: i64,
-    /// `min.cleanable.dirty.ratio`, in percent.
-    pub(crate) dirty_percent: u64,
-    /// How much memory keys may take.
-    pub(crate) key_bytes: usize,
-    pub(crate) now: Timestamp,
+/// Whether the cleaner must close the active segment instead of waiting for an append to do so.
+///
+/// `max.compaction.lag.ms` is a deadline, also for an idle log. Records without timestamps are dated by the checkpoint
+/// that stores them, so appends within one checkpoint never roll them by `segment.ms`.
+pub(crate) fn must_roll(log: &StoredLog, limits: &CompactionLimits) -> bool {
+    let active = log.segments.last().filter(|it| it.log_bytes > 0);
+    active.is_some_and(|active| match active.has_timestamps() {
+        true => active.age(limits.now) > limits.max_lag_ms,
+        false => active.age(limits.now) > limits.segments.ms,
+    })
 }
 
-/// What decides whether a record stays.
-struct Rules {
-    /// The offset of the last record that counts, of each key between the part where keys stand once and `end`.
-    last: HashMap<Bytes, Offset>,
-    /// Memory that is left for further keys.
-    key_bytes: usize,
-    /// Nobody has looked at keys from here on: all of them stay.
-    end: Offset,
-    /// The first offset of each aborted transaction, by producer and marker.
-    aborted: BTreeMap<(ProducerId, Offset), Offset>,
-    /// All that are known at the end of the log.
-    producers: ProducerStates,
-    /// Where the first batch begins whose keys nobody looks at, of those that were written anew. A key that is deleted later
-    /// may be among them, and come back with its deletion gone.
-    first_unread: Option<Offset>,
-    now: Timestamp,
-    /// Until then what is a deletion or a marker now stays.
-    delete_horizon: Timestamp,
-}
-
-impl Rules {
-    fn is_aborted(&self, batch: &RecordBatch) -> bool {
-        let (true, Some(producer)) = (batch.header().is_transactional, batch.producer()) else {
-            return false;
-        };
-        let base = batch.base_offset();
-        let id = producer.producer_id;
-        let mut ends = self.aborted.range((id, base)..=(id, Offset::MAX));
-        ends.next().is_some_and(|(_, first)| *first <= base)
-    }
-
-    /// Whether everybody has had the time to hear of the deletions in this batch, or of its marker.
-    fn may_lose_deletions(&self, batch: &RecordBatch) -> bool {
-        let horizon = batch.delete_horizon();
-        horizon.is_some_and(|horizon| horizon <= self.now)
-    }
-
-    /// The batch with a time for its deletions, or its marker, to go. The first one counts.
-    fn with_horizon(&self, batch: RecordBatch) -> io::Result<RecordBatch> {
-        match batch.delete_horizon() {
-            Some(_) => Ok(batch),
-            None => batch
-                .with_delete_horizon(self.delete_horizon)
-                .map_err(io::Error::other),
-        }
-    }
-
-    /// Whether the log tells by this batch what its producer's next sequence is, or at least its epoch.
-    fn is_last_of_producer(&self, batch: &RecordBatch) -> bool {
-        let Some(producer) = batch.producer() else {
-            return false;
-        };
-        let Some(state) = self.producers.get(producer.producer_id) else {
-            return false;
-        };
-        match state.batches.last() {
-            Some(last) => last.last_offset == batch.last_offset(),
-            None => batch.header().is_control && state.epoch == producer.producer_epoch,
-        }
-    }
-
-    /// Learns the keys of a batch from `from` on, as long as there is room for them.
-    fn learn(&mut self, batch: &RecordBatch, from: Offset) -> io::Result<()> {
-        if !is_readable(batch) || self.is_aborted(batch) {
-            return Ok(());
-        }
-        for record in batch.records().map_err(io::Error::other)? {
-            let record = record.map_err(io::Error::other)?;
-            if record.offset >= self.end {
-                break;
-            }
-            if record.offset >= from && !self.learn_record(&record) {
-                self.end = record.offset;
-            }
-        }
-        Ok(())
-    }
-
-    /// Answers `false` where there is no room for the key. The first one always has room, or no round would get anywhere.
-    fn learn_record(&mut self, record: &Record<'_>) -> bool {
-        let Some(key) = record.key else { return true };
-        if !self.last.contains_key(key) {
-            let bytes = key.len() + KEY_OVERHEAD;
-            if bytes > self.key_bytes && !self.last.is_empty() {
-                return false;
-            }
-            self.key_bytes = self.key_bytes.saturating_sub(bytes);
-        }
-        self.last.insert(Bytes::copy_from_slice(key), record.offset);
-        true
-    }
-
-    fn stays(&self, record: &Record<'_>, may_lose_deletions: bool) -> bool {
-        let Some(key) = record.key else { return true };
-        if record.offset >= self.end {
-            return true;
-        }
-        // A key that was not learned stands once, below what is new.
-        let is_last = self.last.get(key).is_none_or(|last| *last == record.offset);
-        let may_undelete = self.first_unread.is_some_and(|it| it < record.offset);
-        is_last && !(record.value.is_none() && may_lose_deletions && !may_undelete)
-    }
-}
-
-/// Whether keys can be read: compressed batches stay as they are.
-fn is_readable(batch: &RecordBatch) -> bool {
-    !batch.header().is_control && batch.header().compression == Compression::None
-}
-
-/// Up to where the log can be compacted, if it is worth it.
+/// The end of the cleanable section, if it is dirty enough or overdue.
 fn cleanable(log: &StoredLog, below: Offset, limits: &CompactionLimits) -> Option<Offset> {
-    let closed = &log.segments[..log.segments.len().saturating_sub(1)];
-    let mut count = closed.partition_point(|segment| segment.end <= below);
-    let bytes = |segments: &[Segment]| segments.iter().map(|it| it.log_bytes).sum::<u64>();
-    let clean = closed.partition_point(|segment| segment.end <= log.compacted_to);
-    // What was compacted before was old enough then.
+    let (_active, closed) = log.segments.split_last()?;
+    let stable = &closed[..closed.partition_point(|it| it.end <= below)];
+    let (clean, dirty) = stable.split_at(stable.partition_point(|it| it.end <= log.compacted_to));
     let is_young = |segment: &Segment| {
-        let latest = segment.latest();
+        let latest = segment.latest().filter(|_| limits.min_lag_ms > 0);
         latest.is_some_and(|time| limits.now.millis_since(time) < limits.min_lag_ms)
     };
-    let young = (clean..count).find(|at| is_young(&closed[*at]));
-    count = young.unwrap_or(count);
-    let dirty = bytes(&closed[clean.min(count)..count]);
-    let is_worth_it = dirty > 0 && dirty * 100 >= bytes(&closed[..count]) * limits.dirty_percent;
-    is_worth_it.then(|| closed[count - 1].end)
+    let dirty = &dirty[..dirty.iter().position(is_young).unwrap_or(dirty.len())];
+    let end = dirty.last()?.end;
+    let bytes = |segments: &[Segment]| segments.iter().map(|it| it.log_bytes).sum::<u64>() as f64;
+    let ratio = bytes(dirty) / (bytes(clean) + bytes(dirty));
+    let is_overdue = dirty
+        .iter()
+        .any(|it| it.age(limits.now) > limits.max_lag_ms);
+    (ratio > limits.min_dirty_ratio || is_overdue).then_some(end)
 }
 
 /// What a step of a [`Compaction`] has done.
 pub(crate) enum Step {
     /// It has read; the log is as it was.
-    Learned,
+    Indexed,
     /// The log with new files in the place of some of its own. They take their names by [`LogFiles::swap`], once a checkpoint
     /// holds this, and before the next step. Beside it the markers of aborted transactions that have no batch in them.
     Written(StoredLog, Vec<Offset>),
@@ -179,16 +64,15 @@ pub(crate) enum Step {
 
 /// The compaction of one log, in steps. Between two of them the log may be written to, and deleted from its front.
 pub(crate) struct Compaction {
-    rules: Rules,
+    filter: Filter,
     markers: BTreeMap<Offset, AbortedTxn>,
     limits: SegmentLimits,
     /// Where keys are new.
     dirty_from: Offset,
-    has_learned: bool,
+    has_indexed: bool,
     /// The next step begins with the segment that ends behind it.
     next: Offset,
-    /// Producers whose open transaction has a batch that stays.
-    has_records: HashSet<ProducerId>,
+    now: Timestamp,
 }
 
 impl Compaction {
@@ -203,32 +87,20 @@ impl Compaction {
             return Ok(None);
         };
         let aborted = files.aborted(log)?;
-        let key = |it: &AbortedTxn| (it.producer_id, it.last_offset);
-        let rules = Rules {
-            last: HashMap::new(),
-            key_bytes: limits.key_bytes,
-            end,
-            aborted: aborted
-                .iter()
-                .map(|it| (key(it), it.first_offset))
-                .collect(),
-            producers: files.producers(log)?,
-            first_unread: None,
-            now: limits.now,
-            delete_horizon: limits.now.plus_millis(limits.delete_retention_ms.max(0)),
-        };
+        let producers = files.producers(log)?;
         Ok(Some(Self {
-            rules,
+            filter: Filter::new(end, log.end, &aborted, producers, &limits),
             markers: aborted.iter().map(|it| (it.last_offset, *it)).collect(),
             // Age closes no segment here: the time between what is left says nothing.
             limits: SegmentLimits {
                 ms: i64::MAX,
+                jitter_ms: 0,
                 ..limits.segments
             },
             dirty_from: log.compacted_to,
-            has_learned: false,
+            has_indexed: false,
             next: log.compacted_to,
-            has_records: HashSet::new(),
+            now: limits.now,
         }))
     }
 
@@ -236,7 +108,7 @@ impl Compaction {
     pub(crate) fn step(&mut self, files: &LogFiles<'_>, log: &StoredLog) -> io::Result<Step> {
         let group = self.next_group(log);
         let old = &log.segments[group.clone()];
-        if self.has_learned {
+        if self.has_indexed {
             return match old.last() {
                 Some(last) => {
                     self.next = last.end;
@@ -248,20 +120,20 @@ impl Compaction {
         }
         for segment in old {
             files.scan_from(segment, log.start, |batch| {
-                self.rules.learn(&batch, self.dirty_from)
+                self.filter.index(&batch, self.dirty_from)
             })?;
             self.next = segment.end;
         }
         if self.next_group(log).is_empty() {
-            self.has_learned = true;
+            self.has_indexed = true;
             self.next = Offset::ZERO;
         }
-        Ok(Step::Learned)
+        Ok(Step::Indexed)
     }
 
     /// What the next step may write at most, as good as.
     pub(crate) fn next_bytes(&self, log: &StoredLog) -> u64 {
-        if !self.has_learned {
+        if !self.has_indexed {
             return 0;
         }
         let group = &log.segments[self.next_group(log)];
@@ -275,7 +147,7 @@ impl Compaction {
         let more = log.segments[first..].iter().take_while(|segment| {
             let is_first = bytes == 0;
             bytes += segment.log_bytes;
-            segment.base < self.rules.end && (is_first || bytes <= self.limits.bytes)
+            segment.base < self.filter.end() && (is_first || bytes <= self.limits.bytes)
         });
         first..first + more.count()
     }
@@ -296,10 +168,9 @@ impl Compaction {
         for segment in old {
             files.scan_from(segment, log.start, |batch| {
                 let id = batch.producer().map(|it| it.producer_id);
-                let has_records = id.is_some_and(|id| self.has_records.contains(&id));
-                let kept = filter(&batch, &mut self.rules, &mut self.has_records)?;
-                if let Some(kept) = kept {
-                    if writer.is_full(&kept) {
+                let has_records = id.is_some_and(|id| self.filter.has_records(id));
+                if let Some(kept) = self.filter.apply(&batch)? {
+                    if writer.is_full(&kept, self.now) {
                         if next_base > begin {
                             files.write_snapshot(next_base, &producers)?;
                         }
@@ -329,52 +200,8 @@ impl Compaction {
         }
         let mut new = log.clone();
         new.segments.splice(group, segments);
-        new.compacted_to = new.compacted_to.max(end.min(self.rules.end));
+        new.compacted_to = new.compacted_to.max(end.min(self.filter.end()));
         Ok((new, emptied))
-    }
-}
-
-/// What is left of a batch; nothing where it goes as a whole.
-fn filter(
-    batch: &RecordBatch,
-    rules: &mut Rules,
-    has_records: &mut HashSet<ProducerId>,
-) -> io::Result<Option<RecordBatch>> {
-    let id = batch.producer().map(|it| it.producer_id);
-    let is_last = rules.is_last_of_producer(batch);
-    if batch.header().is_control {
-        if id.is_some_and(|id| has_records.remove(&id)) {
-            return Ok(Some(batch.clone()));
-        }
-        let stays = is_last || !rules.may_lose_deletions(batch);
-        return stays.then(|| rules.with_horizon(batch.clone())).transpose();
-    }
-    let is_aborted = rules.is_aborted(batch);
-    let may_lose_deletions = rules.may_lose_deletions(batch);
-    let mut has_deletions = false;
-    let left = if is_readable(batch) {
-        batch.retain(|record| {
-            let stays = !is_aborted && rules.stays(record, may_lose_deletions);
-            has_deletions |= stays && record.key.is_some() && record.value.is_none();
-            stays
-        })
-    } else {
-        if !is_aborted {
-            rules.first_unread.get_or_insert(batch.base_offset());
-        }
-        Ok(batch.clone())
-    };
-    let left = left.map_err(io::Error::other)?;
-    if left.header().record_count == 0 && !is_last {
-        return Ok(None);
-    }
-    if batch.header().is_transactional {
-        has_records.extend(id);
-    }
-    // What lies behind the end may have to delete something yet.
-    match has_deletions && left.last_offset() < rules.end {
-        true => rules.with_horizon(left).map(Some),
-        false => Ok(Some(left)),
     }
 }
 
@@ -393,7 +220,7 @@ impl LogFiles<'_> {
         for segment in log.segments.iter_mut().filter(|it| it.is_swapping) {
             for kind in Kind::OF_SEGMENT {
                 let name = kind.name(segment.base);
-                let unswapped = format!("{name}{}", super::SWAP);
+                let unswapped = format!("{name}{SWAP}");
                 if names.contains(&unswapped) {
                     self.rename(&unswapped, &name)?;
                 }

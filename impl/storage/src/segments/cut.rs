@@ -6,7 +6,8 @@ use fencepost::partition::{ENTRY_LEN, ProducerStates};
 use fencepost::types::Offset;
 
 use super::files::LogFiles;
-use super::{Segment, StoredLog};
+use super::segment::Segment;
+use super::stored_log::StoredLog;
 
 impl LogFiles<'_> {
     /// The log without the batches that end after `to`. Their bytes stay in the files until something is written over
@@ -32,17 +33,17 @@ impl LogFiles<'_> {
             return Ok((cut, producers));
         };
         let number = cut.segments.len();
-        // Going through the same batches in the same way gives the same index entries, so only their number changes.
         let mut kept = Segment::new(last.base);
         let mut producers = self.producers_before(log, number)?;
         self.scan_while(&last, Offset::ZERO, |batch| {
             if batch.next_offset() > to {
                 return Ok(false);
             }
-            kept.push(&batch);
+            kept.push(&batch, u64::MAX);
             producers.apply(&batch).map_err(io::Error::other)?;
             Ok(true)
         })?;
+        self.truncate_indexes(&last, &mut kept);
         let aborted = self.aborted_in(log, number)?;
         let kept_entries = aborted.iter().filter(|it| it.last_offset < to).count();
         kept.txn_index_bytes = (kept_entries * ENTRY_LEN) as u64;

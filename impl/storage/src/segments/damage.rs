@@ -7,8 +7,9 @@ use fencepost::types::Offset;
 use thiserror::Error;
 
 use super::files::LogFiles;
+use super::layout::Kind;
 use super::read::LOOK_BYTES;
-use super::{Kind, Segment};
+use super::segment::Segment;
 use crate::findings::Finding;
 
 /// A part of a segment that cannot be read.

@@ -4,7 +4,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::io;
 use std::sync::Arc;
 
-use super::{Kind, StoredLog, dir, is_ours};
+use super::layout::{Kind, dir, is_ours};
+use super::stored_log::StoredLog;
 use crate::disk::{Disk, DiskFile};
 use crate::doubt::Doubt;
 use crate::findings::{Finding, Findings};

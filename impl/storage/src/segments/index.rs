@@ -10,34 +10,12 @@ use fencepost::batch::HEADER_LEN;
 use fencepost::types::Offset;
 
 use super::files::LogFiles;
-use super::{Kind, Segment};
+use super::layout::Kind;
+use super::segment::{OFFSET_ENTRY, Segment, TIME_ENTRY};
 use crate::disk::DiskFile;
 
-/// Bytes of an entry of `.index`: the last offset of a batch, and where the batch begins.
-pub(super) const OFFSET_ENTRY: usize = 8;
-/// Bytes of an entry of `.timeindex`: the latest time so far, and the last offset of the batch that has it.
-pub(super) const TIME_ENTRY: usize = 12;
 /// So many entries are looked at before an index is given up.
 const TRIES: usize = 16;
-
-fn relative(base: Offset, offset: Offset) -> [u8; 4] {
-    // A segment is closed before its offsets or its bytes outgrow 31 bits.
-    ((offset.get() - base.get()) as i32).to_be_bytes()
-}
-
-pub(super) fn offset_entry(base: Offset, last: Offset, position: u64) -> [u8; OFFSET_ENTRY] {
-    let mut entry = [0; OFFSET_ENTRY];
-    entry[..4].copy_from_slice(&relative(base, last));
-    entry[4..].copy_from_slice(&(position as u32).to_be_bytes());
-    entry
-}
-
-pub(super) fn time_entry(base: Offset, timestamp: i64, last: Offset) -> [u8; TIME_ENTRY] {
-    let mut entry = [0; TIME_ENTRY];
-    entry[..8].copy_from_slice(&timestamp.to_be_bytes());
-    entry[8..].copy_from_slice(&relative(base, last));
-    entry
-}
 
 /// The entries of an index.
 struct Entries<const SIZE: usize> {
@@ -74,7 +52,30 @@ fn known(entry: &[u8; OFFSET_ENTRY]) -> (i64, u64) {
     (i64::from(last), u64::from(u32::from_be_bytes([e, f, g, h])))
 }
 
+/// A time index entry: the timestamp and the relative offset.
+fn known_time(entry: &[u8; TIME_ENTRY]) -> (i64, i32) {
+    let [time @ .., i, j, k, l] = *entry;
+    (i64::from_be_bytes(time), i32::from_be_bytes([i, j, k, l]))
+}
+
 impl LogFiles<'_> {
+    /// Gives `kept`, a prefix of `whole`, the index entries that point into it. They are counted in the files, because
+    /// `index.interval.bytes` may have changed since they were written. An unreadable index restarts empty.
+    pub(super) fn truncate_indexes(&self, whole: &Segment, kept: &mut Segment) {
+        let span = kept.end.get() - kept.base.get();
+        let offsets = self
+            .entries(whole, Kind::OffsetIndex)
+            .and_then(|index| index.count(|it| known(it).1 < kept.log_bytes));
+        let times = self
+            .entries(whole, Kind::TimeIndex)
+            .and_then(|index| index.count(|it| i64::from(known_time(it).1) < span));
+        kept.offset_index_bytes = offsets.unwrap_or(0) * OFFSET_ENTRY as u64;
+        kept.time_index_bytes = times.unwrap_or(0) * TIME_ENTRY as u64;
+        kept.unindexed_bytes = kept.log_bytes - self.known_before(kept, kept.log_bytes);
+        let indexed = self.indexed_time(kept, i64::MAX).ok().flatten();
+        kept.indexed_timestamp = indexed.map_or(-1, |(time, _)| time.min(kept.max_timestamp));
+    }
+
     fn entries<const SIZE: usize>(
         &self,
         segment: &Segment,
@@ -164,16 +165,11 @@ impl LogFiles<'_> {
         timestamp: i64,
     ) -> io::Result<Option<(i64, Offset)>> {
         let index: Entries<TIME_ENTRY> = self.entries(segment, Kind::TimeIndex)?;
-        let known = |entry: &[u8; TIME_ENTRY]| {
-            let [a, b, c, d, e, f, g, h, i, j, k, l] = *entry;
-            let last = i32::from_be_bytes([i, j, k, l]);
-            (i64::from_be_bytes([a, b, c, d, e, f, g, h]), last)
-        };
-        let count = index.count(|it| known(it).0 < timestamp)?;
+        let count = index.count(|it| known_time(it).0 < timestamp)?;
         let Some(number) = count.checked_sub(1) else {
             return Ok(None);
         };
-        let (time, last) = known(&index.get(number)?);
+        let (time, last) = known_time(&index.get(number)?);
         let last = segment.base.plus(i64::from(last));
         // Whoever asked meant an older one.
         Ok(last.filter(|_| time < timestamp).map(|last| (time, last)))

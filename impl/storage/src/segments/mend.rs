@@ -7,7 +7,9 @@ use std::io;
 use fencepost::types::Offset;
 
 use super::files::{LogFiles, is_unusable, unless_full};
-use super::{Kind, Segment, StoredLog};
+use super::layout::Kind;
+use super::segment::Segment;
+use super::stored_log::StoredLog;
 use crate::findings::Finding;
 
 /// The indexes that follow from the batches of one segment alone.
@@ -20,6 +22,7 @@ impl LogFiles<'_> {
         log: &StoredLog,
         start: Offset,
         names: &BTreeSet<String>,
+        index_interval: u64,
     ) -> io::Result<()> {
         let mut mended = self.mend_snapshots(log, start, names)?;
         let segments = log.segments.iter().enumerate();
@@ -27,7 +30,7 @@ impl LogFiles<'_> {
             let is_last = number + 1 == log.segments.len();
             for kind in KINDS {
                 if self.lacks(segment, kind, names, is_last)? {
-                    self.index_again(segment, kind)?;
+                    self.index_again(segment, kind, index_interval)?;
                     mended += 1;
                 }
             }
@@ -83,12 +86,12 @@ impl LogFiles<'_> {
         })
     }
 
-    /// Going through the same batches in the same way gives the same entries.
-    fn index_again(&self, segment: &Segment, kind: Kind) -> io::Result<()> {
+    /// Rebuilds an index, padded or truncated to its checkpointed length in case the interval has changed.
+    fn index_again(&self, segment: &Segment, kind: Kind, index_interval: u64) -> io::Result<()> {
         let mut again = Segment::new(segment.base);
         let mut bytes = Vec::new();
         let scanned = self.scan(segment, |batch| {
-            let entries = again.push(&batch);
+            let entries = again.push(&batch, index_interval);
             match kind {
                 Kind::OffsetIndex => bytes.extend(entries.offset.iter().flatten()),
                 _ => bytes.extend(entries.time.iter().flatten()),
@@ -105,8 +108,8 @@ impl LogFiles<'_> {
             bytes.extend(again.index_time().iter().flatten());
         }
         let size = match kind {
-            Kind::OffsetIndex => super::index::OFFSET_ENTRY,
-            _ => super::index::TIME_ENTRY,
+            Kind::OffsetIndex => super::segment::OFFSET_ENTRY,
+            _ => super::segment::TIME_ENTRY,
         };
         let stored = segment.bytes(kind) as usize;
         while bytes.len() < stored {

@@ -8,7 +8,8 @@ use fencepost::partition::{AbortedIndex, AbortedTxn, ProducerStates, Snapshot};
 use fencepost::types::Offset;
 
 use super::files::{LogFiles, invalid, is_unusable, unless_full};
-use super::{Kind, StoredLog};
+use super::layout::Kind;
+use super::stored_log::StoredLog;
 use crate::findings::Finding;
 
 impl LogFiles<'_> {

@@ -9,7 +9,9 @@ use rustix::io::Errno;
 
 use super::damage::Damage;
 use super::files::LogFiles;
-use super::{Kind, Segment, StoredLog};
+use super::layout::Kind;
+use super::segment::Segment;
+use super::stored_log::StoredLog;
 use crate::disk::DiskFile;
 
 /// Bytes that are read at a time where only the headers of batches matter.

@@ -3,7 +3,8 @@
 use std::io;
 
 use super::files::LogFiles;
-use super::{EPOCHS, PARTITION_METADATA, StoredLog};
+use super::layout::{EPOCHS, PARTITION_METADATA};
+use super::stored_log::StoredLog;
 
 impl LogFiles<'_> {
     /// Writes those that have changed.

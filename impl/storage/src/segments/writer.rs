@@ -5,11 +5,14 @@ use std::sync::Arc;
 
 use fencepost::batch::RecordBatch;
 use fencepost::partition::{AbortedIndex, AbortedTxn};
-use fencepost::types::Offset;
+use fencepost::types::{Offset, Timestamp};
 
 use super::files::LogFiles;
-use super::{Kind, Segment, SegmentLimits};
+use super::layout::Kind;
+use super::limits::SegmentLimits;
+use super::segment::Segment;
 use crate::disk::DiskFile;
+use crate::random::Random;
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1 << 20;
@@ -77,18 +80,56 @@ impl<'a> SegmentWriter<'a> {
         }
     }
 
-    /// Whether the batch belongs into the next segment.
-    pub(super) fn is_full(&self, batch: &RecordBatch) -> bool {
+    /// Whether the batch needs a new segment, as in Kafka's `LogSegment.shouldRoll`.
+    pub(super) fn is_full(&self, batch: &RecordBatch, now: Timestamp) -> bool {
         let Some(segment) = self.segments.last() else {
             return true;
         };
         let bytes = segment.log_bytes + batch.bytes().len() as u64;
         let span = batch.last_offset().get() - segment.base.get();
-        let age = batch.header().max_timestamp.as_millis() - segment.first_timestamp;
+        let age = match segment.has_timestamps() {
+            true => batch
+                .header()
+                .max_timestamp
+                .as_millis()
+                .saturating_sub(segment.first_timestamp),
+            false => segment
+                .created
+                .map_or_else(|| segment.age(now), |it| now.millis_since(it)),
+        };
         segment.log_bytes > 0
             && (bytes > self.limits.bytes.min(i32::MAX as u64)
                 || span > i64::from(i32::MAX)
-                || (segment.first_timestamp >= 0 && age > self.limits.ms))
+                || segment.has_full_index(self.limits.index_bytes)
+                || age > self.limits.ms - self.jitter(segment))
+    }
+
+    /// Derived from the segment's identity, so that it survives restarts without being stored.
+    fn jitter(&self, segment: &Segment) -> i64 {
+        let bound = self.limits.jitter_ms.min(self.limits.ms);
+        if bound <= 0 {
+            return 0;
+        }
+        let at = self.files.at;
+        let parts = [
+            at.topic.as_u64_pair().1,
+            at.partition as u64,
+            segment.base.get() as u64,
+        ];
+        let hash = parts
+            .into_iter()
+            .fold(0, |hash, part| Random::new(hash ^ part).number());
+        (hash % bound as u64) as i64
+    }
+
+    /// Records the clock time of an append, for records without timestamps.
+    pub(super) fn appended_at(&mut self, now: Timestamp) {
+        // Recovery has no clock.
+        if now.as_millis() >= 0 {
+            let segment = self.last();
+            segment.created.get_or_insert(now);
+            segment.written(now.as_millis());
+        }
     }
 
     /// Closes the last segment and begins the next one.
@@ -114,7 +155,8 @@ impl<'a> SegmentWriter<'a> {
     }
 
     pub(super) fn push(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        let entries = self.last().push(batch);
+        let interval = self.limits.index_interval;
+        let entries = self.last().push(batch, interval);
         self.output(Kind::Log)?.push(batch.bytes())?;
         if let Some(entry) = entries.offset {
             self.output(Kind::OffsetIndex)?.push(&entry)?;
@@ -148,7 +190,7 @@ impl<'a> SegmentWriter<'a> {
                 let offset = flushed.bytes(kind);
                 let mut name = kind.name(flushed.base);
                 if self.is_swapping {
-                    name.push_str(super::SWAP);
+                    name.push_str(super::layout::SWAP);
                 }
                 Ok(output.insert(Output {
                     file: self.files.open_end(&name, offset)?,

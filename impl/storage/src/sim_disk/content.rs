@@ -1,6 +1,6 @@
 //! The bytes of one file: as a process sees them, and as a power cut may leave them.
 
-use super::random::Random;
+use crate::random::Random;
 
 /// A power cut tears writes between sectors, never inside one.
 pub(super) const SECTOR: usize = 512;

@@ -7,7 +7,7 @@
 mod content;
 mod file;
 mod names;
-mod random;
+
 #[cfg(test)]
 mod tests;
 
@@ -17,9 +17,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use content::{Content, SECTOR};
 use names::{Names, Node, parent};
-pub use random::Random;
 
 use crate::disk::{Disk, DiskFile, Lock};
+use crate::random::Random;
 
 /// A disk in memory. Clones are the same disk.
 #[derive(Clone)]

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencepost::batch::{ControlRecord, RecordBatch};
+use fencepost::batch::{Compression, ControlRecord, RecordBatch};
 use fencepost::partition::{AbortedTxn, ProducerState, ProducerStates, Snapshot};
 use fencepost::types::{Offset, ProducerId, TransactionResult};
 
 use super::support::COMPACTED;
+use crate::compression::tests::recompressed;
 use crate::{Entry, Metadata, PartitionId, RecoveredPartition};
 
 /// A log that is never written down and never forgets.
@@ -147,6 +148,7 @@ type Change = (Vec<u8>, Offset, Option<Vec<u8>>);
 
 /// What lies below `from` is deleted, and may be there yet.
 fn changes(batch: &RecordBatch, from: Offset) -> Vec<Change> {
+    let batch = recompressed(batch, Compression::None);
     let records = batch.records().unwrap().map(Result::unwrap);
     let records = records.filter(|it| it.offset >= from);
     let change = |it: fencepost::batch::Record<'_>| {

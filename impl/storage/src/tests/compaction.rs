@@ -1,13 +1,16 @@
 //! What compaction may not take away.
 
 use bytes::Bytes;
-use fencepost::batch::{BatchProducer, EndTxnMarker, NewBatch, NewRecord, RecordBatch};
+use fencepost::batch::{
+    BatchProducer, Compression, EndTxnMarker, NewBatch, NewRecord, RecordBatch,
+};
 use fencepost::types::{
     CoordinatorEpoch, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp,
     TransactionResult,
 };
 
-use super::support::{COMPACTED, compressed, open, read_all, records, small, write};
+use super::support::{COMPACTED, open, read_all, records, small, write};
+use crate::compression::tests::with_payload;
 use crate::segments::KEY_OVERHEAD;
 use crate::{Config, Entry, Fsync, Metadata, Options, PartitionId, SimDisk, Storage};
 
@@ -308,7 +311,7 @@ fn a_segment_without_records_does_not_keep_what_lies_behind_it_from_retention() 
 }
 
 #[test]
-fn a_deletion_stays_behind_a_compressed_batch_that_may_hold_its_key() {
+fn a_tombstone_stays_after_an_undecodable_batch_that_may_hold_its_key() {
     let batches = [
         record(0, "a", None),
         record(1, "b", Some("1")),
@@ -318,7 +321,7 @@ fn a_deletion_stays_behind_a_compressed_batch_that_may_hold_its_key() {
     ];
     assert_eq!(left(&batches), [3]);
     let mut packed = batches;
-    packed[1] = compressed(&packed[1]);
+    packed[1] = with_payload(&packed[1], Compression::Gzip, b"not gzip");
     assert_eq!(left(&packed), [1, 2, 3]);
     // It stays so where earlier rounds have passed the compressed batch.
     assert_eq!(left_after(&packed, 1, 4)[3], [1, 2, 3]);

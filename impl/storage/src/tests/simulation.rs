@@ -12,6 +12,7 @@ use super::account::{Accounts, account};
 use super::consumer::Consumer;
 use super::faults::{Fault, FaultyDisk};
 use super::support::{COMPACTED, TOPIC, at, create_topic, open, read_all, write};
+use crate::compression::tests::{CODECS, recompressed};
 use crate::segments::dir;
 use crate::{
     Background, Disk, Entry, Fsync, Journal, Metadata, OpenError, Options, PartitionId, Random,
@@ -93,7 +94,7 @@ impl Life {
     fn next_entry(&mut self, epoch: i32) -> Entry {
         match self.entries.len() {
             0 => return create_topic(2),
-            1 => return create_compacted(["0", "8"][self.random.below(2) as usize]),
+            1 => return create_compacted(&mut self.random),
             _ => {}
         }
         let random = &mut self.random;
@@ -312,11 +313,14 @@ impl Life {
     }
 }
 
-fn create_compacted(delete_retention_ms: &str) -> Entry {
+fn create_compacted(random: &mut Random) -> Entry {
+    let mut either = |values: [&'static str; 2]| values[random.below(2) as usize];
     let config = [
         ("cleanup.policy", "compact"),
         ("min.cleanable.dirty.ratio", "0.1"),
-        ("delete.retention.ms", delete_retention_ms),
+        ("delete.retention.ms", either(["0", "8"])),
+        ("max.compaction.lag.ms", either(["1", "1000000"])),
+        ("index.interval.bytes", either(["0", "4096"])),
         ("segment.bytes", "1500"),
     ];
     Entry::Metadata(Metadata::TopicCreated {
@@ -347,10 +351,17 @@ fn next_batch(
     } else {
         let sequence = state.and_then(|it| it.last_sequence());
         let size = [1, 50, 300, 1500][random.below(4) as usize];
-        let value = Bytes::from(vec![random.below(256) as u8; size]);
-        let value = random.chance(85).then_some(value);
-        let key = Bytes::from(vec![b'a' + random.below(5) as u8]);
-        let record = NewRecord::new(timestamp, Some(key), value);
+        let records = (0..=random.below(3)).map(|_| {
+            // Half of a value is incompressible, so that compressed batches also span sectors.
+            let mut value: Vec<u8> = (0..size / 2).map(|_| random.number() as u8).collect();
+            value.resize(size, b'.');
+            let key = Bytes::from(vec![b'a' + random.below(5) as u8]);
+            NewRecord::new(
+                timestamp,
+                Some(key),
+                random.chance(85).then(|| value.into()),
+            )
+        });
         let producer = BatchProducer {
             producer_id: id,
             producer_epoch,
@@ -363,12 +374,16 @@ fn next_batch(
             producer: (id.get() < 3).then_some(producer),
             is_transactional: id.get() < 2,
             is_control: false,
-            records: vec![record; 1 + random.below(3) as usize],
+            records: records.collect(),
         }
     };
     batch.base_offset = Offset::new(end);
     batch.leader_epoch = Some(LeaderEpoch::new(epoch));
-    batch.write().unwrap()
+    let written = batch.write().unwrap();
+    match CODECS.get(random.below(8) as usize) {
+        Some(codec) if !batch.is_control => recompressed(&written, *codec),
+        Some(_) | None => written,
+    }
 }
 
 #[test]
@@ -401,6 +416,7 @@ fn a_deleted_topic_leaves_nothing() {
     life.run(20).unwrap();
     let disk = life.disk.disk.clone();
     disk.kill();
+    disk.mend();
     let (mut storage, _) = open(&life.disk, life.options).unwrap();
     let now = Timestamp::from_millis(0);
     storage.background.checkpoint(now).unwrap();

@@ -105,14 +105,3 @@ pub(super) fn write(storage: &mut Storage) -> std::io::Result<Position> {
     let groups: Vec<_> = storage.journal.take_group().into_iter().collect();
     storage.writer.write(&groups)
 }
-
-/// The batch as if a client had compressed it. Storage opens none, so what its records are does not matter.
-pub(super) fn compressed(batch: &RecordBatch) -> RecordBatch {
-    const CRC: std::ops::Range<usize> = 17..21;
-    const ATTRIBUTES: usize = 22;
-    let mut bytes = batch.bytes().to_vec();
-    bytes[ATTRIBUTES] |= 1;
-    let crc = crc32c::crc32c(&bytes[CRC.end..]);
-    bytes[CRC].copy_from_slice(&crc.to_be_bytes());
-    RecordBatch::parse(bytes.into()).unwrap()
-}

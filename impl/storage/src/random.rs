@@ -1,4 +1,4 @@
-//! Every choice of a simulation comes from here, and so from its seed.
+//! The seeded generator behind simulations and segment jitter.
 
 /// A small generator (splitmix64): the same numbers on every machine and in every release.
 #[derive(Clone, Debug)]

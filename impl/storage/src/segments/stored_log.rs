@@ -1,0 +1,95 @@
+//! The checkpointed state of one partition's files.
+
+use fencepost::types::{LeaderEpoch, Offset, Timestamp};
+
+use super::layout::{EPOCHS, Kind, PARTITION_METADATA};
+use super::segment::Segment;
+
+/// What counts of one partition's files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct StoredLog {
+    /// What lies below is deleted, although the first segment may still hold some of it.
+    pub(crate) start: Offset,
+    /// The offset after the last record, whether it is still there or not.
+    pub(crate) end: Offset,
+    /// In order; the last one is written to.
+    pub(crate) segments: Vec<Segment>,
+    /// Where each leadership began.
+    pub(crate) epochs: Vec<(LeaderEpoch, Offset)>,
+    /// The offset of the snapshot that holds the producers at the end; none where there are none.
+    pub(crate) snapshot: Option<Offset>,
+    /// Below it each key has one record.
+    pub(crate) compacted_to: Offset,
+}
+
+impl Default for StoredLog {
+    fn default() -> Self {
+        Self {
+            start: Offset::ZERO,
+            end: Offset::ZERO,
+            segments: Vec::new(),
+            epochs: Vec::new(),
+            snapshot: None,
+            compacted_to: Offset::ZERO,
+        }
+    }
+}
+
+impl StoredLog {
+    /// Forgets segments that lie wholly below `to`.
+    pub(crate) fn delete_below(&mut self, to: Offset) {
+        self.start = self.start.max(to);
+        self.end = self.end.max(to);
+        self.segments.retain(|segment| segment.end > to);
+    }
+
+    /// Where the log may begin if segments are deleted that are too old, and those that it has too many of. The last one may
+    /// go too: the log is then empty, and goes on where it was.
+    pub(crate) fn expired(
+        &self,
+        now: Timestamp,
+        retention_ms: Option<i64>,
+        retention_bytes: Option<u64>,
+    ) -> Option<Offset> {
+        let mut bytes: u64 = self.segments.iter().map(|it| it.log_bytes).sum();
+        let mut start = self.start;
+        for (number, segment) in self.segments.iter().enumerate() {
+            bytes -= segment.log_bytes;
+            // It is no younger than what lies behind it.
+            let time = self.segments[number..].iter().find_map(Segment::latest);
+            let age = time.map(|time| now.millis_since(time));
+            let is_old = age
+                .zip(retention_ms)
+                .is_some_and(|(age, limit)| age > limit);
+            let is_too_much = retention_bytes.is_some_and(|limit| bytes >= limit);
+            if !is_old && !is_too_much {
+                break;
+            }
+            start = start.max(segment.end);
+        }
+        (start > self.start).then_some(start)
+    }
+
+    /// The names of all files that count.
+    pub(crate) fn names(&self) -> Vec<String> {
+        let mut names = vec![EPOCHS.to_string(), PARTITION_METADATA.to_string()];
+        for segment in &self.segments {
+            names.push(Kind::Snapshot.name(segment.base));
+            names.extend(Kind::OF_SEGMENT.map(|kind| kind.name(segment.base)));
+        }
+        names.extend(self.snapshot.map(|at| Kind::Snapshot.name(at)));
+        names
+    }
+
+    /// The log without any of its records. It goes on where it was.
+    pub(crate) fn emptied(&self) -> Self {
+        Self {
+            start: self.end,
+            end: self.end,
+            segments: Vec::new(),
+            epochs: self.epochs.clone(),
+            snapshot: None,
+            compacted_to: self.compacted_to,
+        }
+    }
+}

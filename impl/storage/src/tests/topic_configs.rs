@@ -1,0 +1,176 @@
+//! The topic configs for rolling, indexing, compaction and flushing take effect.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fencepost::types::Offset;
+
+use super::support::at;
+use super::topic::{Topic, batch, config};
+use crate::{Fsync, Metadata};
+
+const COMPACT: (&str, &str) = ("cleanup.policy", "compact");
+
+/// A checkpointed topic with one batch per millisecond.
+fn filled(pairs: &[(&str, &str)], batches: i64) -> Topic {
+    let mut topic = Topic::new(Fsync::Group, pairs);
+    (0..batches).for_each(|time| topic.append(batch(time, "a=1")));
+    topic.checkpoint(batches);
+    topic
+}
+
+#[test]
+fn max_compaction_lag_rolls_and_compacts_an_idle_log() {
+    // A record's age counts from its append if its timestamp is missing or in the future.
+    for timestamp in [1000, -1, 9000] {
+        let pairs = [
+            COMPACT,
+            ("max.compaction.lag.ms", "100"),
+            ("min.cleanable.dirty.ratio", "1"),
+        ];
+        let mut topic = Topic::new(Fsync::Group, &pairs);
+        topic.append(batch(timestamp, "a=1 b=1 a"));
+        topic.checkpoint(1000);
+        assert_eq!(topic.compact(1100), "a=1 b=1 a");
+        assert_eq!(topic.compact(1101), "b=1 a");
+        topic.restart();
+        assert_eq!(topic.compact(2000), "b=1 a");
+        topic.append(batch(2000, "b=2"));
+        assert_eq!(topic.compact(2000), "b=1 a b=2");
+        assert_eq!(topic.compact(2101), "a b=2");
+    }
+}
+
+#[test]
+fn the_last_batch_of_a_rolled_log_keeps_its_header() {
+    let mut topic = Topic::new(Fsync::Group, &[COMPACT, ("max.compaction.lag.ms", "1")]);
+    let tombstone = batch(0, "a");
+    topic.append(
+        tombstone
+            .with_delete_horizon(tombstone.header().max_timestamp)
+            .unwrap(),
+    );
+    assert_eq!(topic.compact(10), "");
+    assert_eq!(topic.batches().len(), 1);
+}
+
+#[test]
+fn the_dirty_ratio_must_be_exceeded() {
+    for (ratio, expected) in [("0.5", "a=1 a=1 a=2"), ("0.499", "a=1 a=2")] {
+        let mut topic = filled(
+            &[
+                COMPACT,
+                ("internal.segment.bytes", "1"),
+                ("min.cleanable.dirty.ratio", ratio),
+            ],
+            2,
+        );
+        topic.compact(5);
+        topic.append(batch(5, "a=2"));
+        assert_eq!(topic.compact(5), expected);
+    }
+}
+
+#[test]
+fn records_without_timestamps_roll_by_the_clock() {
+    let mut topic = Topic::new(Fsync::Group, &[("segment.ms", "100")]);
+    for (now, segments) in [(1000, 1), (1060, 1), (1100, 1), (1101, 2)] {
+        topic.append(batch(-1, "a=1"));
+        topic.checkpoint(now);
+        assert_eq!(topic.file_sizes(".log").len(), segments, "at {now}");
+    }
+    topic.restart();
+    topic.append(batch(-1, "a=2"));
+    topic.checkpoint(1202);
+    assert_eq!(topic.file_sizes(".log").len(), 3);
+    topic.configure(&[COMPACT, ("segment.ms", "100")]);
+    assert_eq!(topic.compact(1303), "a=2");
+}
+
+#[test]
+fn jitter_shortens_each_segment_by_less_than_its_bound() {
+    let batches_per_segment = |jitter| -> BTreeSet<u64> {
+        let mut sizes =
+            filled(&[("segment.ms", "9"), ("segment.jitter.ms", jitter)], 300).file_sizes(".log");
+        sizes.pop();
+        sizes
+            .iter()
+            .map(|it| it / batch(0, "a=1").bytes().len() as u64)
+            .collect()
+    };
+    assert_eq!(batches_per_segment("0"), [10].into());
+    assert_eq!(batches_per_segment("3"), [8, 9, 10].into());
+}
+
+#[test]
+fn the_index_interval_may_change_within_a_segment() {
+    let mut topic = filled(&[("index.interval.bytes", "0")], 10);
+    assert_eq!(topic.file_sizes(".index"), [9 * 8]);
+    topic.configure(&[]);
+    topic.end = Offset::new(5);
+    topic.change(Metadata::Truncated {
+        at: at(0),
+        to: topic.end,
+    });
+    topic.configure(&[("index.interval.bytes", "100")]);
+    (5..9).for_each(|time| topic.append(batch(time, "b=1")));
+    topic.checkpoint(10);
+    assert_eq!(topic.file_sizes(".index"), [(4 + 2) * 8]);
+    assert_eq!(topic.file_sizes(".timeindex"), [(4 + 2) * 12]);
+    assert_eq!(topic.batches().len(), 9);
+}
+
+#[test]
+fn a_full_index_rolls_the_segment() {
+    let topic = filled(
+        &[("index.interval.bytes", "0"), ("segment.index.bytes", "48")],
+        12,
+    );
+    assert_eq!(topic.file_sizes(".timeindex"), [36; 3]);
+}
+
+#[test]
+fn flush_messages_fsyncs_before_the_acknowledgement() {
+    let fsyncs = |topic: &mut Topic| {
+        ["a=1 a=2", "a=3", "a=4"].map(|records| {
+            let before = topic.storage.writer.flushes();
+            topic.append(batch(0, records));
+            topic.storage.writer.flushes() - before
+        })
+    };
+    let mut topic = Topic::new(Fsync::Never, &[]);
+    assert_eq!(fsyncs(&mut topic), [0, 0, 0]);
+    topic.storage.writer.flush().unwrap();
+    topic.defaults = config(&[("flush.messages", "1")]);
+    topic.restart();
+    assert_eq!(fsyncs(&mut topic), [1, 1, 1]);
+    topic.configure(&[("flush.messages", "3")]);
+    assert_eq!(fsyncs(&mut topic), [0, 1, 0]);
+    topic.configure(&[("flush.messages", "100"), ("flush.ms", "0")]);
+    assert_eq!(fsyncs(&mut topic), [1, 1, 1]);
+    topic.restart();
+    assert_eq!(topic.batches().len(), 12);
+}
+
+#[test]
+fn flush_ms_counts_from_the_oldest_unflushed_batch() {
+    let mut topic = Topic::new(Fsync::Never, &[("flush.ms", "100")]);
+    let before = topic.storage.writer.flushes();
+    for (now, appends, fsyncs) in [
+        (500, true, 0),
+        (599, true, 0),
+        (600, false, 1),
+        (900, true, 1),
+        (1000, false, 2),
+    ] {
+        if appends {
+            topic.append(batch(0, "a=1"));
+        }
+        topic
+            .storage
+            .writer
+            .flush_if_due(Duration::from_millis(now))
+            .unwrap();
+        assert_eq!(topic.storage.writer.flushes() - before, fsyncs, "at {now}");
+    }
+}
