@@ -12,6 +12,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 use crate::protocol::Head;
+use crate::protocol::limits::MAX_RESPONSE_BYTES;
 use crate::protocol::rejection::RequestError;
 use crate::state::checks::Writes;
 use crate::state::fetches::Fetch;
@@ -157,7 +158,7 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn respond(self, response: &impl Encodable) -> Handled {
-        encode(self.version(), response).map(Response::Ready)
+        encode_limited(self.version(), response).map(Response::Ready)
     }
 
     /// Responds when all operations are complete.
@@ -166,7 +167,7 @@ impl RequestContext<'_> {
         build: impl FnOnce(Vec<Outcome>) -> R + Send + 'static,
     ) -> Handled {
         let version = self.version();
-        self.respond_encoded(move |outcomes| encode(version, &build(outcomes)).map(Some))
+        self.respond_encoded(move |outcomes| encode_limited(version, &build(outcomes)).map(Some))
     }
 
     /// Responds when the request's only operation is complete.
@@ -188,13 +189,27 @@ impl RequestContext<'_> {
     }
 }
 
+fn encode_limited(version: i16, response: &impl Encodable) -> Result<Bytes, RequestError> {
+    encode_within(MAX_RESPONSE_BYTES, version, response)
+}
+
 pub(super) fn encode(version: i16, response: &impl Encodable) -> Result<Bytes, RequestError> {
-    // Growing the buffer would copy the records of a fetch several times.
-    let encoded = response.compute_size(version).and_then(|size| {
-        let mut out = BytesMut::with_capacity(size);
-        response.encode(&mut out, version).map(|()| out.freeze())
-    });
-    encoded.map_err(|error| RequestError::Unencodable(error.to_string()))
+    encode_within(usize::MAX, version, response)
+}
+
+fn encode_within(
+    limit: usize,
+    version: i16,
+    response: &impl Encodable,
+) -> Result<Bytes, RequestError> {
+    let unencodable = |error| RequestError::Unencodable(format!("{error}"));
+    let size = response.compute_size(version).map_err(unencodable)?;
+    if size > limit {
+        return Err(RequestError::Limit(limit, "bytes in its response"));
+    }
+    let mut out = BytesMut::with_capacity(size);
+    response.encode(&mut out, version).map_err(unencodable)?;
+    Ok(out.freeze())
 }
 
 /// Rejects a request that repeats a resource too often. Its response then stays proportional to the broker's state.

@@ -1,6 +1,6 @@
 //! What a running broker counts, as Prometheus reads it. Nothing is counted where nobody has asked for it.
 
-mod answers;
+mod error_codes;
 mod http;
 mod labels;
 mod process;
@@ -27,6 +27,7 @@ use prometheus_client::registry::{Metric, Registry};
 
 use labels::{Failed, Partition, Request, State};
 
+pub(crate) use error_codes::error_codes;
 pub(crate) use http::serve;
 pub(crate) use snapshot::Measured;
 
@@ -217,7 +218,7 @@ impl Metrics {
             .observe(took.as_secs_f64());
         let Some(frame) = frame else { return };
         self.bytes_out.inc_by(frame.len() as u64);
-        for code in answers::codes(key, version, frame) {
+        for code in error_codes(key, version, frame) {
             self.errors.get_or_create(&Failed(key, code)).inc();
         }
     }

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use kafka_protocol::messages::ApiKey::{self, *};
 
 use super::lengths::{self, Shape};
+use super::limits::Size;
 use super::rejection::RequestError;
 use super::schemas::*;
 
@@ -83,9 +84,8 @@ impl Api {
     }
 
     /// Checks a request body before it is decoded. As in Kafka, trailing bytes are ignored; librdkafka sends some.
-    pub(crate) fn check(&self, version: i16, body: &[u8]) -> Result<(), RequestError> {
-        lengths::parts(self.schema, version, body)?;
-        Ok(())
+    pub(crate) fn check(&self, version: i16, body: &[u8]) -> Result<Size, RequestError> {
+        lengths::check_request(self.key, self.schema, version, body)
     }
 
     /// Whether a response may reveal uncommitted state. The others bypass the commit gate.

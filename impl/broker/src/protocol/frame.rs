@@ -1,4 +1,4 @@
-//! What stands before a request's body and before an answer's.
+//! Request and response headers.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::ApiKey;
@@ -9,29 +9,29 @@ use super::{Reader, WireError, malformed};
 /// A request's header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Head {
-    /// Which request it is.
+    /// The API key.
     pub api_key: i16,
-    /// Its version.
+    /// The API version.
     pub version: i16,
-    /// The number by which the client knows the answer.
+    /// Matches the response to the request.
     pub correlation_id: i32,
-    /// What the client calls itself.
+    /// The `client.id` of the sender.
     pub client_id: String,
-    flexible_answer: bool,
+    flexible_response: bool,
 }
 
 /// Splits a frame into header and body.
 ///
 /// # Errors
-/// A frame that ends inside its header, a client id that is no text, an API that Kafka does not have.
+/// A truncated header, a client ID that is not UTF-8, or an unknown API key.
 pub fn split(frame: Bytes) -> Result<(Head, Bytes), WireError> {
     let mut reader = Reader::new(frame);
     let (api_key, version) = (reader.i16()?, reader.i16()?);
     let correlation_id = reader.i32()?;
-    let api = ApiKey::try_from(api_key).map_err(|()| malformed("no such API"))?;
+    let api = ApiKey::try_from(api_key).map_err(|()| malformed("unknown API key"))?;
     let client_id = match usize::try_from(reader.i16()?) {
         Ok(length) => String::from_utf8(reader.take(length)?.to_vec())
-            .map_err(|_| malformed("client id is no text"))?,
+            .map_err(|_| malformed("the client ID is not valid UTF-8"))?,
         Err(_) => String::new(),
     };
     let mut body = reader.rest();
@@ -44,24 +44,24 @@ pub fn split(frame: Bytes) -> Result<(Head, Bytes), WireError> {
         version,
         correlation_id,
         client_id,
-        flexible_answer: api.response_header_version(version) >= 1,
+        flexible_response: api.response_header_version(version) >= 1,
     };
     Ok((head, body))
 }
 
 impl Head {
-    /// The answer's frame.
+    /// Frames a response body.
     ///
     /// # Errors
-    /// A body of 2 GiB: no frame can say its length.
+    /// The body has 2 GiB or more.
     pub fn frame(&self, body: &[u8]) -> Result<Bytes, WireError> {
-        let length = 4 + usize::from(self.flexible_answer) + body.len();
+        let length = 4 + usize::from(self.flexible_response) + body.len();
         let length = i32::try_from(length)
-            .map_err(|_| WireError::Unencodable("an answer of 2 GiB".to_owned()))?;
+            .map_err(|_| WireError::Unencodable("a response of 2 GiB".to_owned()))?;
         let mut out = BytesMut::with_capacity(body.len() + 9);
         out.put_i32(length);
         out.put_i32(self.correlation_id);
-        if self.flexible_answer {
+        if self.flexible_response {
             out.put_u8(0);
         }
         out.put_slice(body);

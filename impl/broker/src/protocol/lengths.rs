@@ -1,9 +1,14 @@
-//! Lengths are checked before anything is decoded: the protocol crate allocates an array from the
-//! count that stands on the wire, so six hostile bytes would end the process.
+//! Validates the lengths in a message before it is decoded. The codec crate allocates each array from its count on the wire, so six
+//! invalid bytes could abort the process.
+
+use kafka_protocol::messages::ApiKey;
 
 use super::error::WireError;
+use super::limits::Size;
+use super::reader::unsigned_varint;
+use super::rejection::RequestError;
 
-/// What stands at one place of a message.
+/// The type of a field.
 #[derive(Clone, Copy, Debug)]
 pub enum Kind {
     /// A number or flag of this many bytes.
@@ -19,7 +24,7 @@ pub enum Kind {
     Values(usize),
     /// An array of bare strings.
     Texts,
-    /// A tagged field that may stand among those which end a structure of a flexible version.
+    /// A tagged field, which may appear at the end of a structure in a flexible version.
     Tagged(u32, &'static Kind),
     /// A structure inside a tagged field.
     Struct(&'static [Field]),
@@ -89,12 +94,7 @@ pub struct Parts {
 /// # Errors
 /// As [`check`].
 pub fn parts(shape: &Shape, version: i16, bytes: &[u8]) -> Result<Parts, WireError> {
-    let mut walk = Walk {
-        bytes,
-        at: 0,
-        version,
-        flexible: version >= shape.flexible_from,
-    };
+    let mut walk = Walk::new(bytes, version, version >= shape.flexible_from, None);
     walk.fields(shape.fields)?;
     let fields = walk.at;
     if walk.flexible {
@@ -111,14 +111,24 @@ pub fn parts(shape: &Shape, version: i16, bytes: &[u8]) -> Result<Parts, WireErr
 /// # Errors
 /// [`WireError::Malformed`] where they do not fit.
 pub fn skip_tagged_fields(bytes: &[u8]) -> Result<usize, WireError> {
-    let mut walk = Walk {
-        bytes,
-        at: 0,
-        version: 0,
-        flexible: true,
-    };
+    // The limit on tagged fields is the same for every API.
+    let mut walk = Walk::new(bytes, 0, true, Some(ApiKey::ApiVersions));
     walk.tags(&[])?;
     Ok(walk.at)
+}
+
+/// As [`parts`], for a request. The walk stops at the first size limit that the request exceeds.
+pub(super) fn check_request(
+    api: ApiKey,
+    shape: &Shape,
+    version: i16,
+    bytes: &[u8],
+) -> Result<Size, RequestError> {
+    let mut walk = Walk::new(bytes, version, version >= shape.flexible_from, Some(api));
+    let walked = walk.structure(shape.fields);
+    walk.size.check(api)?;
+    walked?;
+    Ok(walk.size)
 }
 
 struct Walk<'a> {
@@ -126,11 +136,33 @@ struct Walk<'a> {
     at: usize,
     version: i16,
     flexible: bool,
+    /// The API whose size limits apply.
+    limited: Option<ApiKey>,
+    size: Size,
+    depth: usize,
+    /// The bytes of the strings so far in the enclosing structures.
+    qualifier_bytes: usize,
 }
 
-impl Walk<'_> {
+impl<'a> Walk<'a> {
+    fn new(bytes: &'a [u8], version: i16, flexible: bool, limited: Option<ApiKey>) -> Self {
+        Self {
+            bytes,
+            at: 0,
+            version,
+            flexible,
+            limited,
+            size: Size::default(),
+            depth: 0,
+            qualifier_bytes: 0,
+        }
+    }
+
     fn structure(&mut self, fields: &[Field]) -> Result<(), WireError> {
+        let outer = (self.depth, self.qualifier_bytes);
+        self.depth += 1;
         self.fields(fields)?;
+        (self.depth, self.qualifier_bytes) = outer;
         if self.flexible {
             self.tags(fields)
         } else {
@@ -151,8 +183,8 @@ impl Walk<'_> {
         match kind {
             Kind::Fixed(size) => self.skip(size),
             Kind::Text => {
-                let length = self.length(2)?;
-                self.skip(length)
+                self.qualifier_bytes += self.text()?;
+                Ok(())
             }
             Kind::Blob => {
                 let length = self.length(4)?;
@@ -170,7 +202,7 @@ impl Walk<'_> {
             }
             Kind::Texts => {
                 for _ in 0..self.count()? {
-                    self.value(Kind::Text)?;
+                    self.text()?;
                 }
                 Ok(())
             }
@@ -179,12 +211,36 @@ impl Walk<'_> {
         }
     }
 
-    /// A count of elements: each takes at least one byte, so more than what is left is a lie.
+    /// Skips a string and returns its length.
+    fn text(&mut self) -> Result<usize, WireError> {
+        let length = self.length(2)?;
+        self.skip(length)?;
+        self.size.longest_string = self.size.longest_string.max(length);
+        self.size.expanded_bytes = self.size.expanded_bytes.saturating_add(length);
+        Ok(length)
+    }
+
+    fn check_limits(&self) -> Result<(), WireError> {
+        match self
+            .limited
+            .is_some_and(|api| self.size.check(api).is_err())
+        {
+            true => Err(self.malformed("size limit exceeded")),
+            false => Ok(()),
+        }
+    }
+
+    /// An element count. Each element takes at least one byte.
     fn count(&mut self) -> Result<usize, WireError> {
         let count = self.length(4)?;
         if count > self.bytes.len() - self.at {
-            return Err(self.refuse("more elements than bytes"));
+            return Err(self.malformed("more elements than bytes"));
         }
+        self.size.elements += count;
+        self.size.resources += if self.depth == 1 { count } else { 0 };
+        let expanded = count.saturating_mul(self.qualifier_bytes);
+        self.size.expanded_bytes = self.size.expanded_bytes.saturating_add(expanded);
+        self.check_limits()?;
         Ok(count)
     }
 
@@ -209,12 +265,14 @@ impl Walk<'_> {
         };
         match signed {
             -1 => Ok(0),
-            length => usize::try_from(length).map_err(|_| self.refuse("negative length")),
+            length => usize::try_from(length).map_err(|_| self.malformed("negative length")),
         }
     }
 
     fn tags(&mut self, fields: &[Field]) -> Result<(), WireError> {
         for _ in 0..self.varint()? {
+            self.size.tagged_fields += 1;
+            self.check_limits()?;
             let tag = self.varint()?;
             let size = self.varint()? as usize;
             let start = self.at;
@@ -228,7 +286,7 @@ impl Walk<'_> {
                 self.at = start;
                 self.value(kind)?;
                 if self.at != end {
-                    return Err(self.refuse("tagged field of another size"));
+                    return Err(self.malformed("tagged field of another size"));
                 }
             }
         }
@@ -236,30 +294,21 @@ impl Walk<'_> {
     }
 
     fn varint(&mut self) -> Result<u32, WireError> {
-        let mut value = 0_u32;
-        for shift in [0, 7, 14, 21, 28] {
-            let byte = *self
-                .bytes
-                .get(self.at)
-                .ok_or_else(|| self.refuse("ends in a varint"))?;
-            self.at += 1;
-            value |= u32::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
-        }
-        Err(self.refuse("varint over five bytes"))
+        let (value, length) =
+            unsigned_varint(&self.bytes[self.at..]).map_err(|cause| self.malformed(cause))?;
+        self.at += length;
+        Ok(value)
     }
 
     fn skip(&mut self, size: usize) -> Result<(), WireError> {
         if size > self.bytes.len() - self.at {
-            return Err(self.refuse("ends too early"));
+            return Err(self.malformed("ends too early"));
         }
         self.at += size;
         Ok(())
     }
 
-    fn refuse(&self, what: &str) -> WireError {
+    fn malformed(&self, what: &str) -> WireError {
         malformed_at(what, self.at)
     }
 }

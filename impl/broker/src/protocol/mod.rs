@@ -5,6 +5,7 @@ pub mod compression;
 mod error;
 mod frame;
 pub mod lengths;
+pub(crate) mod limits;
 pub mod markers;
 pub mod producer;
 mod reader;

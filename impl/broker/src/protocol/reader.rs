@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::error::WireError;
 
-/// An answer that breaks the format, in words.
+/// The error for a message that violates its format.
 pub fn malformed(what: &str) -> WireError {
     WireError::Malformed(what.to_owned())
 }
@@ -28,7 +28,7 @@ impl Reader {
     /// The next `size` bytes.
     pub fn take(&mut self, size: usize) -> Result<Bytes, WireError> {
         if size > self.rest.len() {
-            return Err(malformed("batch ends too early"));
+            return Err(malformed("ends too early"));
         }
         Ok(self.rest.split_to(size))
     }
@@ -74,15 +74,9 @@ impl Reader {
 
     /// An unsigned varint, as flexible messages have them.
     pub fn unsigned_varint(&mut self) -> Result<u32, WireError> {
-        let mut value = 0_u32;
-        for shift in [0, 7, 14, 21, 28] {
-            let [byte] = self.array()?;
-            value |= u32::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
-        }
-        Err(malformed("varint over five bytes"))
+        let (value, length) = unsigned_varint(&self.rest).map_err(malformed)?;
+        self.take(length)?;
+        Ok(value)
     }
 
     /// Bytes after a varint length; none where the length is negative.
@@ -93,4 +87,17 @@ impl Reader {
             Err(_) => Ok(None),
         }
     }
+}
+
+/// The unsigned varint at the start of `bytes`, and its length.
+pub(super) fn unsigned_varint(bytes: &[u8]) -> Result<(u32, usize), &'static str> {
+    let mut value = 0;
+    for index in 0..5 {
+        let byte = bytes.get(index).ok_or("ends in a varint")?;
+        value |= u32::from(byte & 0x7f) << (7 * index);
+        if byte & 0x80 == 0 {
+            return Ok((value, index + 1));
+        }
+    }
+    Err("varint over five bytes")
 }

@@ -341,7 +341,8 @@ pub static CONSUMER_GROUP_HEARTBEAT: Shape = shape(
         TEXT,
         INT32,
         Field::always(Texts),
-        Field::since(1, Text),
+        // The regex has a limit of its own, and does not qualify the partitions after it.
+        Field::since(1, Blob),
         TEXT,
         Field::always(Array(&[Field::always(Fixed(16)), Field::always(Values(4))])),
     ],

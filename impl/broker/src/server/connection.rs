@@ -25,6 +25,8 @@ use super::message::Message;
 use super::unsent::Response;
 use crate::metrics::Metrics;
 use crate::node::ConnectionId;
+use crate::protocol::apis::Api;
+use crate::protocol::split;
 
 /// The most pipelined requests of a connection.
 const AHEAD: u32 = 16;
@@ -250,7 +252,22 @@ async fn read_body(
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
-    Ok((frame.freeze(), memory.keep()))
+    let frame = frame.freeze();
+    if length > STEP
+        && let Some(bytes) = decoded_bytes(&frame)
+    {
+        memory.grow(bytes).await;
+    }
+    Ok((frame, memory.keep()))
+}
+
+/// A request can wait in decoded form, which may be much larger than its frame. `None` if the node will reject it.
+fn decoded_bytes(frame: &Bytes) -> Option<usize> {
+    let (head, body) = split(frame.clone()).ok()?;
+    let size = Api::find(head.api_key, head.version)?
+        .check(head.version, &body)
+        .ok()?;
+    Some(size.decoded_bytes())
 }
 
 /// The half that writes responses.

@@ -1,19 +1,17 @@
-//! Memory for requests, shared by all connections.
+//! `queued.max.request.bytes`: memory for requests, shared by all connections.
 
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// It is counted in these units.
+/// Bytes per semaphore permit.
 const UNIT: usize = 1024;
 
-/// Memory for requests that have been read and not been answered. It is taken as bytes arrive: whoever announces much and
-/// sends little holds little.
+/// Memory for requests without a response. It is acquired as bytes arrive, so announcing a large request reserves nothing.
 #[derive(Clone, Debug)]
 pub(super) struct Memory {
     shared: Arc<Semaphore>,
-    /// For one request at a time beyond that. When all is held by requests that are half read, one of them can still be
-    /// read to its end.
+    /// Lets one request exceed the limit, or partly read requests could deadlock.
     last: Arc<Semaphore>,
 }
 
@@ -25,7 +23,7 @@ impl Memory {
         }
     }
 
-    /// Waits for memory for the first bytes of a request.
+    /// Acquires memory for the first bytes of a request.
     pub(super) async fn begin(&self, bytes: usize) -> Share<'_> {
         let acquired = tokio::select! {
             biased;
@@ -43,7 +41,7 @@ impl Memory {
     }
 }
 
-/// What one request has taken.
+/// The memory of one request.
 #[derive(Debug)]
 pub(super) struct Share<'a> {
     memory: &'a Memory,
@@ -52,7 +50,7 @@ pub(super) struct Share<'a> {
 }
 
 impl Share<'_> {
-    /// Waits for memory for more of its bytes.
+    /// Acquires more.
     pub(super) async fn grow(&mut self, bytes: usize) {
         if self.is_last {
             return;
@@ -65,7 +63,7 @@ impl Share<'_> {
         }
     }
 
-    /// Given back when it is dropped.
+    /// The memory is released when the permit is dropped.
     pub(super) fn keep(self) -> OwnedSemaphorePermit {
         self.held
     }

@@ -1,4 +1,4 @@
-//! What the process is told from outside.
+//! Shutdown signals.
 
 use std::io;
 use std::process;
@@ -6,18 +6,18 @@ use std::process;
 use tokio::signal;
 use tracing::{info, warn};
 
-/// The signals that end a process, with the numbers that its exit code is made of.
+/// The signals that stop the broker.
 #[cfg(unix)]
 pub(super) struct Signals {
     terminate: signal::unix::Signal,
     interrupt: signal::unix::Signal,
-    /// None where the process was started so that it outlives its terminal.
+    /// `None` under `nohup`.
     hangup: Option<signal::unix::Signal>,
 }
 
 #[cfg(unix)]
 impl Signals {
-    /// Takes them from here on.
+    /// Installs the handlers.
     pub(super) fn listen() -> io::Result<Self> {
         use signal::unix::SignalKind;
         Ok(Self {
@@ -45,14 +45,13 @@ impl Signals {
     }
 }
 
-/// Whether the process was told to ignore it, as `nohup` does: whoever takes it then would undo that. Only Linux says so;
-/// elsewhere the signal is left as it is.
+/// Whether SIGHUP is ignored, which a handler would undo. Only Linux reports it; elsewhere the signal is left alone.
 #[cfg(unix)]
 fn ignores_hangup() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|it| it.strip_prefix("SigIgn:"));
     let ignored = ignored.and_then(|it| u64::from_str_radix(it.trim(), 16).ok());
-    // Signals are counted from 1, and this is the first.
+    // SIGHUP is signal 1, the lowest bit.
     ignored.is_none_or(|it| it & 1 != 0)
 }
 
@@ -62,13 +61,11 @@ pub(super) struct Signals;
 
 #[cfg(not(unix))]
 impl Signals {
-    /// Takes it from here on.
     pub(super) fn listen() -> io::Result<Self> {
         Ok(Self)
     }
 
     async fn next(&mut self) -> (&'static str, i32) {
-        // Where it cannot be waited for, nobody can say it.
         if signal::ctrl_c().await.is_err() {
             std::future::pending::<()>().await;
         }
@@ -76,7 +73,7 @@ impl Signals {
     }
 }
 
-/// Stops in good order at the first one, and at once at the second.
+/// Shuts down cleanly at the first signal, and exits at the second.
 pub(super) async fn obey(mut signals: Signals, stop: impl Fn()) {
     let (name, _) = signals.next().await;
     info!("{name}: stopping; a second signal ends the process at once");

@@ -4,6 +4,8 @@ use fencepost::types::MemberId;
 use fencepost_storage::Random;
 use uuid::Uuid;
 
+use crate::protocol::limits::MAX_STRING_BYTES;
+
 /// Generates topic IDs, member IDs and fetch session IDs.
 #[derive(Debug)]
 pub(crate) struct IdGenerator(Random);
@@ -23,7 +25,9 @@ impl IdGenerator {
         uuid::Builder::from_random_bytes(bytes).into_uuid()
     }
 
+    /// The client ID is truncated so that the result fits in a Kafka string.
     pub(crate) fn member_id(&mut self, client_id: &str) -> MemberId {
+        let client_id = &client_id[..client_id.floor_char_boundary(MAX_STRING_BYTES - 33)];
         MemberId::new(&format!(
             "{client_id}-{:016x}{:016x}",
             self.number(),

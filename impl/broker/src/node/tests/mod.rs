@@ -1,4 +1,6 @@
+mod cost;
 mod fetches;
+mod generate;
 mod jobs;
 mod leadership;
 mod storage;

@@ -18,6 +18,9 @@ use sessions::{Context, Key, Partitions, SessionRequest, SessionResponse, Sessio
 
 /// The upper bound of `fetch.max.wait.ms`.
 const MAX_WAIT: Duration = Duration::from_secs(60);
+/// A request that names more partitions holds much of `queued.max.request.bytes`, so it waits less.
+const LARGE: usize = 10_000;
+const MAX_LARGE_WAIT: Duration = Duration::from_secs(1);
 
 /// A decoded Fetch request.
 #[derive(Debug)]
@@ -123,6 +126,7 @@ impl Fetches {
         fetch: Fetch,
         now: Duration,
     ) -> Option<Progress> {
+        let is_large = fetch.partitions.len() + fetch.forgotten.len() > LARGE;
         let (context, partitions) =
             match self
                 .sessions
@@ -133,12 +137,13 @@ impl Fetches {
                     return Some(Progress::Complete(origin, SessionResponse::rejected(error)));
                 }
             };
+        let wait_limit = if is_large { MAX_LARGE_WAIT } else { MAX_WAIT };
         let waiting = Waiting {
             origin,
             context,
             partitions,
             limits: fetch.limits.capped(self.max_bytes),
-            deadline: now + fetch.max_wait.min(MAX_WAIT),
+            deadline: now + fetch.max_wait.min(wait_limit),
             missing: 0,
             reading: None,
             changed_while_reading: false,

@@ -1,0 +1,282 @@
+//! No request of any API takes the node down, by its size or by its values.
+//!
+//! `FENCEPOST_COST_CASES` sets the number of large requests for each API, and `FENCEPOST_COST_API` selects one API.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::process::Command;
+use std::time::Instant;
+
+use bytes::Bytes;
+use fencepost_storage::{Config, Random, SimDisk};
+use itertools::Itertools;
+use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use kafka_protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use kafka_protocol::messages::{
+    AddPartitionsToTxnRequest, FindCoordinatorRequest, GroupId, MetadataRequest,
+    OffsetCommitRequest,
+};
+
+use super::generate::{KNOWN, Template};
+use super::support::{CLOCK, NOW, config, frame, in_memory, open};
+use crate::metrics::error_codes;
+use crate::node::{ConnectionId, Event, Node, Reply};
+use crate::protocol::apis::{APIS, Api};
+use crate::protocol::limits::{MAX_ELEMENTS, MAX_STRING_BYTES};
+use crate::protocol::producer::{init_producer_id, topic_name, transactional_id};
+
+/// The data segment limit of the process that serves the largest requests.
+const MEMORY_KIB: usize = 768 << 10;
+/// Its CPU time limit for each case per API. Linear handlers need a small fraction of it, and a quadratic one exceeds it.
+const CPU_SECONDS: usize = if cfg!(debug_assertions) { 600 } else { 60 };
+
+/// Serves a request on a new connection. `Ok(None)` if it has no response yet, and the logged reason if the connection is closed.
+fn serve(node: &mut Node, frame: Bytes) -> Result<Option<Bytes>, String> {
+    let connection = ConnectionId(node.state.pending.token());
+    let request = frame.into();
+    let mut outgoing = node.step(
+        Event::Request {
+            connection,
+            request,
+        },
+        CLOCK,
+    );
+    for job in node.take_jobs() {
+        outgoing.extend(node.step(Event::Done(job.run()), CLOCK));
+    }
+    let result = match outgoing
+        .into_iter()
+        .find(|it| it.connection == connection)
+        .map(|it| it.reply)
+    {
+        Some(Reply::Frame(frame)) => Ok(Some(frame)),
+        Some(Reply::Close) => Err(node
+            .state
+            .connections
+            .close_reason(connection)
+            .unwrap()
+            .to_string()),
+        Some(Reply::Nothing) | None => Ok(None),
+    };
+    node.step(Event::Closed { connection }, CLOCK);
+    result
+}
+
+fn commit(group: &str, partitions: i32) -> Bytes {
+    let partitions = (0..partitions).map(|it| {
+        OffsetCommitRequestPartition::default()
+            .with_partition_index(it)
+            .with_committed_metadata(Some("m".repeat(200).into()))
+    });
+    let topic = OffsetCommitRequestTopic::default()
+        .with_name(topic_name(KNOWN))
+        .with_partitions(partitions.collect());
+    frame(
+        8,
+        &OffsetCommitRequest::default()
+            .with_group_id(GroupId(group.to_owned().into()))
+            .with_topics(vec![topic]),
+    )
+}
+
+/// Adds a topic, a group with an offset for each of its partitions, and a transaction that includes them all.
+fn populate(mut node: Node, partitions: i32) -> Node {
+    node.topic_admin()
+        .create(KNOWN, partitions, Config::new())
+        .unwrap();
+    node.router().run();
+    let mut succeeds = |key, version, frame| {
+        let response = serve(&mut node, frame).unwrap().unwrap();
+        error_codes(key, version, &response)
+            .iter()
+            .all(|it| *it == 0)
+    };
+    assert!(succeeds(8, 8, commit(KNOWN, partitions)));
+    // The first attempt may only fetch a block of producer IDs.
+    assert!((0..2).any(|_| succeeds(22, 4, frame(4, &init_producer_id(KNOWN, None, 60_000)))));
+    let topic = AddPartitionsToTxnTopic::default()
+        .with_name(topic_name(KNOWN))
+        .with_partitions((0..partitions).collect());
+    let add = AddPartitionsToTxnRequest::default()
+        .with_v3_and_below_transactional_id(transactional_id(KNOWN))
+        .with_v3_and_below_topics(vec![topic]);
+    assert!(succeeds(24, 3, frame(3, &add)));
+    node
+}
+
+fn fixture(partitions: i32) -> Node {
+    let mut config = config();
+    config.coordinator.offsets_partitions = 1;
+    config.coordinator.transaction_log_partitions = 1;
+    config.group.initial_rebalance_delay_ms = 0;
+    populate(in_memory(config), partitions)
+}
+
+fn assert_serving(node: &mut Node) {
+    assert!(matches!(
+        serve(node, frame(9, &MetadataRequest::default())),
+        Ok(Some(_))
+    ));
+}
+
+/// Templates whose small requests behave differently, those that append or amplify the most first.
+fn distinct_templates(api: &'static Api) -> impl Iterator<Item = Template> {
+    let mut found = BTreeMap::new();
+    let mut node = fixture(16);
+    for template in (0..5000).map(|seed| Template::new(api, seed)) {
+        let request = template.frame(3).0;
+        if request == template.frame(2).0 {
+            continue;
+        }
+        let before = node.state.store.position();
+        let request_bytes = request.len();
+        let Ok(response) = serve(&mut node, request) else {
+            continue;
+        };
+        let response = response.unwrap_or_default();
+        let appends = node.state.store.position().0 - before.0;
+        if appends > 0 {
+            node = fixture(16);
+        }
+        let amplification = (response.len() / request_bytes).checked_ilog2();
+        let codes = error_codes(api.key as i16, template.version, &response)
+            .into_iter()
+            .unique()
+            .collect_vec();
+        found
+            .entry((
+                appends,
+                amplification,
+                codes == [0],
+                template.array,
+                codes,
+                request_bytes > 1000,
+            ))
+            .or_insert(template);
+    }
+    found.into_values().rev()
+}
+
+#[test]
+fn the_largest_requests_fit_in_bounded_memory() {
+    let cases = env::var("FENCEPOST_COST_CASES").map_or(3, |it| it.parse().unwrap());
+    if env::var_os("FENCEPOST_COST_LIMITED").is_none() {
+        let limited = format!(
+            "ulimit -d {MEMORY_KIB}; ulimit -t {}; exec \"$0\" \"$@\"",
+            CPU_SECONDS * cases
+        );
+        let output = Command::new("sh")
+            .args(["-c", &limited])
+            .arg(env::current_exe().unwrap())
+            .args(["the_largest_requests_fit_in_bounded_memory", "--nocapture"])
+            .env("FENCEPOST_COST_LIMITED", "1")
+            .output()
+            .unwrap();
+        let log = String::from_utf8_lossy(&output.stderr);
+        println!("{log}");
+        assert!(
+            output.status.success() && log.contains("bytes"),
+            "{}",
+            output.status
+        );
+        return;
+    }
+    let only = env::var("FENCEPOST_COST_API").ok();
+    for api in APIS.iter().filter(|it| {
+        only.as_ref()
+            .is_none_or(|name| *name == format!("{:?}", it.key))
+    }) {
+        for template in distinct_templates(api).take(cases) {
+            let (mut node, request) = (fixture(1000), template.largest());
+            eprint!("{template}: {} bytes, ", request.len());
+            let began = Instant::now();
+            let response = serve(&mut node, request).map(|it| it.unwrap_or_default().len());
+            eprintln!("{} ms, {response:?}", began.elapsed().as_millis());
+            assert_serving(&mut node);
+        }
+    }
+}
+
+#[test]
+fn a_request_past_a_limit_closes_only_its_connection() {
+    let find = |keys: Vec<String>| {
+        FindCoordinatorRequest::default()
+            .with_coordinator_keys(keys.into_iter().map_into().collect())
+    };
+    let tagged = find(Vec::new())
+        .with_unknown_tagged_fields((0..10_001).map(|tag| (tag, Bytes::new())).collect());
+    let mut node = fixture(1);
+    for (request, reason) in [
+        (
+            frame(4, &find(vec![String::new(); MAX_ELEMENTS + 1])),
+            "250000 array elements",
+        ),
+        (
+            frame(4, &find(vec!["x".repeat(MAX_STRING_BYTES + 1)])),
+            "32767 bytes in a string",
+        ),
+        (frame(4, &tagged), "10000 tagged fields"),
+        (
+            commit(&"g".repeat(MAX_STRING_BYTES), 2000),
+            "bytes of names",
+        ),
+        (
+            Template::new(Api::find(11, 0).unwrap(), 0).frame(101).0,
+            "100 top-level entries",
+        ),
+        (
+            Bytes::from_static(b"\0\x1a\0\x63\0\0\0\0\0\0\0"),
+            "unsupported API or version",
+        ),
+    ] {
+        let logged = serve(&mut node, request).unwrap_err();
+        assert!(logged.contains(reason), "{logged}");
+        assert_serving(&mut node);
+    }
+}
+
+#[test]
+fn partitions_are_limited_in_total() {
+    let mut node = fixture(6);
+    node.state.config.max_partitions = 10;
+    let mut admin = node.topic_admin();
+    let rejected = admin.create("more", 5, Config::new()).unwrap_err();
+    assert!(rejected.message.contains("max.partitions"), "{rejected:?}");
+    assert!(admin.grow(KNOWN, 11, false).is_err());
+    admin.grow(KNOWN, 10, false).unwrap();
+    admin.delete(KNOWN).unwrap();
+    admin.create("more", 10, Config::new()).unwrap();
+}
+
+#[test]
+fn the_node_restarts_after_requests_with_boundary_values() {
+    for seed in 0..50 {
+        let (disk, mut random) = (SimDisk::new(seed), Random::new(seed));
+        let (node, mut writer, mut background) = open(&disk);
+        let mut node = populate(node, 4);
+        node.state.config.max_partitions = 100;
+        for _ in 0..1500 {
+            let template = Template::new(
+                &APIS[random.below(APIS.len() as u64) as usize],
+                random.number(),
+            );
+            let closed = serve(&mut node, template.frame(random.below(4) as usize).0)
+                .err()
+                .unwrap_or_default();
+            assert!(
+                !closed.contains("cannot be encoded"),
+                "{template}: {closed}"
+            );
+        }
+        writer.write(&[node.take_group().unwrap()]).unwrap();
+        if seed % 2 == 0 {
+            background.checkpoint(NOW).unwrap();
+        }
+        drop((node, writer, background));
+        let (mut node, ..) = open(&disk);
+        assert_eq!(node.take_problems(), [""; 0], "seed {seed}");
+        assert_serving(&mut node);
+    }
+}
