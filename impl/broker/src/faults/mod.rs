@@ -149,7 +149,11 @@ fn release(state: &mut State, injector: &mut Injector) {
 
 /// Queues a leadership change for each partition of the transaction log, at the current epoch plus `delta`.
 fn announce(state: &mut State, delta: i32, change: impl Fn(i32, CoordinatorEpoch) -> Leadership) {
-    let epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch + delta);
+    let Some(epoch) = CoordinatorEpoch::from_wire(state.replicas.txn_log.coordinator_epoch + delta)
+    else {
+        // The first epoch has no predecessor.
+        return;
+    };
     for partition in 0..state.config.coordinator.transaction_log_partitions {
         state.queue.push(change(partition, epoch));
     }
