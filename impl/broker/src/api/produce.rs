@@ -155,9 +155,12 @@ fn partition_response(
     let response = response
         .with_error_code(outcome.code())
         .with_base_offset(-1);
-    let Some(rejected) = rejected.filter(|it| !it.records.is_empty()) else {
+    let Some(rejected) = rejected else {
         return response;
     };
+    if rejected.records.is_empty() {
+        return response.with_error_message(rejected.message.map(Into::into));
+    }
     // KIP-467: the client can resend the other records.
     let record_errors = rejected.records.iter().map(|(index, code)| {
         let message = match code {

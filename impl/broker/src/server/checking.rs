@@ -33,7 +33,7 @@ impl Checking {
             Ok(unchecked) => unchecked,
             Err(other) => return Some(other.into()),
         };
-        if !unchecked.takes_long() {
+        if !unchecked.takes_long() && !self.checks.may_recompress(&unchecked) {
             return Some(self.checks.check(unchecked, timestamp(SystemTime::now())));
         }
         let permit = Arc::clone(&self.permits).acquire_owned().await.ok()?;

@@ -7,8 +7,9 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
 use fencepost::error_code::ErrorCode;
-use fencepost::partition::{CheckedRecords, RecordRules, RecordsRefused, rejected_records};
+use fencepost::partition::{CheckedRecords, RecordRules};
 use fencepost::types::Timestamp;
+use fencepost_storage::compression::KafkaCodecs;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::ProduceRequest;
 use kafka_protocol::protocol::Decodable;
@@ -16,7 +17,7 @@ use uuid::Uuid;
 
 use crate::clock::Shift;
 use crate::protocol::apis::Api;
-use crate::protocol::compression::decompress;
+use crate::protocol::compression::CompressionConfig;
 use crate::protocol::rejection::error_from_code;
 use crate::protocol::split;
 
@@ -26,6 +27,8 @@ const ATTRIBUTES: usize = 22;
 const COMPRESSION: u8 = 7;
 /// Smaller uncompressed requests are cheap to validate.
 const MANY_BYTES: usize = 256 << 10;
+/// The most record errors (KIP-467) in one response.
+const MAX_RECORD_ERRORS: usize = 10_000;
 
 /// A request frame without its length prefix.
 #[derive(Debug)]
@@ -106,6 +109,7 @@ pub(crate) struct Writes {
 #[derive(Debug)]
 pub(crate) struct RejectedBatch {
     pub(crate) error: ResponseError,
+    pub(crate) message: Option<String>,
     /// The invalid records by index, if the rest are valid.
     pub(crate) records: Vec<(i32, ErrorCode)>,
 }
@@ -114,6 +118,7 @@ impl From<ResponseError> for RejectedBatch {
     fn from(error: ResponseError) -> Self {
         Self {
             error,
+            message: None,
             records: Vec::new(),
         }
     }
@@ -125,10 +130,12 @@ pub struct Checks {
     known: Arc<RwLock<Known>>,
 }
 
+type TopicRules = (RecordRules, CompressionConfig);
+
 #[derive(Debug, Default)]
 struct Known {
     ids: HashMap<String, Uuid>,
-    rules: HashMap<Uuid, RecordRules>,
+    rules: HashMap<Uuid, TopicRules>,
     shift: Shift,
 }
 
@@ -136,14 +143,27 @@ impl Checks {
     /// Validates the records of a request. `now` is the system time.
     #[must_use]
     pub fn check(&self, unchecked: Unchecked, now: Timestamp) -> Request {
+        let validator = Validator {
+            version: unchecked.version,
+            frame_bytes: unchecked.frame.len(),
+            now: self.read().shift.of(now),
+            codecs: KafkaCodecs::for_request(),
+            record_errors_left: MAX_RECORD_ERRORS,
+        };
         Request {
-            writes: Some(self.writes(unchecked.request, unchecked.version, now)),
+            writes: Some(self.writes(unchecked.request, validator)),
             frame: unchecked.frame,
         }
     }
 
-    fn writes(&self, request: ProduceRequest, version: i16, now: Timestamp) -> Writes {
-        let now = self.read().shift.of(now);
+    /// Whether a topic of the request sets `compression.type`, which can make even a small request slow.
+    pub(crate) fn may_recompress(&self, unchecked: &Unchecked) -> bool {
+        let topics = unchecked.request.topic_data.iter();
+        let mut rules = topics.filter_map(|it| self.rules(&it.name, it.topic_id));
+        rules.any(|(_, (_, compression))| compression.rules.codec.is_some())
+    }
+
+    fn writes(&self, request: ProduceRequest, mut validator: Validator) -> Writes {
         let (mut topics, mut records) = (Vec::new(), Vec::new());
         for topic in &request.topic_data {
             // The lock is released before validation, so that the node never waits for it.
@@ -151,7 +171,7 @@ impl Checks {
             topics.push(known.map(|(id, _)| id));
             for data in &topic.partition_data {
                 let given = data.records.clone().unwrap_or_default();
-                records.push(known.map(|(_, rules)| check(given, version, &rules, now)));
+                records.push(known.map(|(_, rules)| validator.validate(given, &rules)));
             }
         }
         Writes {
@@ -161,7 +181,7 @@ impl Checks {
         }
     }
 
-    fn rules(&self, name: &str, id: Uuid) -> Option<(Uuid, RecordRules)> {
+    fn rules(&self, name: &str, id: Uuid) -> Option<(Uuid, TopicRules)> {
         let known = self.read();
         let id = match id.is_nil() {
             true => *known.ids.get(name)?,
@@ -170,10 +190,16 @@ impl Checks {
         known.rules.get(&id).map(|rules| (id, *rules))
     }
 
-    pub(crate) fn set_rules(&self, name: &str, id: Uuid, rules: RecordRules) {
+    pub(crate) fn set_rules(
+        &self,
+        name: &str,
+        id: Uuid,
+        rules: RecordRules,
+        compression: CompressionConfig,
+    ) {
         let mut known = self.write();
         known.ids.insert(name.to_owned(), id);
-        known.rules.insert(id, rules);
+        known.rules.insert(id, (rules, compression));
     }
 
     pub(crate) fn forget(&self, name: &str, id: Uuid) {
@@ -196,20 +222,45 @@ impl Checks {
     }
 }
 
-fn check(
-    records: Bytes,
+/// Validates the batches of one request, within limits that they share.
+struct Validator {
     version: i16,
-    rules: &RecordRules,
+    frame_bytes: usize,
     now: Timestamp,
-) -> Result<CheckedRecords, RejectedBatch> {
-    let checked = CheckedRecords::check(records.clone(), version, rules, &decompress, now);
-    checked.map_err(|refused| RejectedBatch {
-        error: error_from_code(refused.code()),
-        records: match refused {
-            RecordsRefused::With(ErrorCode::InvalidRecord | ErrorCode::InvalidTimestamp) => {
-                rejected_records(records, rules, &decompress, now)
-            }
-            RecordsRefused::With(_) | RecordsRefused::CompressionType => Vec::new(),
-        },
-    })
+    codecs: KafkaCodecs,
+    record_errors_left: usize,
 }
+
+impl Validator {
+    fn validate(
+        &mut self,
+        mut records: Bytes,
+        (rules, compression): &TopicRules,
+    ) -> Result<CheckedRecords, RejectedBatch> {
+        if records.len() < self.frame_bytes / 2 {
+            // A slice would keep the whole frame in memory for as long as the log caches the batch.
+            records = Bytes::copy_from_slice(&records);
+        }
+        self.codecs.set_levels(compression.levels);
+        let result = CheckedRecords::validate(
+            records,
+            self.version,
+            rules,
+            &compression.rules,
+            &self.codecs,
+            self.now,
+        );
+        result.map_err(|rejection| {
+            let count = rejection.record_errors.len().min(self.record_errors_left);
+            self.record_errors_left -= count;
+            RejectedBatch {
+                error: error_from_code(rejection.reason.code()),
+                message: rejection.message,
+                records: rejection.record_errors[..count].to_vec(),
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

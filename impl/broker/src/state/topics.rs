@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::checks::{Checks, Writes};
 use super::topic_settings::record_rules;
+use crate::protocol::compression::CompressionConfig;
 
 /// The internal topic of committed offsets and group metadata.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -136,7 +137,8 @@ impl Topics {
     pub(crate) fn configure(&mut self, name: &str, config: Config) {
         if let Some(topic) = self.by_name.get_mut(name) {
             let rules = record_rules(&config, &self.defaults);
-            self.checks.set_rules(name, topic.id, rules);
+            let compression = CompressionConfig::new(&config, &self.defaults);
+            self.checks.set_rules(name, topic.id, rules, compression);
             topic.config = config;
         }
     }
