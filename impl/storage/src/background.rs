@@ -1,7 +1,7 @@
-//! Moves what the journal holds into segments, on a thread of its own, so that the journal can be written over.
+//! Checkpoints: moves journal entries into segments, so that their memory and journal files can be reused.
 //!
-//! Nothing that the last checkpoint speaks of is changed or removed before the next one is durable. Whatever is broken off
-//! in between is done again.
+//! Nothing that the last checkpoint references is changed or removed before the next one is durable, so interrupted work
+//! is simply repeated.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -9,17 +9,42 @@ use std::sync::Arc;
 
 use fencepost::types::{Offset, Timestamp};
 
-use crate::backlog::Chunk;
 use crate::checkpoint::Checkpoint;
-use crate::cleaner::{KEY_BYTES, Trouble};
-use crate::journal::{Entry, Position, Start};
-use crate::lagging::Lagging;
+use crate::failure::Failure;
+use crate::findings::Finding;
+use crate::journal::{Chunk, Entry, Position, Start};
+use crate::lagging::{Candidate, Lagging};
 use crate::leftovers::Leftovers;
-use crate::logs::{Logs, SharedLog, read, write};
+use crate::logs::{Logs, SharedLog, read, remove_topic, write};
 use crate::metadata::{Metadata, MetadataImage, PartitionId};
 use crate::reserve;
 use crate::segments::{self, StoredLog};
 use crate::settings::Defaults;
+
+/// Which dirty logs a checkpoint stores.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Scope {
+    All,
+    /// As many as [`StepLimits`] allow.
+    Step,
+}
+
+/// The size of a checkpoint step, in partitions.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StepLimits {
+    /// Fewer are fsynced individually, because a bulk sync also waits for other programs' writes.
+    pub(crate) bulk_threshold: usize,
+    pub(crate) with_bulk_sync: usize,
+    pub(crate) with_fsync: usize,
+}
+
+const STEP_LIMITS: StepLimits = StepLimits {
+    bulk_threshold: 32,
+    with_bulk_sync: 1024,
+    with_fsync: 128,
+};
+
+type Changed = BTreeMap<PartitionId, Arc<StoredLog>>;
 
 /// Writes segments and checkpoints.
 #[derive(Debug)]
@@ -28,33 +53,36 @@ pub struct Background {
     pub(crate) defaults: Defaults,
     pub(crate) metadata: MetadataImage,
     pub(crate) chunks: VecDeque<Chunk>,
-    /// Where the journal goes on after what was followed.
+    /// The journal position after the entries applied in memory.
     pub(crate) journal: Start,
-    /// The same of the last checkpoint.
+    /// The value of `journal` at the last checkpoint; `None` forces a new checkpoint.
     pub(crate) saved: Option<Start>,
-    /// Up to here the journal is in segments, but for what is missing in the logs of `lagging`.
+    /// Segments hold everything up to here, except for the `lagging` logs.
     pub(crate) stored_to: Start,
     pub(crate) lagging: Lagging,
-    /// The place of the last entry that has cut a log's end off.
+    /// The current series of steps ends when every log is stored up to here.
+    step_target: Position,
+    pub(crate) step_limits: StepLimits,
+    /// The position of the last truncation.
     pub(crate) last_cut: Position,
-    /// Segments were cut, and no checkpoint says so yet.
+    /// Segments were truncated, and no checkpoint records that yet.
     pub(crate) must_store: bool,
-    /// How often segments were cut.
+    /// The number of such truncations.
     pub(crate) cuts: u64,
     pub(crate) leftovers: Leftovers,
-    /// What segments have got since the last answer of [`Self::checkpoint`].
+    /// Progress that the caller has not received yet.
     stored: Stored,
-    /// Logs that were not compacted, as they should have been.
-    pub(crate) troubles: BTreeMap<PartitionId, Trouble>,
-    /// See [`KEY_BYTES`].
+    /// Compaction failures that have been reported.
+    pub(crate) cleaner_failures: BTreeMap<PartitionId, Failure>,
+    /// `log.cleaner.dedupe.buffer.size`.
     pub(crate) key_bytes: usize,
 }
 
-/// What has been done since the last answer of [`Background::checkpoint`].
+/// Progress since the previous result of [`Background::checkpoint`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stored {
-    /// The partitions whose segments have grown, with the offset below which segments hold everything: the node may let go
-    /// of those batches, and reads them by [`crate::Reader::read`] from now on.
+    /// For each changed partition, the offset below which segments hold everything. The node may evict those batches
+    /// and read them through [`crate::Reader::read`].
     pub below: BTreeMap<PartitionId, Offset>,
 }
 
@@ -73,15 +101,17 @@ impl Background {
             metadata,
             journal: replayed.begins(),
             stored_to: replayed.begins(),
-            lagging: Lagging::new(),
+            lagging: Lagging::default(),
+            step_target: Position(0),
+            step_limits: STEP_LIMITS,
             last_cut: Position(0),
             chunks: [replayed].into(),
             must_store: false,
             cuts: 0,
             leftovers: Leftovers::default(),
             stored: Stored::default(),
-            troubles: BTreeMap::new(),
-            key_bytes: KEY_BYTES,
+            cleaner_failures: BTreeMap::new(),
+            key_bytes: 128 << 20,
         }
     }
 
@@ -89,58 +119,89 @@ impl Background {
         &self.metadata
     }
 
-    /// Whether the journal has anything that no checkpoint has: batches, a deletion whose files are still there, or what is
-    /// left of a round that has failed. The broker's thread makes a round when it has waited for long.
+    /// Whether a checkpoint has anything to store, remove or report.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
         let is_saved = self.saved == Some(self.journal) && self.lagging.is_empty();
-        !(self.logs.backlog.is_empty() && is_saved && self.leftovers.is_empty())
+        !(self.logs.backlog.is_empty()
+            && is_saved
+            && self.leftovers.is_empty()
+            && self.stored.below.is_empty())
     }
 
-    /// Bytes that wait to be moved into segments, those included that a round has tried to move and could not.
+    /// Bytes of batches that are not in segments yet.
     #[must_use]
     pub fn waiting_bytes(&self) -> usize {
         self.logs.backlog.bytes()
     }
 
-    /// Those that no round has tried to move yet. The broker's thread makes one when they are many.
+    /// The part of [`Self::waiting_bytes`] that no checkpoint has attempted to store.
     #[must_use]
     pub fn new_bytes(&self) -> usize {
-        self.logs.backlog.new_bytes()
+        self.logs.backlog.new_bytes() + self.lagging.deferred_bytes
     }
 
-    /// Moves everything into segments that the journal has made durable, writes a checkpoint, and frees what it no longer
-    /// needs. A log whose files cannot be written is told by [`crate::Reader::take_findings`], and keeps no other from that.
+    /// Moves all journal entries into segments, writes a checkpoint and removes obsolete files. A log that cannot be
+    /// written is skipped and reported through [`crate::Reader::take_findings`].
     ///
     /// # Errors
-    /// Those of the disk. Nothing is lost by one: the journal has everything, and the next round begins where the last one
-    /// that succeeded has ended. But see [`Self::is_in_doubt`].
+    /// An I/O error. The journal still has everything, so the call can be retried unless [`Self::is_in_doubt`].
     pub fn checkpoint(&mut self, now: Timestamp) -> io::Result<Stored> {
-        self.store_or_make_room(now)?;
+        self.store_or_make_room(now, Scope::All)?;
         Ok(std::mem::take(&mut self.stored))
     }
 
-    /// Whether a file has failed to take its name, or a directory to be flushed. Nobody knows then what a power cut would
-    /// leave, and a second flush would not tell: every later round fails, and the process has to end and read the disk again.
+    /// Like [`Self::checkpoint`], for a bounded number of partitions. The others stay in the journal, so it is safe to
+    /// shut down after any step.
+    ///
+    /// # Errors
+    /// As [`Self::checkpoint`].
+    pub fn checkpoint_step(&mut self, now: Timestamp) -> io::Result<Stored> {
+        let is_first = !self.has_more_steps();
+        self.store_or_make_room(now, Scope::Step)?;
+        if is_first {
+            self.step_target = self.journal.applied;
+        }
+        Ok(std::mem::take(&mut self.stored))
+    }
+
+    /// Whether entries from before the first step of the current series are still deferred. Later writes do not prolong it.
+    #[must_use]
+    pub fn has_more_steps(&self) -> bool {
+        self.lagging.has_deferred_before(self.step_target)
+    }
+
+    /// Whether the broker should reject writes, to keep the space that it needs to restart and to delete data.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn is_low_on_space(&self) -> io::Result<bool> {
+        self.logs.backlog.is_low_on_space(self.logs.disk.as_ref())
+    }
+
+    /// Whether a rename, directory fsync or bulk sync has failed. A retry could succeed without making anything durable,
+    /// so all later checkpoints fail and the process must restart.
     #[must_use]
     pub fn is_in_doubt(&self) -> bool {
         self.logs.doubt.is_there()
     }
 
-    pub(crate) fn store_or_make_room(&mut self, now: Timestamp) -> io::Result<()> {
+    pub(crate) fn store_or_make_room(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
         if self.is_in_doubt() {
-            return Err(io::Error::other("a name on the disk is in doubt"));
+            return Err(io::Error::other(
+                "the state of the disk is unknown after a failed rename or sync",
+            ));
         }
-        let mut done = self.store_all(now);
+        let mut done = self.catch_up(now, scope);
         for make_room in [Self::make_room, Self::make_room_of_reserve] {
             if !self.lacks_room(&done) {
                 return done;
             }
             make_room(self)?;
-            done = self.store_all(now);
+            done = self.catch_up(now, scope);
         }
         if self.lacks_room(&done) {
-            // Room for the journal of the next starts, and for a checkpoint once something is deleted.
+            // Keeps space for restarts, and for a checkpoint after data is deleted.
             self.make_room()?;
             reserve::keep(
                 self.logs.disk.as_ref(),
@@ -150,23 +211,45 @@ impl Background {
         done
     }
 
-    /// Whether more room would help. A name that was not taken for want of it may be there after all: no second try tells.
+    /// Whether freeing disk space would let a retry succeed.
     fn lacks_room(&self, done: &io::Result<()>) -> bool {
         let is_full = |error: &io::Error| error.kind() == io::ErrorKind::StorageFull;
         done.as_ref().is_err_and(is_full) && !self.is_in_doubt()
     }
 
-    fn store_all(&mut self, now: Timestamp) -> io::Result<()> {
+    /// Removes deleted data before a checkpoint records the deletion, which replay applies before it opens those files.
+    /// Also truncates what the failed attempt appended.
+    fn make_room(&mut self) -> io::Result<()> {
+        if self.must_store {
+            // After a truncation, recovery writes to all logs before it reaches their deletion.
+            return Ok(());
+        }
+        for (at, log) in self.logs.all() {
+            write(&log).forget_deleted();
+            self.logs.files(at).cut_back(read(&log).stored())?;
+            self.leftovers.logs.insert(at);
+        }
+        // The next checkpoint retries and reports failures.
+        let _ = self.leftovers.remove_deleted(&self.logs);
+        Ok(())
+    }
+
+    fn make_room_of_reserve(&mut self) -> io::Result<()> {
+        self.make_room()?;
+        reserve::give(self.logs.disk.as_ref())
+    }
+
+    fn catch_up(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
         loop {
             let is_done = self.follow()?;
-            self.store(now)?;
+            self.store(now, scope)?;
             if is_done {
                 return Ok(());
             }
         }
     }
 
-    /// Follows the journal in memory. Answers `false` where a checkpoint must come before the rest.
+    /// Applies new journal entries in memory. Returns `false` if a checkpoint must precede the rest.
     pub(crate) fn follow(&mut self) -> io::Result<bool> {
         self.chunks.extend(self.logs.backlog.take());
         while !self.must_store
@@ -183,13 +266,13 @@ impl Background {
                         self.last_cut = chunk.applied.next();
                     }
                     if let Metadata::TopicDeleted { id } = change {
-                        self.leftovers.topics.push(*id);
-                        self.stored.below.retain(|at, _| at.topic != *id);
-                        self.troubles.retain(|at, _| at.topic != *id);
+                        self.leftovers.topics.insert(*id);
+                        remove_topic(&mut self.stored.below, *id);
+                        remove_topic(&mut self.cleaner_failures, *id);
                     }
                     if let Metadata::LogStart { at, .. } = change {
                         // What could not be read may be gone.
-                        self.troubles.remove(at);
+                        self.cleaner_failures.remove(at);
                     }
                 }
                 chunk.entries.pop_front();
@@ -203,19 +286,11 @@ impl Background {
         Ok(!self.must_store)
     }
 
-    pub(crate) fn store(&mut self, now: Timestamp) -> io::Result<()> {
-        let (mut changed, mut lagging) = (BTreeMap::new(), Lagging::new());
-        let logs = self.logs.all();
-        for (at, log) in &logs {
-            let limits = self.defaults.of(&self.metadata, *at).segments();
-            let stored = read(log).store(self.logs.files(*at), limits, now);
-            match stored {
-                Ok(new) => changed.extend(new.map(|new| (*at, Arc::new(new)))),
-                Err(error) => {
-                    lagging.insert(*at, self.leave_behind(*at, error)?);
-                }
-            }
-        }
+    /// Writes segments and one checkpoint.
+    pub(crate) fn store(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
+        let mut logs = self.logs.all();
+        logs.retain(|(_, log)| read(log).is_dirty());
+        let (changed, lagging) = self.write_segments(&logs, now, scope)?;
         let is_saved = self.saved == Some(self.journal) && self.lagging == lagging;
         if changed.is_empty() && is_saved {
             return self.remove_leftovers();
@@ -228,21 +303,93 @@ impl Background {
         }
         self.must_store = false;
         self.stored_to = self.journal;
-        // First of all: whoever went on from what an earlier checkpoint said would write over what this one speaks of.
+        // Before anything can fail: a retry from the old state would overwrite bytes that this checkpoint references.
         for (at, log) in &logs {
             if let Some(new) = changed.get(at) {
                 write(log).install(new.clone());
                 self.stored.below.insert(*at, new.end);
             }
         }
-        self.logs.stuck.set(&self.lagging);
+        *write(&self.logs.stuck) = self.lagging.stuck.keys().copied().collect();
         self.count_left();
         self.leftovers.logs.extend(changed.into_keys());
-        self.leftovers.journal = true;
+        self.leftovers.journal = Some(self.lagging.needed_from(self.journal).at.file);
         self.remove_leftovers()
     }
 
-    /// Counts what was followed and is in no segment.
+    /// Makes the tails of dirty logs durable in segments. Returns their new states, and the logs that were left out.
+    fn write_segments(
+        &self,
+        dirty: &[(PartitionId, SharedLog)],
+        now: Timestamp,
+        scope: Scope,
+    ) -> io::Result<(Changed, Lagging)> {
+        let is_large = dirty.len() >= self.step_limits.bulk_threshold;
+        let bulk = is_large
+            .then(|| self.logs.disk.bulk_sync(segments::DIR))
+            .flatten();
+        let limit = match (scope, &bulk) {
+            (Scope::All, _) => usize::MAX,
+            (Scope::Step, Some(_)) => self.step_limits.with_bulk_sync,
+            (Scope::Step, None) => self.step_limits.with_fsync,
+        };
+        // Stuck logs are retried in addition to the limit, or they could starve all others.
+        let healthy = dirty
+            .iter()
+            .filter(|(at, _)| !self.lagging.stuck.contains_key(at));
+        let candidates = healthy.filter_map(|&(at, ref log)| {
+            let (needs, bytes) = (self.replay_start(at)?, read(log).tail_bytes());
+            Some(Candidate { at, needs, bytes })
+        });
+        let mut lagging = Lagging::deferring(candidates.collect(), limit);
+        let mut changed = Changed::new();
+        for (at, log) in dirty
+            .iter()
+            .filter(|(at, _)| !lagging.deferred.contains_key(at))
+        {
+            let limits = self.defaults.of(&self.metadata, *at).segments();
+            match read(log).store(self.logs.files(*at), bulk.as_deref(), limits, now) {
+                Ok(new) => {
+                    changed.insert(*at, Arc::new(new));
+                }
+                Err(error) => {
+                    lagging.stuck.insert(*at, self.leave_behind(*at, error)?);
+                }
+            }
+        }
+        if let Some(bulk) = bulk {
+            self.logs.doubt.unless_done(bulk.sync())?;
+        }
+        Ok((changed, lagging))
+    }
+
+    /// Where replay must start if this log is left out. `None` if that would replay a truncation over newer segments.
+    fn replay_start(&self, at: PartitionId) -> Option<Start> {
+        let start = self.lagging.get(at).unwrap_or(self.stored_to);
+        (self.last_cut <= start.applied).then_some(start)
+    }
+
+    /// Lets the checkpoint proceed without a log that cannot be written, unless the error affects all logs.
+    fn leave_behind(&self, at: PartitionId, error: io::Error) -> io::Result<Start> {
+        let is_local = !self.is_in_doubt() && Failure::of(&error) == Failure::Permanent;
+        let Some(start) = self.replay_start(at).filter(|_| is_local) else {
+            return Err(error);
+        };
+        let dir = self.logs.disk.display(&segments::dir(at));
+        let message = format!(
+            "{dir} cannot be written: {error}. Writes to this partition are rejected and the journal grows until that is \
+             fixed. Check the disk, or restart the broker for a diagnosis and recovery steps"
+        );
+        self.logs.findings.add(Finding::new(at, message));
+        Ok(start)
+    }
+
+    fn remove_leftovers(&mut self) -> io::Result<()> {
+        self.leftovers
+            .remove(&self.logs, self.defaults.options.journal_file_bytes)
+    }
+
+    /// Updates the size of the backlog.
     pub(crate) fn count_left(&self) {
         let logs = self.logs.all().into_iter();
         let tails: usize = logs.map(|(_, log)| read(&log).tail_bytes()).sum();
@@ -250,11 +397,8 @@ impl Background {
         self.logs.backlog.left(tails + ahead);
     }
 
-    /// Writes a checkpoint in which these logs are as they are said to be, and all others as they are.
-    pub(crate) fn save(
-        &mut self,
-        changed: &BTreeMap<PartitionId, Arc<StoredLog>>,
-    ) -> io::Result<()> {
+    /// Writes a checkpoint with the `changed` logs and the current state of all others.
+    pub(crate) fn save(&mut self, changed: &Changed) -> io::Result<()> {
         let disk = self.logs.disk.as_ref();
         if !changed.is_empty() {
             self.logs.doubt.unless_done(disk.sync_dir(segments::DIR))?;
@@ -264,7 +408,7 @@ impl Background {
             (at, new.unwrap_or_else(|| read(&log).stored().clone()))
         };
         let checkpoint = Checkpoint {
-            journal: self.needed_from(),
+            journal: self.lagging.needed_from(self.journal),
             metadata: self.metadata.clone(),
             partitions: self.logs.all().into_iter().map(log).collect(),
         };
@@ -274,8 +418,8 @@ impl Background {
         Ok(())
     }
 
-    /// Where retention lets a log begin, by time and by size. The node appends [`Metadata::LogStart`] for each, and the
-    /// files go with the next checkpoint.
+    /// The new log start offsets that retention allows. The node appends [`Metadata::LogStart`] for each, and the next
+    /// checkpoint removes the files.
     #[must_use]
     pub fn expired(&self, now: Timestamp) -> Vec<(PartitionId, Offset)> {
         let mut expired = Vec::new();

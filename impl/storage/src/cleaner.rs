@@ -1,50 +1,19 @@
-//! Compacts one log after the other, on the thread that writes checkpoints, and lets that go on in between.
+//! The log cleaner. It shares a thread with checkpoints, which continue between its steps.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use fencepost::types::{Offset, Timestamp};
-use rustix::io::Errno;
 
-use crate::Background;
+use crate::background::{Background, Scope};
+use crate::failure::Failure;
 use crate::logs::{SharedLog, read, write};
 use crate::metadata::PartitionId;
 use crate::segments::{self, Compaction, CompactionLimits, LogFiles, Step, StoredLog};
 
-/// How much memory the keys of one log may take: `log.cleaner.dedupe.buffer.size`.
-pub(crate) const KEY_BYTES: usize = 128 << 20;
-
-/// What compaction asks between two steps: whether to go on. Any round may be made there.
+/// Runs between two steps and returns whether to continue. It may write checkpoints.
 type Between<'a> = dyn FnMut(&mut Background) -> bool + 'a;
-
-/// Why a log was not compacted, which was told.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Trouble {
-    /// It cannot be read, or written anew. Another try would go the same way.
-    Lasting,
-    /// The machine lacked something.
-    Passing,
-}
-
-impl Trouble {
-    pub(crate) fn of(error: &io::Error) -> Self {
-        const LACKING: [ErrorKind; 4] = [
-            ErrorKind::StorageFull,
-            ErrorKind::QuotaExceeded,
-            ErrorKind::ReadOnlyFilesystem,
-            ErrorKind::OutOfMemory,
-        ];
-        let has_no_files_left = matches!(
-            Errno::from_io_error(error),
-            Some(Errno::MFILE | Errno::NFILE)
-        );
-        match has_no_files_left || LACKING.contains(&error.kind()) {
-            true => Self::Passing,
-            false => Self::Lasting,
-        }
-    }
-}
 
 impl Background {
     /// Sets `log.cleaner.dedupe.buffer.size`: the memory for keys in one compaction pass.
@@ -52,26 +21,25 @@ impl Background {
         self.key_bytes = bytes;
     }
 
-    /// Compacts the logs whose `cleanup.policy` says so, where enough has gathered. Checkpoints are written meanwhile when
-    /// much waits for them.
+    /// Compacts every log that is due. Writes checkpoints meanwhile if the backlog grows.
     ///
     /// # Errors
-    /// As [`Self::checkpoint`], and what kept single logs from being compacted, after all others were. Each such log is told
-    /// of once. One that cannot be read stays as it is until the directory is opened again; one that lacked room, or
-    /// the like, is tried again by the next round.
+    /// As [`Self::checkpoint`]. Failures of individual logs are returned once, after all other logs are compacted. An
+    /// unreadable log is skipped until restart; one that lacked a resource is retried by the next call.
     pub fn compact(&mut self, now: Timestamp) -> io::Result<()> {
+        self.store_or_make_room(now, Scope::All)?;
         let mut failed = Ok(());
         let compacted = self.compact_while(now, |disk| {
             if disk.new_bytes() as u64 >= disk.defaults.options.journal_file_bytes {
-                failed = disk.store_or_make_room(now);
+                failed = disk.store_or_make_room(now, Scope::Step);
             }
             failed.is_ok()
         });
         failed.and(compacted)
     }
 
-    /// As [`Self::compact`], for a thread that has more to do: `between` is called again and again, may make any round, and says
-    /// whether to go on. What was done until then stays done.
+    /// Like [`Self::compact`], but calls `between` after each step. It may write checkpoints, and returns whether to
+    /// continue. Completed steps stay in effect.
     ///
     /// # Errors
     /// As [`Self::compact`].
@@ -90,36 +58,36 @@ impl Background {
         below: &dyn Fn(Offset) -> Offset,
         between: &mut Between<'_>,
     ) -> io::Result<()> {
-        // Files of an earlier compaction have their names, and from here on a checkpoint says so.
-        self.store_or_make_room(now)?;
+        // Records that the swaps of an earlier pass are complete.
+        self.store_or_make_room(now, Scope::Step)?;
         if self.request_rolls(now) {
-            self.store_or_make_room(now)?;
+            self.store_or_make_room(now, Scope::Step)?;
         }
-        let mut told = Ok(());
+        let mut result = Ok(());
         for (at, log) in self.logs.all() {
             let settings = self.defaults.of(&self.metadata, at);
-            let is_lagging = self.lagging.contains_key(&at);
-            let cannot = is_lagging || self.troubles.get(&at) == Some(&Trouble::Lasting);
+            let is_lagging = self.lagging.stuck.contains_key(&at);
+            let cannot = is_lagging || self.cleaner_failures.get(&at) == Some(&Failure::Permanent);
             if !settings.compacts() || cannot {
                 continue;
             }
             let limits = settings.compaction(now, self.key_bytes);
             match self.compact_log(at, &log, limits, (below, between)) {
                 Ok(true) => {
-                    self.troubles.remove(&at);
+                    self.cleaner_failures.remove(&at);
                 }
                 Ok(false) => break,
                 // That was no fault of this log.
-                Err(error) if !self.is_settled() => return tell(told, error),
+                Err(error) if !self.is_settled() => return combine(result, error),
                 Err(error) => {
-                    let trouble = Trouble::of(&error);
-                    if self.troubles.insert(at, trouble) != Some(trouble) {
-                        told = tell(told, self.describe(at, trouble, &error));
+                    let failure = Failure::of(&error);
+                    if self.cleaner_failures.insert(at, failure) != Some(failure) {
+                        result = combine(result, self.describe(at, failure, &error));
                     }
                 }
             }
         }
-        told
+        result
     }
 
     /// Marks the active segments that are overdue for compaction. Returns whether there are any.
@@ -140,21 +108,27 @@ impl Background {
         has_any
     }
 
-    /// Whether the last checkpoint says all that the logs have followed, and which files have their names.
+    /// Whether the last checkpoint reflects all applied entries and completed swaps.
     fn is_settled(&self) -> bool {
         self.saved == Some(self.journal) && !self.is_in_doubt()
     }
 
-    fn describe(&self, at: PartitionId, trouble: Trouble, error: &io::Error) -> io::Error {
+    /// Compaction may use space that is denied to clients, because it frees more. The journal keeps space for one file.
+    fn has_room_for(&self, bytes: u64) -> io::Result<bool> {
+        let needed = self.waiting_bytes() as u64 + self.defaults.options.journal_file_bytes + bytes;
+        Ok(self.logs.disk.available()? >= needed)
+    }
+
+    fn describe(&self, at: PartitionId, failure: Failure, error: &io::Error) -> io::Error {
         let dir = self.logs.disk.display(&segments::dir(at));
-        let what = match trouble {
-            Trouble::Lasting => "is not compacted any more until the next start",
-            Trouble::Passing => "waits to be compacted",
+        let what = match failure {
+            Failure::Permanent => "will not be compacted until the broker restarts",
+            Failure::Transient => "cannot be compacted now and will be retried",
         };
         io::Error::new(error.kind(), format!("{dir} {what}: {error}"))
     }
 
-    /// Answers whether other logs may follow. What an error has left behind is removed at once.
+    /// Returns whether to continue with other logs. Removes its temporary files after an error.
     fn compact_log(
         &mut self,
         at: PartitionId,
@@ -180,6 +154,9 @@ impl Background {
         (below, between): (&dyn Fn(Offset) -> Offset, &mut Between<'_>),
     ) -> io::Result<bool> {
         let mut stored = read(log).stored().clone();
+        if !stored.has_dirty_segment() {
+            return Ok(true);
+        }
         let below = below(files.stable_offset(&stored)?);
         let Some(mut compaction) = Compaction::begin(files, &stored, below, limits)? else {
             return Ok(true);
@@ -188,7 +165,7 @@ impl Background {
         loop {
             let bytes = compaction.next_bytes(&stored);
             if bytes > 0 && !self.has_room_for(bytes)? {
-                let why = format!("there is no room for {bytes} bytes beside the journal");
+                let why = format!("not enough free disk space to rewrite {bytes} bytes");
                 return Err(io::Error::new(ErrorKind::StorageFull, why));
             }
             match compaction.step(files, &stored)? {
@@ -199,8 +176,8 @@ impl Background {
             if !between(self) || !self.is_settled() {
                 return Ok(false);
             }
-            // What was learned holds as long as a log only grows, or loses its first segments.
-            let is_lagging = self.lagging.contains_key(&at);
+            // The offset map stays valid unless the log is truncated.
+            let is_lagging = self.lagging.stuck.contains_key(&at);
             if self.cuts != cuts || is_lagging || self.logs.get(at).is_none() {
                 return Ok(true);
             }
@@ -208,8 +185,8 @@ impl Background {
         }
     }
 
-    /// Puts compacted files in the place of those that they were made from. `emptied` are the markers of the aborted
-    /// transactions that have lost their last record by that.
+    /// Replaces segments by their compacted versions. `emptied` has the marker offsets of the aborted transactions that
+    /// lose their last record.
     fn swap(
         &mut self,
         (at, log): (PartitionId, &SharedLog),
@@ -219,29 +196,28 @@ impl Background {
     ) -> io::Result<()> {
         assert!(
             self.is_settled(),
-            "a checkpoint would speak of what no segment holds"
+            "the checkpoint would skip entries that no segment holds"
         );
         self.saved = None;
         self.save(&[(at, Arc::new(new.clone()))].into())?;
         {
-            // Nobody reads while names change.
+            // Readers are excluded during the renames.
             let mut log = write(log);
             let swapped = files.swap(&new);
-            log.install(Arc::new(self.logs.doubt.unless_done(swapped)?));
-            // Whoever reads these files can know of it.
+            log.install_compacted(self.logs.doubt.unless_done(swapped)?);
+            // Published before any reader sees the new files.
             self.logs.emptied.add(at, emptied);
         }
-        // The next checkpoint must be written, whatever else has changed: the last one would have files of a later compaction
-        // take these names.
+        // Otherwise recovery would swap in a later pass's unfinished files.
         self.saved = None;
         self.save(&BTreeMap::new())?;
         files.tidy(read(log).stored())
     }
 }
 
-/// Adds an error to what is told already.
-fn tell(told: io::Result<()>, error: io::Error) -> io::Result<()> {
-    Err(match told {
+/// Appends an error to an earlier one.
+fn combine(result: io::Result<()>, error: io::Error) -> io::Result<()> {
+    Err(match result {
         Ok(()) => error,
         Err(first) => io::Error::new(first.kind(), format!("{first}; {error}")),
     })

@@ -10,13 +10,13 @@ use uuid::Uuid;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum FormatError {
     /// The bytes end inside a field, or a length says more than is there.
-    #[error("the bytes end inside a field")]
+    #[error("unexpected end of data")]
     Ends,
     /// Bytes are left after the last field.
     #[error("{0} bytes follow the last field")]
     Trailing(usize),
     /// A kind of record that this release does not know.
-    #[error("a later release wrote this: kind {kind}, version {version}")]
+    #[error("unknown record from a later release: kind {kind}, version {version}")]
     Unknown {
         /// The kind.
         kind: u8,
@@ -24,7 +24,7 @@ pub enum FormatError {
         version: u8,
     },
     /// A field has a value outside its range.
-    #[error("the field {0} has no valid value")]
+    #[error("invalid {0}")]
     Field(&'static str),
 }
 

@@ -1,11 +1,11 @@
-//! Whose directory this is.
+//! Claims a data directory: ownership check, lock and format version.
 
 use std::io;
 
 use crate::disk::{Disk, Lock};
 use crate::error::OpenError;
 use crate::format::{self, Format};
-use crate::migrations::{STEPS, migrate};
+use crate::migrations::{STEPS, migrate, version_after};
 use crate::{journal, segments};
 
 const LOCK: &str = "lock";
@@ -23,12 +23,12 @@ pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
     })?;
     let is_new = !is_ours(disk)?;
     let format = if is_new {
-        let new = Format::new(disk);
+        let new = Format::new(disk, version_after(STEPS));
         let written = new.write(disk);
         written.map_err(|it| OpenError::io(disk, format::NAME, it))?;
         new
     } else {
-        let migrated = migrate(disk, Format::read(disk)?, STEPS);
+        let migrated = migrate(disk, Format::read_up_to(disk, version_after(STEPS))?, STEPS);
         migrated.map_err(|it| OpenError::io(disk, format::NAME, it))?
     };
     let ready = disk
@@ -49,13 +49,61 @@ fn is_ours(disk: &dyn Disk) -> Result<bool, OpenError> {
     if names.iter().any(|name| name == format::NAME) {
         return Ok(true);
     }
-    // What a new file system has, and what an earlier try may have left.
-    let harmless = [LOCK, format::UNFINISHED, "lost+found"];
-    match names.iter().find(|name| !harmless.contains(&name.as_str())) {
+    match names.iter().find(|name| !is_ignorable(name)) {
         None => Ok(false),
         Some(found) => Err(OpenError::NotOurs {
             path: disk.display(""),
             found: found.clone(),
         }),
+    }
+}
+
+/// Entries that an interrupted first start, a file system, a file manager or version control puts into an empty directory.
+fn is_ignorable(name: &str) -> bool {
+    const NAMES: &[&str] = &[
+        LOCK,
+        format::UNFINISHED,
+        "lost+found",
+        ".snapshot",
+        ".snapshots",
+        ".zfs",
+        ".DS_Store",
+        ".localized",
+        ".fseventsd",
+        ".Spotlight-V100",
+        ".TemporaryItems",
+        ".metadata_never_index",
+        ".directory",
+        "Thumbs.db",
+        "desktop.ini",
+        "System Volume Information",
+        "$RECYCLE.BIN",
+        "@eaDir",
+        ".gitkeep",
+        ".gitignore",
+        ".keep",
+    ];
+    const PREFIXES: [&str; 3] = ["._", ".Trash", ".nfs"];
+    NAMES.contains(&name) || PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SimDisk;
+
+    #[test]
+    fn system_files_do_not_make_a_directory_foreign() {
+        for (name, is_claimed) in [
+            (".DS_Store", true),
+            ("._x", true),
+            (".gitkeep", true),
+            (".bashrc", false),
+            ("meta.properties", false),
+        ] {
+            let disk = SimDisk::new(1);
+            disk.create(name).unwrap();
+            assert_eq!(claim(&disk).is_ok(), is_claimed, "{name}");
+        }
     }
 }

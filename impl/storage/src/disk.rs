@@ -10,6 +10,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::bulk_sync::{self, BulkSync};
+
 /// A directory tree, as far as storage needs one.
 ///
 /// What is written is durable once [`DiskFile::sync`] has returned, and a name once [`Disk::sync_dir`] has returned for
@@ -62,6 +64,11 @@ pub trait Disk: Debug + Send + Sync {
     /// # Errors
     /// Those of the operating system.
     fn sync_dir(&self, dir: &str) -> io::Result<()>;
+
+    /// A way to make everything below a directory durable in one call, if the disk has one.
+    fn bulk_sync(&self, _dir: &str) -> Option<Box<dyn BulkSync>> {
+        None
+    }
 
     /// Locks a file, which is made where it is missing, until the answer is dropped or the process ends.
     ///
@@ -245,6 +252,10 @@ impl Disk for RealDisk {
             true => dir.sync_all(),
             false => Ok(()),
         }
+    }
+
+    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+        bulk_sync::open(&self.root, dir).filter(|_| self.is_kept)
     }
 
     fn lock(&self, path: &str) -> io::Result<Lock> {

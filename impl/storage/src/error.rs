@@ -26,7 +26,9 @@ pub enum OpenError {
         path: String,
     },
     /// The directory holds something else.
-    #[error("{path} holds {found:?}, which is not this broker's. Choose an empty directory")]
+    #[error(
+        "{path} contains {found:?} and is not a Fencepost data directory. Choose an empty directory"
+    )]
     NotOurs {
         /// The directory.
         path: String,
@@ -35,7 +37,7 @@ pub enum OpenError {
     },
     /// A later release wrote the directory.
     #[error(
-        "{path} says that this data directory has version {found}, and this release reads versions up to {known}. \
+        "{path}: this data directory has version {found}, and this release reads versions up to {known}. \
          Start the release that wrote it, or a later one"
     )]
     Newer {
@@ -48,7 +50,7 @@ pub enum OpenError {
     },
     /// The journal and the file that names its salt are not of one directory.
     #[error(
-        "{path} was not written in a directory with this {format}. Restore the whole data directory from one copy"
+        "{path} belongs to a different data directory than {format}. Restore the whole data directory from a single backup"
     )]
     Foreign {
         /// The file of the journal.
@@ -58,8 +60,8 @@ pub enum OpenError {
     },
     /// Bytes that were once known to be durable cannot be read.
     #[error(
-        "{path} is damaged at byte {offset}: what was written there had been flushed, and it cannot be read. \
-         Restore the data directory from a copy. To go on without this and all that was written after it, run \
+        "{path} is damaged at byte {offset}: fsynced data is unreadable. \
+         Restore the data directory from a backup. To discard this write and all later ones, run \
          `truncate -s {offset} {path}` and delete the files after it in the same directory"
     )]
     Damaged {
@@ -69,30 +71,28 @@ pub enum OpenError {
         offset: u64,
     },
     /// A small file that is needed as a whole cannot be read.
-    #[error("{path} is damaged. Restore the data directory from a copy")]
+    #[error("{path} is damaged. Restore the data directory from a backup")]
     DamagedWhole {
         /// The file.
         path: String,
     },
     /// A file that was once known to be durable is gone.
-    #[error("{path} is missing. Restore the data directory from a copy")]
+    #[error("{path} is missing. Restore the data directory from a backup")]
     Missing {
         /// The file.
         path: String,
     },
     /// There is no checkpoint, and the journal alone does not tell what the logs hold.
     #[error(
-        "{path} is missing, and the journal does not go back to its beginning: without it the broker would take all logs \
-         for empty. Restore {path}, or the whole data directory, from a copy. To begin anew, choose an empty directory"
+        "{path} is missing, and the journal alone is not enough to recover the logs. \
+         Restore {path}, or the whole data directory, from a backup. To start over, choose an empty directory"
     )]
     MissingCheckpoint {
         /// The checkpoint.
         path: String,
     },
     /// Bytes whose checksum is right say something that cannot be.
-    #[error(
-        "{path}, byte {offset}: {why}. It is as it was written; start the release that wrote it"
-    )]
+    #[error("{path}, byte {offset}: {why}. The checksum is valid; start the release that wrote it")]
     Unreadable {
         /// The file.
         path: String,

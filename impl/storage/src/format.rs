@@ -4,7 +4,6 @@ use std::io;
 
 use crate::disk::Disk;
 use crate::error::OpenError;
-use crate::migrations::{STEPS, version_after};
 
 pub(crate) const NAME: &str = "format";
 pub(crate) const UNFINISHED: &str = "format.tmp";
@@ -24,15 +23,11 @@ pub(crate) struct Format {
 
 impl Format {
     /// That of a new directory.
-    pub(crate) fn new(disk: &dyn Disk) -> Self {
+    pub(crate) fn new(disk: &dyn Disk, version: u32) -> Self {
         Self {
-            version: version_after(STEPS),
+            version,
             salt: disk.random(),
         }
-    }
-
-    pub(crate) fn read(disk: &dyn Disk) -> Result<Self, OpenError> {
-        Self::read_up_to(disk, version_after(STEPS))
     }
 
     /// Reads what a release has written that knew versions up to `known`.

@@ -1,79 +1,66 @@
-//! Logs whose files cannot be written, while those of all others can.
+//! Logs that a checkpoint leaves out, because they cannot be written or because the step is full.
 //!
-//! What they lack stays in the journal, which a checkpoint then names from an earlier place on. A start passes over all that
-//! the segments of other logs have from there: see [`crate::journal::replay`].
+//! Their changes stay in the journal, and the checkpoint records the earliest position that any of them needs. Replay skips
+//! the batches that other logs already have in segments.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::sync::{Mutex, PoisonError};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
-use crate::cleaner::Trouble;
-use crate::findings::Finding;
-use crate::journal::Start;
+use crate::journal::{Position, Start};
 use crate::metadata::PartitionId;
-use crate::segments;
-use crate::{Background, Reader};
 
-/// Each with the place from which the journal has what it lacks.
-pub(crate) type Lagging = BTreeMap<PartitionId, Start>;
-
-/// The same logs, for whoever would write to them.
-#[derive(Debug, Default)]
-pub(crate) struct Stuck(Mutex<BTreeSet<PartitionId>>);
-
-impl Stuck {
-    pub(crate) fn has(&self, at: PartitionId) -> bool {
-        let stuck = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        stuck.contains(&at)
-    }
-
-    pub(crate) fn set(&self, lagging: &Lagging) {
-        let mut stuck = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *stuck = lagging.keys().copied().collect();
-    }
+/// The logs that one checkpoint leaves out, each with the journal position that it needs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Lagging {
+    /// Writing them failed.
+    pub(crate) stuck: BTreeMap<PartitionId, Start>,
+    /// They wait for a later step.
+    pub(crate) deferred: BTreeMap<PartitionId, Start>,
+    pub(crate) deferred_bytes: usize,
 }
 
-impl Reader {
-    /// Whether segments of this log cannot be written. What comes for it stays in memory and in the journal: clients should
-    /// have to wait.
-    #[must_use]
-    pub fn is_stuck(&self, at: PartitionId) -> bool {
-        self.logs.stuck.has(at)
-    }
-
-    /// Whether so much waits to be moved into segments that clients should have to wait with more, whatever log it is for.
-    #[must_use]
-    pub fn is_far_behind(&self) -> bool {
-        self.logs.backlog.is_full()
-    }
+/// A dirty log that may be deferred.
+pub(crate) struct Candidate {
+    pub(crate) at: PartitionId,
+    pub(crate) needs: Start,
+    pub(crate) bytes: usize,
 }
 
-impl Background {
-    /// From where on the journal is needed.
-    pub(crate) fn needed_from(&self) -> Start {
-        let starts = self.lagging.values().copied().chain([self.journal]);
-        starts
-            .min_by_key(|start| start.applied)
-            .expect("at least where the journal goes on")
-    }
-
-    /// Lets the other logs go on without this one, and answers from where on the journal has what it lacks.
-    ///
-    /// # Errors
-    /// The one that kept it from being written to, where that concerns all.
-    pub(crate) fn leave_behind(&self, at: PartitionId, error: io::Error) -> io::Result<Start> {
-        let from = self.lagging.get(&at).copied().unwrap_or(self.stored_to);
-        // What was cut off since then is told from what segments hold only as long as they have not gone on.
-        let is_cut = self.last_cut > from.applied;
-        if is_cut || self.is_in_doubt() || Trouble::of(&error) == Trouble::Passing {
-            return Err(error);
+impl Lagging {
+    /// Defers all but `limit` candidates. A quarter of the step goes to the largest backlogs, which frees memory, and the
+    /// rest to the oldest, which frees the journal.
+    pub(crate) fn deferring(mut candidates: Vec<Candidate>, limit: usize) -> Self {
+        if candidates.len() <= limit {
+            return Self::default();
         }
-        let dir = self.logs.disk.display(&segments::dir(at));
-        let says = format!(
-            "{dir} cannot be written: {error}. Clients cannot write there until it can, and the journal grows meanwhile. Look \
-             after the disk, or start the broker again: that says what is wrong with the files, and how to go on"
-        );
-        self.logs.findings.add(Finding::new(at, says));
-        Ok(from)
+        candidates.sort_by_key(|it| Reverse(it.bytes));
+        candidates[limit / 4..].sort_by_key(|it| it.needs.applied);
+        let deferred = &candidates[limit..];
+        Self {
+            stuck: BTreeMap::new(),
+            deferred: deferred.iter().map(|it| (it.at, it.needs)).collect(),
+            deferred_bytes: deferred.iter().map(|it| it.bytes).sum(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.stuck.is_empty() && self.deferred.is_empty()
+    }
+
+    pub(crate) fn get(&self, at: PartitionId) -> Option<Start> {
+        self.stuck.get(&at).or(self.deferred.get(&at)).copied()
+    }
+
+    /// Where replay must start, if all other logs are stored up to `others`.
+    pub(crate) fn needed_from(&self, others: Start) -> Start {
+        let starts = self.stuck.values().chain(self.deferred.values());
+        starts
+            .copied()
+            .min_by_key(|start| start.applied)
+            .unwrap_or(others)
+    }
+
+    pub(crate) fn has_deferred_before(&self, position: Position) -> bool {
+        self.deferred.values().any(|start| start.applied < position)
     }
 }

@@ -1,79 +1,69 @@
-//! Files that nothing needs any more, once a checkpoint says so: each goes as soon as the disk lets it.
+//! Removes files that the last checkpoint no longer references. Failed removals are retried.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::io;
 
 use uuid::Uuid;
 
-use crate::journal;
-use crate::logs::read;
+use crate::journal::{self, FileName};
+use crate::logs::{Logs, read};
 use crate::metadata::PartitionId;
-use crate::{Background, reserve, segments};
+use crate::{reserve, segments};
 
 #[derive(Debug, Default)]
 pub(crate) struct Leftovers {
     /// Deleted topics.
-    pub(crate) topics: Vec<Uuid>,
-    /// Logs with files that do not count any more.
+    pub(crate) topics: HashSet<Uuid>,
+    /// Logs that may have unreferenced files.
     pub(crate) logs: BTreeSet<PartitionId>,
-    /// Whether the journal may have files that a checkpoint has passed.
-    pub(crate) journal: bool,
-    /// What has been told of those that stay, so that each round does not tell it again.
-    told: Option<String>,
+    /// Journal files before this one.
+    pub(crate) journal: Option<FileName>,
+    /// The last error, which is not reported twice.
+    reported: Option<String>,
 }
 
 impl Leftovers {
     pub(crate) fn is_empty(&self) -> bool {
-        self.topics.is_empty() && self.logs.is_empty() && !self.journal
+        self.topics.is_empty() && self.logs.is_empty() && self.journal.is_none()
     }
-}
 
-/// Remembers the first error. Answers whether there was one.
-fn has_failed(first: &mut io::Result<()>, done: io::Result<()>) -> bool {
-    let failed = done.is_err();
-    if first.is_ok() {
-        *first = done;
+    /// Removes as much as possible. Returns the first error, unless the previous call had the same one.
+    pub(crate) fn remove(&mut self, logs: &Logs, journal_file_bytes: u64) -> io::Result<()> {
+        let result = self
+            .remove_deleted(logs)
+            .and(self.free_journal(logs, journal_file_bytes));
+        let message = result.as_ref().err().map(ToString::to_string);
+        let is_known = message == self.reported;
+        self.reported = message;
+        if is_known { Ok(()) } else { result }
     }
-    failed
-}
 
-impl Background {
-    /// Removes them. What cannot be removed keeps nothing else here, and the next round tries it again.
-    ///
-    /// # Errors
-    /// The first one, unless the last round had the same.
-    pub(crate) fn remove_leftovers(&mut self) -> io::Result<()> {
-        let mut done = self.remove_deleted();
-        if self.leftovers.journal {
-            let freed = self.free_journal();
-            self.leftovers.journal = has_failed(&mut done, freed);
+    /// Removes deleted topics and unreferenced partition files.
+    pub(crate) fn remove_deleted(&mut self, logs: &Logs) -> io::Result<()> {
+        let mut result = Ok(());
+        if !self.topics.is_empty() {
+            result = segments::remove_topics(logs.disk.as_ref(), &self.topics)
+                .map(|()| self.topics.clear());
         }
-        let says = done.as_ref().err().map(ToString::to_string);
-        let is_known = says == self.leftovers.told;
-        self.leftovers.told = says;
-        if is_known { Ok(()) } else { done }
+        for at in std::mem::take(&mut self.logs) {
+            let tidied = logs
+                .get(at)
+                .map_or(Ok(()), |log| logs.files(at).tidy(read(&log).stored()));
+            if tidied.is_err() {
+                self.logs.insert(at);
+            }
+            result = result.and(tidied);
+        }
+        result
     }
 
-    /// The files of deleted topics, and those that logs have left behind.
-    pub(crate) fn remove_deleted(&mut self) -> io::Result<()> {
-        let mut done = Ok(());
-        let logs = self.logs.clone();
-        let disk = logs.disk.as_ref();
-        let topics = &mut self.leftovers.topics;
-        topics.retain(|topic| has_failed(&mut done, segments::remove_topic(disk, *topic)));
-        self.leftovers.logs.retain(|at| {
-            let log = logs.get(*at);
-            let tidied = log.map_or(Ok(()), |log| logs.files(*at).tidy(read(&log).stored()));
-            has_failed(&mut done, tidied)
-        });
-        done
-    }
-
-    fn free_journal(&self) -> io::Result<()> {
-        let disk = self.logs.disk.as_ref();
-        let first_needed = self.needed_from().at.file;
-        self.logs.backlog.pass(first_needed);
-        journal::reuse(disk, first_needed, self.defaults.options.journal_file_bytes)?;
-        reserve::keep(disk, self.defaults.options.journal_file_bytes)
+    fn free_journal(&mut self, logs: &Logs, file_bytes: u64) -> io::Result<()> {
+        if let Some(first_needed) = self.journal {
+            logs.backlog.pass(first_needed);
+            journal::reuse(logs.disk.as_ref(), first_needed, file_bytes)?;
+            reserve::keep(logs.disk.as_ref(), file_bytes)?;
+            self.journal = None;
+        }
+        Ok(())
     }
 }

@@ -1,7 +1,17 @@
-//! The broker's disk: one journal, one flush a group, and what must come back after a crash.
+//! Durable storage for the broker: a write-ahead journal in front of segments in Kafka's format.
 //!
-//! Everything that a node appends, of all partitions, goes into one journal in one order. What was flushed is never lost;
-//! what was not may be, and then so is all that came after it.
+//! Appends to all partitions go through one totally ordered journal, with one fsync per group of entries. A crash loses at
+//! most a suffix that was not fsynced. Checkpoints move entries into per-partition segments in the background, and recovery
+//! replays the journal from the last checkpoint.
+//!
+//! | Type | Thread | Role |
+//! |---|---|---|
+//! | [`Journal`] | node | collects entries into groups, without I/O |
+//! | [`Writer`] | journal | writes and fsyncs groups |
+//! | [`Background`] | maintenance | checkpoints, retention and compaction |
+//! | [`Reader`] | any | reads segments |
+//!
+//! All I/O goes through [`Disk`]. [`RealDisk`] requires a Unix system; [`SimDisk`] simulates power loss and I/O errors.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -38,11 +48,11 @@
 //! // On the writer's thread, with all groups that have queued:
 //! let group = storage.journal.take_group().expect("two entries");
 //! let durable = storage.writer.write(&[group])?;
-//! assert!(durable >= after, "now the answer may go out");
+//! assert!(durable >= after, "the write can be acknowledged");
 //!
-//! // On the thread behind, when much has gathered or some time has passed:
+//! // On the maintenance thread, periodically:
 //! let stored = storage.background.checkpoint(Timestamp::from_millis(0))?;
-//! assert_eq!(stored.below[&at], Offset::new(1), "from here on the node may forget the batch");
+//! assert_eq!(stored.below[&at], Offset::new(1), "the node may now evict the batch");
 //!
 //! drop(storage);
 //! disk.lose_power();
@@ -54,8 +64,13 @@
 //! # }
 //! ```
 
+#[cfg(not(unix))]
+compile_error!(
+    "Fencepost requires a Unix system such as Linux or macOS. On Windows, use WSL 2 or a container."
+);
+
 mod background;
-mod backlog;
+mod bulk_sync;
 mod checkpoint;
 mod cleaner;
 mod codec;
@@ -65,6 +80,7 @@ mod disk;
 mod doubt;
 mod emptied;
 mod error;
+mod failure;
 mod findings;
 mod format;
 mod issued;
@@ -77,13 +93,12 @@ mod migrations;
 mod options;
 mod partition_log;
 mod random;
+mod reader;
 mod recovery;
 mod reserve;
 mod segments;
 mod settings;
 mod sim_disk;
-mod sizes;
-mod space;
 
 #[cfg(test)]
 mod tests;
@@ -93,23 +108,24 @@ use std::sync::Arc;
 
 use fencepost::types::{LeaderEpoch, Offset};
 
-use backlog::Chunk;
 use checkpoint::Checkpoint;
 use issued::Issued;
+use journal::Chunk;
 use logs::Logs;
 use settings::Defaults;
 
 pub use background::{Background, Stored};
+pub use bulk_sync::BulkSync;
 pub use codec::FormatError;
 pub use disk::{Disk, DiskFile, Lock, RealDisk};
 pub use error::OpenError;
 pub use findings::Finding;
 pub use journal::{Entry, Group, Journal, Position, Writer};
-pub use logs::Reader;
 pub use metadata::{Config, Metadata, MetadataImage, PartitionId, Topic};
 pub use options::{Fsync, Options};
 pub use partition_log::RecoveredPartition;
 pub use random::Random;
+pub use reader::Reader;
 pub use sim_disk::SimDisk;
 
 /// The parts of an open data directory, each for a thread of its own. The directory stays locked as long as one lives.
@@ -119,32 +135,30 @@ pub struct Storage {
     pub journal: Journal,
     /// For the thread that writes.
     pub writer: Writer,
-    /// For whoever reads; it can be cloned.
+    /// For any thread; it can be cloned.
     pub reader: Reader,
     /// For the thread that writes segments.
     pub background: Background,
 }
 
-/// What was found in a data directory.
+/// The state recovered from a data directory.
 #[derive(Debug)]
 pub struct Recovered {
-    /// The term that begins now: one more than any that has written here. Partitions are led under it, and coordinators
-    /// speak under it.
+    /// The new term, higher than all earlier ones. It is both the leader epoch and the coordinator epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Everything that is in no log.
+    /// Cluster and topic metadata.
     pub metadata: MetadataImage,
     /// Every partition that ever had a batch. Its batches are read by [`Reader::read`], in pieces of any size.
     pub partitions: BTreeMap<PartitionId, RecoveredPartition>,
-    /// Where a write was cut off that no answer had waited for, as a sentence for the log.
+    /// A log message, if recovery discarded a torn write.
     pub torn: Option<String>,
 }
 
 impl Storage {
-    /// Locks the directory, reads what is there, and begins a new term.
+    /// Locks the directory, recovers its state and starts a new term.
     ///
     /// # Errors
-    /// [`OpenError`]. Nothing is lost by one: logs and metadata are there for the next try. What it has made may stay: an
-    /// empty directory made ours, and an empty journal file of a term that never began.
+    /// [`OpenError`]. A failed attempt loses no data, but may leave an initialised directory and an empty journal file.
     pub fn open(disk: Arc<dyn Disk>, options: Options) -> Result<(Self, Recovered), OpenError> {
         Self::open_with_defaults(disk, options, Config::new())
     }
@@ -169,7 +183,8 @@ impl Storage {
         };
         let ends = stored.iter().map(|(at, log)| (*at, log.end)).collect();
         let replayed = journal::replay(disk.as_ref(), format.salt, saved, ends)?;
-        segments::claim_root(disk.as_ref(), &stored, &replayed.entries)?;
+        let deleted = replayed.entries.iter().filter_map(Entry::deleted_topic);
+        segments::claim_root(disk.as_ref(), &stored, &deleted.collect())?;
         let issued = Issued::read(disk.as_ref());
         let term = replayed.term.max(issued.term) + 1;
         metadata.apply(&Metadata::NextProducerId(issued.next_producer_id));
@@ -183,9 +198,12 @@ impl Storage {
         }
         let noted = issued.write(disk.as_ref());
         noted.map_err(|it| OpenError::io(disk.as_ref(), issued::NAME, it))?;
-        let logs = Arc::new(Logs::new(disk.clone(), lock, &options, stored));
+        let lock = Arc::new(lock);
+        let logs = Arc::new(Logs::new(disk.clone(), lock.clone(), &options, stored));
         let mut writer = Writer::begin(
-            logs.clone(),
+            disk.clone(),
+            lock,
+            logs.backlog.clone(),
             defaults.clone(),
             (issued, format.salt),
             replayed.last,
@@ -203,10 +221,7 @@ impl Storage {
         writer.configure(&metadata);
         let torn = replayed.torn.map(|at| {
             let path = disk.display(&at.file.path());
-            format!(
-                "cut off an unfinished write in {path} at byte {}",
-                at.offset
-            )
+            format!("discarded a torn write in {path} at byte {}", at.offset)
         });
         let storage = Self {
             journal: Journal::new(replayed.last, metadata.clone(), logs.ends()),

@@ -8,6 +8,7 @@ use fencepost::batch::RecordBatch;
 use fencepost::partition::{AbortedIndex, AbortedTxn, ProducerStates, Snapshot};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
+use crate::bulk_sync::BulkSync;
 use crate::segments::{Appender, LogFiles, SegmentLimits, StoredLog};
 
 /// What a partition's core begins with.
@@ -100,26 +101,31 @@ impl PartitionLog {
         self.end = Some(self.end().max(to));
     }
 
-    /// Writes the tail into segments. Answers with what the log's files then are, or with nothing where they need not
-    /// change. It counts once [`Self::install`] is told of it, after a checkpoint.
+    /// Whether the log has changes that only the journal holds.
+    pub(crate) fn is_dirty(&self) -> bool {
+        self.has_file_changes() || self.start() != self.stored.start
+    }
+
+    fn has_file_changes(&self) -> bool {
+        !self.tail.is_empty() || self.cut.is_some() || self.must_roll
+    }
+
+    /// Writes the tail to segments and returns the new state, to be checkpointed and then passed to [`Self::install`].
     pub(crate) fn store(
         &self,
         files: LogFiles<'_>,
+        bulk: Option<&dyn BulkSync>,
         limits: SegmentLimits,
         now: Timestamp,
-    ) -> io::Result<Option<StoredLog>> {
-        let is_stored = self.tail.is_empty() && self.cut.is_none() && !self.must_roll;
-        if is_stored && self.start() == self.stored.start {
-            return Ok(None);
-        }
+    ) -> io::Result<StoredLog> {
         let mut log = StoredLog::clone(&self.stored);
-        if !is_stored {
+        if self.has_file_changes() {
             let producers = match &self.cut {
                 Some(producers) => producers.clone(),
                 None => files.producers(&log)?,
             };
             files.create_dir()?;
-            let mut appender = Appender::new(files, log, producers, limits, now);
+            let mut appender = Appender::new(files.deferring_to(bulk), log, producers, limits, now);
             for batch in self.tail.values() {
                 appender.append(batch)?;
             }
@@ -129,7 +135,7 @@ impl PartitionLog {
             log = appender.finish()?;
         }
         log.delete_below(self.start());
-        Ok(Some(log))
+        Ok(log)
     }
 
     /// Makes the next checkpoint close the active segment, which must not be empty.
@@ -143,6 +149,11 @@ impl PartitionLog {
         self.tail.clear();
         self.cut = None;
         self.must_roll = false;
+    }
+
+    /// Switches to compacted segments. The tail stays, since a checkpoint step may have deferred it.
+    pub(crate) fn install_compacted(&mut self, stored: StoredLog) {
+        self.stored = Arc::new(stored);
     }
 
     /// Reads no segments any more that lie wholly below the log start. That the log has changed stays known.

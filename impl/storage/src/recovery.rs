@@ -1,12 +1,12 @@
 //! What a start finds: logs whose files are whole, those that it refuses, and those that somebody has taken away.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::sync::Arc;
 
 use fencepost::types::{Offset, Timestamp};
 
-use crate::Background;
+use crate::background::{Background, Scope};
 use crate::error::OpenError;
 use crate::findings::Finding;
 use crate::journal::Entry;
@@ -19,7 +19,7 @@ use crate::segments::{self, LogFiles};
 /// checkpoint.
 #[derive(Debug, Default)]
 struct Deleted {
-    topics: Vec<uuid::Uuid>,
+    topics: HashSet<uuid::Uuid>,
     below: BTreeMap<PartitionId, Offset>,
 }
 
@@ -51,7 +51,9 @@ impl Background {
         let mut deleted = Deleted::default();
         for entry in self.chunks.iter().flat_map(|chunk| &chunk.entries) {
             match entry {
-                Entry::Metadata(Metadata::TopicDeleted { id }) => deleted.topics.push(*id),
+                Entry::Metadata(Metadata::TopicDeleted { id }) => {
+                    deleted.topics.insert(*id);
+                }
                 Entry::Metadata(Metadata::LogStart { at, offset }) => {
                     let below = deleted.below.entry(*at).or_insert(*offset);
                     *below = (*below).max(*offset);
@@ -99,7 +101,7 @@ impl Background {
         while !self.follow()? {
             // Before all times: no producer is forgotten here.
             let now = Timestamp::from_millis(i64::MIN);
-            self.store(now)?;
+            self.store(now, Scope::All)?;
         }
         for (at, log) in self.logs.all() {
             if self.defaults.of(&self.metadata, at).compacts() {
@@ -128,9 +130,9 @@ impl Background {
         let name = format!("{name}-{}", at.partition);
         let says = match segments::is_unusable(error) {
             true => format!(
-                "this is the partition {name}, and it cannot be without what is lost: {error}. Restore the data directory \
-                 from a copy. To go on without any record of {name}, move {dir} to a place outside of the data directory \
-                 and start the broker again"
+                "the partition {name} cannot be recovered: {error}. Restore the data directory \
+                 from a backup. To discard all records of {name}, move {dir} out of the data directory \
+                 and restart the broker"
             ),
             false => format!("the partition {name} cannot be opened: {error}"),
         };

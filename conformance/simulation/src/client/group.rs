@@ -20,7 +20,6 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
-use super::consumer::Consumer;
 use super::producer::TOPIC;
 use super::records::key;
 use super::{Connection, Context};
@@ -51,72 +50,6 @@ fn group() -> WireGroupId {
     WireGroupId(text(GROUP))
 }
 
-/// How a member speaks with its group.
-#[derive(Debug)]
-enum Protocol {
-    /// With its member id, once it has one.
-    Classic(String),
-    /// KIP-848.
-    Consumer(Consumer),
-}
-
-impl Protocol {
-    fn new(by_consumer_protocol: bool) -> Self {
-        if by_consumer_protocol {
-            Self::Consumer(Consumer::default())
-        } else {
-            Self::Classic(String::new())
-        }
-    }
-}
-
-/// A member's place in the group.
-#[derive(Debug)]
-pub(crate) struct Membership {
-    protocol: Protocol,
-    /// Whether it comes back by the other protocol each time.
-    changes: bool,
-}
-
-impl Membership {
-    pub(crate) fn new(by_consumer_protocol: bool, changes: bool) -> Self {
-        Self {
-            protocol: Protocol::new(by_consumer_protocol),
-            changes,
-        }
-    }
-
-    /// The member goes without a word, and comes back as another one.
-    pub(super) fn forget(&mut self) {
-        let was_consumer = matches!(self.protocol, Protocol::Consumer(_));
-        self.protocol = Protocol::new(was_consumer ^ self.changes);
-    }
-
-    /// Comes to have partitions, or its part in the generation.
-    pub(super) async fn join(
-        &mut self,
-        context: &Context,
-        connection: &Connection,
-    ) -> Result<Member, Cut> {
-        match &mut self.protocol {
-            Protocol::Classic(member_id) => join(context, connection, member_id).await,
-            Protocol::Consumer(consumer) => consumer.join(context, connection).await,
-        }
-    }
-
-    /// Whether the member is still one, and has what it had.
-    pub(super) async fn is_current(
-        &mut self,
-        connection: &Connection,
-        member: &mut Member,
-    ) -> Result<bool, Cut> {
-        match &mut self.protocol {
-            Protocol::Classic(_) => is_current(connection, member).await,
-            Protocol::Consumer(consumer) => consumer.is_current(connection, member).await,
-        }
-    }
-}
-
 /// What a member reads, as Kafka's consumers say it: in a group of both protocols the coordinator has to understand that.
 fn subscription() -> Bytes {
     let reads = ConsumerProtocolSubscription::default().with_topics(vec![text(TOPIC)]);
@@ -145,7 +78,7 @@ fn partitions(mut assignment: Bytes) -> Vec<i32> {
 }
 
 /// Joins the group, with the member id of before if there is one; waits for the others.
-async fn join(
+pub(super) async fn join(
     context: &Context,
     connection: &Connection,
     member_id: &mut String,
@@ -213,7 +146,7 @@ async fn sync(connection: &Connection, joined: &JoinGroupResponse) -> Result<Opt
 }
 
 /// Whether the member is still one, and the group has not moved on.
-async fn is_current(connection: &Connection, member: &Member) -> Result<bool, Cut> {
+pub(super) async fn is_current(connection: &Connection, member: &Member) -> Result<bool, Cut> {
     let metadata = &member.metadata;
     let request = HeartbeatRequest::default()
         .with_group_id(group())

@@ -3,6 +3,7 @@
 mod connection;
 mod consumer;
 mod group;
+mod membership;
 mod outline;
 mod processor;
 mod producer;
@@ -23,7 +24,7 @@ use crate::agenda::{Agenda, Happening, TaskId};
 use crate::history::{Event, Kind, Value, What};
 use crate::network::Network;
 pub(crate) use connection::Connection;
-pub(crate) use group::Membership;
+pub(crate) use membership::Membership;
 pub(crate) use outline::{create_topics, look_back};
 pub(crate) use processor::process;
 pub(crate) use producer::produce;

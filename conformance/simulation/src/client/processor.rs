@@ -6,7 +6,8 @@ use std::time::Duration;
 use fencepost::client::{Call, CallError, OffsetAndMetadata};
 use fencepost::types::{Offset, TopicPartition};
 
-use super::group::{Member, Membership, SESSION_MS, committed_offsets};
+use super::group::{Member, SESSION_MS, committed_offsets};
+use super::membership::Membership;
 use super::producer::{Finished, TOPIC, finish, sent};
 use super::records::{fetch, key, parts};
 use super::session::Session;

@@ -57,7 +57,7 @@ pub trait Host {
     fn clock(&self) -> Clock;
     /// Delivers a result to the node.
     fn report(&mut self, report: Report);
-    /// Whether a running compaction should be abandoned.
+    /// Whether a running compaction or series of checkpoint steps should be abandoned.
     fn is_stopping(&self) -> bool;
 }
 
@@ -90,17 +90,21 @@ impl Scheduler {
     pub fn tick(&mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
         self.run_short_tasks(storage, host)?;
         if self.compaction.fire(host.clock().elapsed) {
+            // The node serves uncompacted batches from memory until it learns that segments hold them.
+            if storage.is_waiting() {
+                self.checkpoint(storage, host)?;
+            }
             self.compact(storage, host)?;
         }
         Ok(())
     }
 
-    /// Writes the final checkpoint, so that the next start replays no journal.
+    /// Writes one last checkpoint step. The next start replays any remaining partitions from the journal.
     ///
     /// # Errors
     /// As [`Self::tick`].
-    pub fn shut_down(mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
-        self.checkpoint(storage, host)
+    pub fn shut_down(self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
+        tolerate(checkpoint_step(storage, host), storage, "writing segments")
     }
 
     fn run_short_tasks(
@@ -129,8 +133,10 @@ impl Scheduler {
 
     fn checkpoint(&mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
         self.backlog_since = None;
-        let stored = storage.checkpoint(host.clock().now);
-        let stored = stored.map(|stored| host.report(Report::Stored(stored.below)));
+        let mut stored = checkpoint_step(storage, host);
+        while stored.is_ok() && storage.has_more_steps() && !host.is_stopping() {
+            stored = checkpoint_step(storage, host);
+        }
         tolerate(stored, storage, "writing segments")
     }
 
@@ -148,6 +154,12 @@ impl Scheduler {
         short_tasks?;
         tolerate(compacted, storage, "compacting")
     }
+}
+
+fn checkpoint_step(storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
+    let stored = storage.checkpoint_step(host.clock().now)?;
+    host.report(Report::Stored(stored.below));
+    Ok(())
 }
 
 /// Logs an error that a retry can repair. A failed rename or directory fsync is fatal: a second fsync could succeed falsely.

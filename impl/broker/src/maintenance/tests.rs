@@ -71,8 +71,8 @@ fn only_a_failed_rename_or_directory_fsync_is_fatal() {
     assert!(retried >= 3, "{retried}");
 }
 
-/// A log of eleven segments, of which compaction leaves two.
-fn with_a_log(disk: &SimDisk) -> Background {
+/// Logs with one segment per batch, of which compaction leaves two.
+fn with_logs(disk: &SimDisk, partitions: i32, batches: i64) -> Background {
     let opened = Storage::open(Arc::new(disk.clone()), Options::default());
     let (mut storage, _) = opened.unwrap();
     let id = Uuid::from_u128(1);
@@ -82,10 +82,10 @@ fn with_a_log(disk: &SimDisk) -> Background {
         .append(Entry::Metadata(Metadata::TopicCreated {
             id,
             name: "t".into(),
-            partitions: 1,
+            partitions,
             config: config.map(|(key, value)| (key.into(), value.into())).into(),
         }));
-    for offset in 0..11 {
+    for (partition, offset) in itertools::iproduct!(0..partitions, 0..batches) {
         let value = Some(Bytes::from("v"));
         let batch = NewBatch {
             base_offset: Offset::new(offset),
@@ -95,7 +95,7 @@ fn with_a_log(disk: &SimDisk) -> Background {
             is_control: false,
             records: vec![NewRecord::new(NOW, Some(Bytes::from("k")), value)],
         };
-        let (topic, partition) = (id, 0);
+        let topic = id;
         let at = PartitionId { topic, partition };
         let batch = batch.write().unwrap();
         storage.journal.append(Entry::Batch { at, batch });
@@ -113,7 +113,7 @@ fn segments(disk: &SimDisk) -> usize {
 #[test]
 fn tasks_run_when_they_are_due_and_shutdown_abandons_compaction() {
     let disk = SimDisk::new(1);
-    let mut storage = with_a_log(&disk);
+    let mut storage = with_logs(&disk, 1, 11);
     let mut scheduler = scheduler();
     for (seconds, is_stopping, expected) in [
         (0, false, 0),
@@ -131,4 +131,16 @@ fn tasks_run_when_they_are_due_and_shutdown_abandons_compaction() {
         scheduler.tick(&mut storage, &mut host).unwrap();
         assert_eq!(segments(&disk), expected, "after {seconds} s");
     }
+}
+
+#[test]
+fn shutdown_takes_one_checkpoint_step_and_a_tick_takes_all() {
+    let disk = SimDisk::new(1);
+    let mut storage = with_logs(&disk, 2100, 1);
+    let mut host = TestHost::default();
+    scheduler().shut_down(&mut storage, &mut host).unwrap();
+    assert_eq!((host.checkpoints, segments(&disk)), (1, 1024));
+    host.elapsed = Duration::from_secs(60);
+    scheduler().tick(&mut storage, &mut host).unwrap();
+    assert_eq!((host.checkpoints, segments(&disk)), (3, 2100));
 }

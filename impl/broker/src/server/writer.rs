@@ -33,8 +33,9 @@ pub(super) fn run(
     node: &mpsc::Sender<Message>,
     metrics: Option<&Metrics>,
 ) -> io::Result<()> {
-    let mut is_idle = false;
+    let (started, mut is_idle) = (Instant::now(), false);
     loop {
+        writer.flush_if_due(started.elapsed())?;
         match groups.recv_timeout(IDLE) {
             Ok(group) => {
                 is_idle = false;
@@ -55,7 +56,8 @@ pub(super) fn run(
                 is_idle = true;
                 writer.rest()?;
             }
-            Err(RecvTimeoutError::Disconnected) => return Ok(()),
+            // The last checkpoint may leave entries in the journal, and a clean shutdown is durable in every fsync mode.
+            Err(RecvTimeoutError::Disconnected) => return writer.flush(),
         }
     }
 }

@@ -1,9 +1,13 @@
 //! What the journal has made durable and segments do not hold yet.
 
 use std::collections::VecDeque;
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use crate::journal::{Entry, FileName, Location, Position, Start};
+use super::entry::{Entry, Position};
+use super::files::{FileName, Location, Start};
+use crate::disk::Disk;
 
 /// Entries that were written together.
 #[derive(Debug)]
@@ -67,7 +71,8 @@ const MOST_FILES: u64 = 4;
 #[derive(Debug)]
 pub(crate) struct Backlog {
     queue: Mutex<Queue>,
-    most_bytes: usize,
+    journal_file_bytes: u64,
+    was_low_on_space: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -84,7 +89,8 @@ impl Backlog {
     pub(crate) fn new(journal_file_bytes: u64) -> Self {
         Self {
             queue: Mutex::default(),
-            most_bytes: (MOST_FILES * journal_file_bytes) as usize,
+            journal_file_bytes,
+            was_low_on_space: AtomicBool::new(false),
         }
     }
 
@@ -138,6 +144,18 @@ impl Backlog {
 
     /// Whether more should wait to come, since all of this is in memory, and a start would have it there again.
     pub(crate) fn is_full(&self) -> bool {
-        self.bytes() >= self.most_bytes
+        self.bytes() as u64 >= MOST_FILES * self.journal_file_bytes
+    }
+
+    /// Checks whether the disk lacks space for the backlog and two more journal files.
+    pub(crate) fn is_low_on_space(&self, disk: &dyn Disk) -> io::Result<bool> {
+        let is_low = disk.available()? < self.bytes() as u64 + 2 * self.journal_file_bytes;
+        self.was_low_on_space.store(is_low, Ordering::Relaxed);
+        Ok(is_low)
+    }
+
+    /// The last result of [`Self::is_low_on_space`].
+    pub(crate) fn was_low_on_space(&self) -> bool {
+        self.was_low_on_space.load(Ordering::Relaxed)
     }
 }

@@ -5,24 +5,24 @@ use uuid::Uuid;
 
 use crate::metadata::{Metadata, PartitionId};
 
-/// The place of an entry in the journal, counted from 1. Zero lies before all entries.
+/// The sequence number of a journal entry, from 1. Zero precedes all entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position(pub u64);
 
 impl Position {
-    /// The place after this one.
+    /// The next position.
     #[must_use]
     pub(crate) fn next(self) -> Self {
         Self(self.0 + 1)
     }
 }
 
-/// What the journal takes.
+/// A journal entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Entry {
     /// A batch at the end of a partition's log.
     Batch {
-        /// Where.
+        /// The partition.
         at: PartitionId,
         /// The batch, with its offset and leader epoch in place.
         batch: RecordBatch,
@@ -49,7 +49,7 @@ pub struct Group {
 }
 
 impl Group {
-    /// The place of the last entry: what the writer answers with once the group is durable.
+    /// The position of the last entry, which the writer returns once the group is durable.
     #[must_use]
     pub fn last(&self) -> Position {
         Position(self.first.0 + self.entries.len() as u64 - 1)

@@ -2,6 +2,7 @@
 //!
 //! The node's thread collects entries ([`Journal`]); a thread of its own writes them ([`Writer`]).
 
+mod backlog;
 mod entry;
 mod files;
 mod flush_policy;
@@ -14,6 +15,7 @@ use std::collections::HashMap;
 
 use fencepost::types::Offset;
 
+pub(crate) use backlog::{Backlog, Chunk};
 pub use entry::{Entry, Group, Position};
 pub(crate) use files::{DIR, FileName, Location, Start, reuse};
 pub(crate) use replay::replay;
@@ -82,7 +84,12 @@ impl Journal {
                 let end = self.ends.entry(*at).or_insert(Offset::ZERO);
                 *end = (*end).max(*offset);
             }
-            Metadata::TopicDeleted { id } => self.ends.retain(|at, _| at.topic != *id),
+            Metadata::TopicDeleted { id } => {
+                let (topic, count) = (*id, self.image.topics.get(id).map_or(0, |it| it.partitions));
+                for partition in 0..count {
+                    self.ends.remove(&PartitionId { topic, partition });
+                }
+            }
             Metadata::Cluster { .. }
             | Metadata::TopicCreated { .. }
             | Metadata::PartitionsAdded { .. }

@@ -4,14 +4,14 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::backlog::{Backlog, Chunk};
 use super::entry::{Entry, Group, Position};
 use super::files::{DIR, FileName, Location, is_spare};
 use super::flush_policy::FlushPolicy;
 use super::frame::{Frame, SECTOR};
-use crate::backlog::Chunk;
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, Lock};
 use crate::issued::Issued;
-use crate::logs::Logs;
+
 use crate::metadata::{Metadata, MetadataImage};
 use crate::options::{Fsync, Options};
 use crate::reserve;
@@ -46,7 +46,9 @@ pub struct Writer {
     is_closed: bool,
     frame: Frame,
     policy: FlushPolicy,
-    logs: Arc<Logs>,
+    disk: Arc<dyn Disk>,
+    backlog: Arc<Backlog>,
+    _lock: Arc<Lock>,
     /// Set by the first error: what is on the disk is not known from then on.
     has_failed: bool,
 }
@@ -54,7 +56,9 @@ pub struct Writer {
 impl Writer {
     /// Begins a file for a new term. All entries up to `last` are durable.
     pub(crate) fn begin(
-        logs: Arc<Logs>,
+        disk: Arc<dyn Disk>,
+        lock: Arc<Lock>,
+        backlog: Arc<Backlog>,
         defaults: Defaults,
         (issued, salt): (Issued, u64),
         last: Position,
@@ -63,7 +67,7 @@ impl Writer {
             term: issued.term,
             first: last.next(),
         };
-        let (file, filled) = next_file(logs.disk.as_ref(), name)?;
+        let (file, filled) = next_file(disk.as_ref(), name)?;
         Ok(Self {
             options: defaults.options,
             policy: FlushPolicy::new(defaults),
@@ -78,7 +82,9 @@ impl Writer {
             flushes: 0,
             is_closed: true,
             frame: Frame::new(salt),
-            logs,
+            disk,
+            backlog,
+            _lock: lock,
             has_failed: false,
         })
     }
@@ -100,7 +106,7 @@ impl Writer {
         let durable = self.guarded(|writer| writer.write_groups(groups))?;
         if durable > applied {
             let entries = groups.iter().flat_map(|group| &group.entries);
-            self.logs.backlog.push(Chunk {
+            self.backlog.push(Chunk {
                 start,
                 next: applied.next(),
                 applied,
@@ -165,11 +171,11 @@ impl Writer {
 
     fn guarded<T>(&mut self, write: impl FnOnce(&mut Self) -> io::Result<T>) -> io::Result<T> {
         if self.has_failed {
-            return Err(io::Error::other("the journal has failed before"));
+            return Err(io::Error::other("an earlier journal write failed"));
         }
         write(self).map_err(|error| {
             self.has_failed = true;
-            let path = self.logs.disk.display(&self.name.path());
+            let path = self.disk.display(&self.name.path());
             io::Error::new(error.kind(), format!("writing the journal {path}: {error}"))
         })
     }
@@ -199,8 +205,7 @@ impl Writer {
         if must_sync {
             self.sync()?;
         }
-        self.issued
-            .raise(self.logs.disk.as_ref(), next_producer_id)?;
+        self.issued.raise(self.disk.as_ref(), next_producer_id)?;
         Ok(self.written)
     }
 
@@ -222,19 +227,19 @@ impl Writer {
                 term: self.issued.term,
                 first,
             };
-            let (file, filled) = next_file(self.logs.disk.as_ref(), name)?;
+            let (file, filled) = next_file(self.disk.as_ref(), name)?;
             // A checkpoint may take long, and whoever makes it looks only before and after. What cannot be asked is not known.
-            let _ = self.logs.is_low_on_space(self.options.journal_file_bytes);
+            let _ = self.backlog.is_low_on_space(self.disk.as_ref());
             let full = std::mem::replace(&mut self.file, file);
             self.unsynced.push((self.name, full));
-            let first_needed = self.logs.backlog.first_needed();
+            let first_needed = self.backlog.first_needed();
             self.unsynced
                 .retain(|(name, _)| Some(*name) >= first_needed);
             (self.name, self.offset, self.filled) = (name, 0, filled);
         }
         let end = self.offset + length;
         if end > self.filled {
-            let room = self.logs.disk.available()?;
+            let room = self.disk.available()?;
             // The last room of a full disk has to do for many starts.
             let full = match room < 2 * FILL_BYTES {
                 true => end,

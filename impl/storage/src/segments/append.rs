@@ -1,4 +1,4 @@
-//! Adds a partition's batches behind those that are stored, with all that Kafka keeps beside them.
+//! Appends batches to a stored log, with their index entries and producer snapshots.
 
 use std::io;
 
@@ -11,8 +11,7 @@ use super::limits::SegmentLimits;
 use super::stored_log::StoredLog;
 use super::writer::SegmentWriter;
 
-/// Adds batches to a log. Nothing counts before [`Appender::finish`] has returned and a checkpoint holds its answer; a
-/// failure leaves the log as it was, and the same batches may be added again.
+/// Appends to a log. The result takes effect only when a checkpoint records it, so a failed append can be repeated.
 #[derive(Debug)]
 pub(crate) struct Appender<'a> {
     log: StoredLog,
@@ -69,23 +68,25 @@ impl<'a> Appender<'a> {
 
     fn roll(&mut self, base: Offset) -> io::Result<()> {
         if base > Offset::ZERO {
-            self.writer.files.write_snapshot(base, &self.producers)?;
+            self.writer
+                .files
+                .update_snapshot(&self.log, base, &self.producers)?;
+            self.log.snapshot = Some(base);
         }
         self.writer.roll(base)
     }
 
-    /// Makes durable what was added, with a snapshot of the producers at the end. Those that have been silent for too
-    /// long are not in it.
+    /// Writes a snapshot of the unexpired producers, and fsyncs everything unless that is deferred.
     pub(crate) fn finish(mut self) -> io::Result<StoredLog> {
         let files = self.writer.files.clone();
         self.log.segments = self.writer.finish()?;
         self.producers
             .forget_silent(self.now, self.producer_expiration_ms);
-        self.log.snapshot = None;
-        if self.producers.iter().next().is_some() {
-            files.write_snapshot(self.log.end, &self.producers)?;
-            self.log.snapshot = Some(self.log.end);
+        let has_producers = self.producers.iter().next().is_some();
+        if has_producers {
+            files.update_snapshot(&self.log, self.log.end, &self.producers)?;
         }
+        self.log.snapshot = has_producers.then_some(self.log.end);
         files.write_for_tools(&self.log)?;
         files.sync_names()?;
         Ok(self.log)

@@ -1,17 +1,18 @@
 //! What a start asks of a partition's files before it reads any.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 use std::sync::Arc;
 
 use fencepost::types::Offset;
+use uuid::Uuid;
 
 use super::files::{LogFiles, invalid, unless_full};
 use super::layout::{DIR, Kind, SWAP, partitions};
 use super::stored_log::StoredLog;
 use crate::disk::Disk;
 use crate::error::OpenError;
-use crate::journal::Entry;
+
 use crate::metadata::PartitionId;
 
 impl LogFiles<'_> {
@@ -40,7 +41,7 @@ impl LogFiles<'_> {
             let (_, length) = self.open(&name)?;
             if length < segment.log_bytes {
                 let stored = segment.log_bytes;
-                let why = format_args!("{length} bytes are left of {stored}");
+                let why = format_args!("expected {stored} bytes, found {length}");
                 return Err(invalid(&self.display(&name), why));
             }
         }
@@ -57,13 +58,12 @@ const MARKER: &str = "mounted";
 pub(crate) fn claim_root(
     disk: &dyn Disk,
     stored: &BTreeMap<PartitionId, Arc<StoredLog>>,
-    journal: &VecDeque<Entry>,
+    deleted: &HashSet<Uuid>,
 ) -> Result<(), OpenError> {
     let claimed = disk.list(DIR).and_then(|names| {
         if names.iter().any(|name| name == MARKER) {
             return Ok(());
         }
-        let deleted: Vec<_> = journal.iter().filter_map(Entry::deleted_topic).collect();
         let is_left = |(at, log): &(&PartitionId, &Arc<StoredLog>)| {
             !log.segments.is_empty() && !deleted.contains(&at.topic)
         };
@@ -84,9 +84,9 @@ pub(crate) fn claim_root(
 
 fn nothing_there(dir: &str) -> io::Error {
     let why = format!(
-        "the records of all topics are missing there. If this folder is on a disk of its own, mount that disk and start the \
-         broker again. Otherwise restore the data directory from a copy. To go on without any record, run \
-         `mkdir -p {dir} && touch {dir}/{MARKER}` and start the broker again"
+        "all topic data is missing. If this directory is on a separate disk, mount it and restart the \
+         broker. Otherwise restore the data directory from a backup. To start with empty topics, run \
+         `mkdir -p {dir} && touch {dir}/{MARKER}` and restart the broker"
     );
     io::Error::new(io::ErrorKind::NotFound, why)
 }

@@ -53,30 +53,30 @@ fn cleanable(log: &StoredLog, below: Offset, limits: &CompactionLimits) -> Optio
 
 /// What a step of a [`Compaction`] has done.
 pub(crate) enum Step {
-    /// It has read; the log is as it was.
+    /// It indexed keys; the log is unchanged.
     Indexed,
-    /// The log with new files in the place of some of its own. They take their names by [`LogFiles::swap`], once a checkpoint
-    /// holds this, and before the next step. Beside it the markers of aborted transactions that have no batch in them.
+    /// The log with rewritten segments, and the marker offsets of aborted transactions that lost their last batch. The
+    /// caller checkpoints it and calls [`LogFiles::swap`] before the next step.
     Written(StoredLog, Vec<Offset>),
     /// There is nothing left to do.
     Done,
 }
 
-/// The compaction of one log, in steps. Between two of them the log may be written to, and deleted from its front.
+/// One pass over one log. Between steps, the log may grow or lose its oldest segments.
 pub(crate) struct Compaction {
     filter: Filter,
     markers: BTreeMap<Offset, AbortedTxn>,
     limits: SegmentLimits,
-    /// Where keys are new.
+    /// The start of the dirty section.
     dirty_from: Offset,
     has_indexed: bool,
-    /// The next step begins with the segment that ends behind it.
+    /// The next step starts with the first segment that ends after this offset.
     next: Offset,
     now: Timestamp,
 }
 
 impl Compaction {
-    /// Begins; nothing where there is not enough to do. Every transaction that begins below `below` must be decided.
+    /// Returns `None` if the log needs no compaction. `below` must not exceed the last stable offset.
     pub(crate) fn begin(
         files: &LogFiles<'_>,
         log: &StoredLog,
@@ -91,7 +91,7 @@ impl Compaction {
         Ok(Some(Self {
             filter: Filter::new(end, log.end, &aborted, producers, &limits),
             markers: aborted.iter().map(|it| (it.last_offset, *it)).collect(),
-            // Age closes no segment here: the time between what is left says nothing.
+            // Compacted segments roll by size only.
             limits: SegmentLimits {
                 ms: i64::MAX,
                 jitter_ms: 0,
@@ -131,7 +131,7 @@ impl Compaction {
         Ok(Step::Indexed)
     }
 
-    /// What the next step may write at most, as good as.
+    /// An estimate of the disk space that the next step needs.
     pub(crate) fn next_bytes(&self, log: &StoredLog) -> u64 {
         if !self.has_indexed {
             return 0;
@@ -152,7 +152,7 @@ impl Compaction {
         first..first + more.count()
     }
 
-    /// Writes a group of segments anew, beside the files that there are.
+    /// Rewrites a group of segments into `.swap` files.
     fn write(
         &mut self,
         files: &LogFiles<'_>,
@@ -206,14 +206,14 @@ impl Compaction {
 }
 
 impl LogFiles<'_> {
-    /// Below it every transaction is decided.
+    /// The last stable offset.
     pub(crate) fn stable_offset(&self, log: &StoredLog) -> io::Result<Offset> {
         let producers = self.producers(log)?;
         let first_open = producers.ongoing().next().map(|(first, _)| first);
         Ok(first_open.unwrap_or(log.end))
     }
 
-    /// Gives compacted files the names of those that they replace, as far as that has not happened yet.
+    /// Renames `.swap` files over the segments that they replace. Idempotent.
     pub(crate) fn swap(&self, log: &StoredLog) -> io::Result<StoredLog> {
         let mut log = log.clone();
         let names = self.names()?;

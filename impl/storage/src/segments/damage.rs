@@ -8,9 +8,12 @@ use thiserror::Error;
 
 use super::files::LogFiles;
 use super::layout::Kind;
-use super::read::LOOK_BYTES;
+
 use super::segment::Segment;
 use crate::findings::Finding;
+
+/// Bytes that are read at a time where only the headers of batches matter.
+pub(super) const LOOK_BYTES: usize = 16 << 10;
 
 /// A part of a segment that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -46,9 +49,9 @@ impl LogFiles<'_> {
         let first = self.offset_at(segment, position);
         let last = next_offset.get() - 1;
         let says = format!(
-            "{damage}. The records from offset {first} to {last} cannot be read; those before and behind them can. Restore \
-             the data directory from a copy, or let whoever reads go on at offset {next_offset}: set the offsets of \
-             consumer groups to it, or delete the records below it"
+            "{damage}. The records from offset {first} to {last} cannot be read; all others can. Restore \
+             the data directory from a backup, or let consumers go on at offset {next_offset}: reset their group \
+             offsets to it, or delete the records below it"
         );
         self.found(Finding::new(self.at, says).below(next_offset));
         damage

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use super::layout::{Kind, dir, is_ours};
 use super::stored_log::StoredLog;
+use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile};
 use crate::doubt::Doubt;
 use crate::findings::{Finding, Findings};
-use crate::logs::Logs;
 use crate::metadata::PartitionId;
 
 /// The directory of one partition.
@@ -21,6 +21,8 @@ pub(crate) struct LogFiles<'a> {
     pub(super) at: PartitionId,
     dir: String,
     pub(super) producer_expiration_ms: i64,
+    /// Whether a [`BulkSync`] before the next checkpoint replaces the fsyncs of appended and new files.
+    pub(super) defers_sync: bool,
 }
 
 pub(super) fn invalid(path: &str, why: impl std::fmt::Display) -> io::Error {
@@ -42,15 +44,28 @@ pub(super) fn unless_full(written: io::Result<()>) -> io::Result<()> {
 }
 
 impl<'a> LogFiles<'a> {
-    pub(crate) fn new(logs: &'a Logs, at: PartitionId) -> Self {
+    pub(crate) fn new(
+        disk: &'a dyn Disk,
+        doubt: &'a Doubt,
+        findings: &'a Findings,
+        at: PartitionId,
+        producer_expiration_ms: i64,
+    ) -> Self {
         Self {
-            disk: logs.disk.as_ref(),
-            doubt: &logs.doubt,
-            findings: &logs.findings,
+            disk,
+            doubt,
+            findings,
             at,
             dir: dir(at),
-            producer_expiration_ms: logs.producer_expiration_ms,
+            producer_expiration_ms,
+            defers_sync: false,
         }
+    }
+
+    /// Leaves durability to `bulk`, if it covers this directory.
+    pub(crate) fn deferring_to(mut self, bulk: Option<&dyn BulkSync>) -> Self {
+        self.defers_sync = bulk.is_some_and(|it| it.covers(&self.dir));
+        self
     }
 
     /// The path under which a person finds this file.
@@ -121,7 +136,7 @@ impl<'a> LogFiles<'a> {
             let path = self.disk.display(&path);
             return Err(invalid(
                 &path,
-                format_args!("{length} bytes where {bytes} were stored"),
+                format_args!("expected {bytes} bytes, found {length}"),
             ));
         }
         if length > bytes {
@@ -133,11 +148,30 @@ impl<'a> LogFiles<'a> {
     /// Writes a small file in the place of the one that may be there. A power cut leaves one of the two, whole.
     pub(super) fn replace(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let path = self.path(name);
+        // A new file may be torn, because no checkpoint references it before the bulk sync.
+        if self.defers_sync
+            && self
+                .disk
+                .open(&path)
+                .is_err_and(|it| it.kind() == io::ErrorKind::NotFound)
+        {
+            return self.overwrite(name, bytes);
+        }
         let unfinished = format!("{path}.tmp");
         let file = self.disk.create(&unfinished)?;
         file.write_at(bytes, 0)?;
         file.sync()?;
         self.disk.rename(&unfinished, &path)
+    }
+
+    /// Writes a small file in place, without fsync.
+    pub(super) fn overwrite(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        self.disk.create(&self.path(name))?.write_at(bytes, 0)
+    }
+
+    /// Whether a small file has exactly these bytes.
+    pub(super) fn holds(&self, name: &str, expected: &[u8]) -> bool {
+        self.read_whole(name).is_ok_and(|bytes| bytes == expected)
     }
 
     /// Opens a file to read it. An error names it.
@@ -172,7 +206,7 @@ impl<'a> LogFiles<'a> {
         let mut bytes = self.read_whole(name)?;
         let found = bytes.len();
         if (found as u64) < length {
-            let why = format_args!("{found} bytes where {length} were stored");
+            let why = format_args!("expected {length} bytes, found {found}");
             return Err(invalid(&self.display(name), why));
         }
         bytes.truncate(length as usize);
@@ -180,6 +214,9 @@ impl<'a> LogFiles<'a> {
     }
 
     pub(super) fn sync_names(&self) -> io::Result<()> {
+        if self.defers_sync {
+            return Ok(());
+        }
         self.doubt.unless_done(self.disk.sync_dir(&self.dir))
     }
 }

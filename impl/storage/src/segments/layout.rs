@@ -11,7 +11,7 @@ use crate::metadata::PartitionId;
 
 /// The directory of all partitions.
 pub(crate) const DIR: &str = "topics";
-/// What follows the name of a compacted file until it takes the place of the old one.
+/// The suffix of a compacted file until it replaces the original.
 pub(super) const SWAP: &str = ".swap";
 
 /// The kinds of files that begin with an offset.
@@ -48,7 +48,7 @@ impl Kind {
     }
 }
 
-/// Whether a file in a partition's directory has a name that we give, finished or not.
+/// Whether the broker created this file, temporary or not.
 pub(super) fn is_ours(name: &str) -> bool {
     let unfinished = [SWAP, ".tmp"].iter().find_map(|it| name.strip_suffix(it));
     let name = unfinished.unwrap_or(name);
@@ -76,15 +76,15 @@ fn partition_of(name: &str) -> Option<PartitionId> {
     (dir(at) == format!("{DIR}/{name}")).then_some(at)
 }
 
-/// The partitions that have a directory. Whatever else lies there is left alone.
+/// The partitions that have a directory. Other entries are ignored.
 pub(crate) fn partitions(disk: &dyn Disk) -> io::Result<Vec<PartitionId>> {
     let names = disk.list(DIR)?;
     Ok(names.iter().filter_map(|it| partition_of(it)).collect())
 }
 
-/// Removes the directories of a topic.
-pub(crate) fn remove_topic(disk: &dyn Disk, topic: Uuid) -> io::Result<()> {
-    remove_dirs(disk, |at| at.topic == topic)
+/// Removes the directories of these topics.
+pub(crate) fn remove_topics(disk: &dyn Disk, topics: &HashSet<Uuid>) -> io::Result<()> {
+    remove_dirs(disk, |at| topics.contains(&at.topic))
 }
 
 /// Removes the directories of partitions that are not among these.
@@ -93,7 +93,7 @@ pub(crate) fn remove_others(disk: &dyn Disk, known: &[PartitionId]) -> io::Resul
     remove_dirs(disk, |at| !known.contains(&at))
 }
 
-/// One that cannot be removed keeps no other: the first of them is told.
+/// Continues after a failure and returns the first error.
 fn remove_dirs(disk: &dyn Disk, is_gone: impl Fn(PartitionId) -> bool) -> io::Result<()> {
     let mut done = Ok(());
     for at in partitions(disk)?.into_iter().filter(|at| is_gone(*at)) {
@@ -107,7 +107,7 @@ fn remove_dirs(disk: &dyn Disk, is_gone: impl Fn(PartitionId) -> bool) -> io::Re
     done
 }
 
-/// The file of leaderships, for Kafka's tools: the checkpoint has them too.
+/// The leader epochs, for Kafka's tools only.
 pub(super) const EPOCHS: &str = "leader-epoch-checkpoint";
 /// The file that names the topic, for Kafka's tools.
 pub(super) const PARTITION_METADATA: &str = "partition.metadata";

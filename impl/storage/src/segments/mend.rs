@@ -40,7 +40,7 @@ impl LogFiles<'_> {
         }
         if mended > 0 {
             let says = format!(
-                "{mended} files in {} were missing or short. They were made anew from the records. Look after the disk",
+                "{mended} files in {} were missing or truncated, and were rebuilt from the log. Check the disk",
                 self.display("")
             );
             self.found(Finding::new(self.at, says));

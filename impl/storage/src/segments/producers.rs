@@ -1,8 +1,9 @@
 //! What is kept beside the batches and follows from them: the producers at some offsets, and the aborted transactions.
 //!
-//! Where such a file is missing or damaged it is made anew, from the last snapshot before it and the batches behind that.
+//! Where such a file is missing or damaged it is rebuilt, from the last snapshot before it and the batches behind that.
 
 use std::io;
+use std::ops::Deref;
 
 use fencepost::partition::{AbortedIndex, AbortedTxn, ProducerStates, Snapshot};
 use fencepost::types::Offset;
@@ -43,12 +44,11 @@ impl LogFiles<'_> {
         let producers = self.take_again(log, count, at, &error)?;
         let then = match log.segments.is_empty() {
             true => {
-                "There are no records to make it anew from: what a producer has written there before, and sends again, may be \
-                 written twice"
+                "The log is empty, so it cannot be rebuilt: a producer retry may create a duplicate"
             }
-            false => "It was made anew from the records before it",
+            false => "It was rebuilt from the records before it",
         };
-        let says = format!("{error}. {then}. Look after the disk");
+        let says = format!("{error}. {then}. Check the disk");
         self.found(Finding::new(self.at, says));
         Ok(producers)
     }
@@ -84,7 +84,7 @@ impl LogFiles<'_> {
                 if is_whole || self.begins_long_ago(log) {
                     break ProducerStates::default();
                 }
-                let why = "and no snapshot before it is left from which it could be made anew";
+                let why = "and there is no earlier snapshot to rebuild it from";
                 return Err(io::Error::new(error.kind(), format!("{error}, {why}")));
             }
             from -= 1;
@@ -124,12 +124,22 @@ impl LogFiles<'_> {
     }
 
     pub(super) fn write_snapshot(&self, at: Offset, producers: &ProducerStates) -> io::Result<()> {
-        let producers = producers.clone();
-        let snapshot = Snapshot {
-            offset: at,
-            producers,
-        };
-        self.replace(&Kind::Snapshot.name(at), &snapshot.to_bytes())
+        self.replace(&Kind::Snapshot.name(at), &snapshot_bytes(at, producers))
+    }
+
+    /// Like [`Self::write_snapshot`], but saves the fsync if the last snapshot of `log` is identical.
+    pub(super) fn update_snapshot(
+        &self,
+        log: &StoredLog,
+        at: Offset,
+        producers: &ProducerStates,
+    ) -> io::Result<()> {
+        if log.snapshot == Some(at)
+            && self.holds(&Kind::Snapshot.name(at), &snapshot_bytes(at, producers))
+        {
+            return Ok(());
+        }
+        self.write_snapshot(at, producers)
     }
 
     /// The transaction index of the whole log.
@@ -165,7 +175,7 @@ impl LogFiles<'_> {
             unless_full(self.replace(&name, &bytes))?;
             self.sync_names()?;
         }
-        let says = format!("{error}. It was made anew from the records. Look after the disk");
+        let says = format!("{error}. It was rebuilt from the records. Check the disk");
         self.found(Finding::new(self.at, says));
         Ok(index)
     }
@@ -182,4 +192,9 @@ impl LogFiles<'_> {
         })?;
         Ok(index)
     }
+}
+
+fn snapshot_bytes(offset: Offset, producers: &ProducerStates) -> impl Deref<Target = [u8]> {
+    let producers = producers.clone();
+    Snapshot { offset, producers }.to_bytes()
 }

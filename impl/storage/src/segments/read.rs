@@ -7,15 +7,13 @@ use fencepost::batch::{BatchError, HEADER_LEN, RecordBatch};
 use fencepost::types::Offset;
 use rustix::io::Errno;
 
-use super::damage::Damage;
+use super::damage::{Damage, LOOK_BYTES};
 use super::files::LogFiles;
 use super::layout::Kind;
 use super::segment::Segment;
 use super::stored_log::StoredLog;
 use crate::disk::DiskFile;
 
-/// Bytes that are read at a time where only the headers of batches matter.
-pub(super) const LOOK_BYTES: usize = 16 << 10;
 /// Bytes that are read at a time where a whole segment is read.
 const SCAN_BYTES: usize = 1 << 20;
 
@@ -103,7 +101,7 @@ impl LogFiles<'_> {
                         if needed > SCAN_BYTES as u64
                             && self.next_position(segment, position) != end
                         {
-                            return Ok(Err(format!("a length of {needed} bytes leads nowhere")));
+                            return Ok(Err(format!("invalid batch length {needed}")));
                         }
                         size = needed;
                     }

@@ -10,7 +10,7 @@ pub(super) const OFFSET_ENTRY: usize = 8;
 /// Bytes of an entry of `.timeindex`: the latest time so far, and the last offset of the batch that has it.
 pub(super) const TIME_ENTRY: usize = 12;
 
-/// What counts of one segment.
+/// The valid part of one segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Segment {
     /// The first offset that it can hold, and its files' name.
@@ -31,7 +31,7 @@ pub(crate) struct Segment {
     pub(crate) max_timestamp_offset: Offset,
     /// The latest time in the time index.
     pub(crate) indexed_timestamp: i64,
-    /// Whether its files may still have to take the place of others: see `LogFiles::swap`.
+    /// Whether its files may still have the `.swap` suffix.
     pub(crate) is_swapping: bool,
     /// The clock time of the first append. As in Kafka, it is not persisted.
     pub(crate) created: Option<Timestamp>,
@@ -73,14 +73,14 @@ impl Segment {
         }
     }
 
-    /// Notes when it was written to, where its records do not tell.
+    /// Records the time of a write, if no record has a timestamp.
     pub(super) fn written(&mut self, time: i64) {
         if self.max_timestamp < 0 {
             self.first_timestamp = self.first_timestamp.max(time);
         }
     }
 
-    /// From when on it counts for retention, as far as it is known.
+    /// The timestamp that retention uses.
     pub(super) fn latest(&self) -> Option<Timestamp> {
         let mut times = [self.max_timestamp, self.first_timestamp].into_iter();
         times.find(|it| *it >= 0).map(Timestamp::from_millis)
@@ -109,18 +109,18 @@ impl Segment {
             || self.time_index_bytes + 2 * TIME_ENTRY as u64 > limit
     }
 
-    /// Whether a batch can lie here: it has offsets of this segment.
+    /// Whether the batch's offsets are within this segment.
     pub(super) fn has(&self, batch: &RecordBatch) -> bool {
         batch.base_offset() >= self.base && batch.next_offset() <= self.end
     }
 
-    /// Takes a batch in at the end, and says what the indexes get.
+    /// Accounts for an appended batch and returns its index entries.
     pub(super) fn push(&mut self, batch: &RecordBatch, index_interval: u64) -> NewEntries {
         let timestamp = batch.header().max_timestamp.as_millis();
         if self.log_bytes == 0 {
             self.first_timestamp = timestamp;
         }
-        // Of a batch without records compaction has left the header, and its time is that of nothing.
+        // The timestamp of a batch that compaction emptied belongs to no record.
         if timestamp > self.max_timestamp && batch.header().record_count > 0 {
             self.max_timestamp = timestamp;
             self.max_timestamp_offset = batch.last_offset();
@@ -139,7 +139,7 @@ impl Segment {
         entries
     }
 
-    /// The time index's next entry, if time has gone on since the last one.
+    /// The next time index entry, if the maximum timestamp has grown.
     pub(super) fn index_time(&mut self) -> Option<[u8; TIME_ENTRY]> {
         if self.max_timestamp <= self.indexed_timestamp {
             return None;

@@ -5,16 +5,16 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 use super::layout::{EPOCHS, Kind, PARTITION_METADATA};
 use super::segment::Segment;
 
-/// What counts of one partition's files.
+/// The valid part of one partition's files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct StoredLog {
-    /// What lies below is deleted, although the first segment may still hold some of it.
+    /// The log start offset. The first segment may still hold earlier records.
     pub(crate) start: Offset,
     /// The offset after the last record, whether it is still there or not.
     pub(crate) end: Offset,
     /// In order; the last one is written to.
     pub(crate) segments: Vec<Segment>,
-    /// Where each leadership began.
+    /// The start offset of each leader epoch.
     pub(crate) epochs: Vec<(LeaderEpoch, Offset)>,
     /// The offset of the snapshot that holds the producers at the end; none where there are none.
     pub(crate) snapshot: Option<Offset>,
@@ -43,8 +43,7 @@ impl StoredLog {
         self.segments.retain(|segment| segment.end > to);
     }
 
-    /// Where the log may begin if segments are deleted that are too old, and those that it has too many of. The last one may
-    /// go too: the log is then empty, and goes on where it was.
+    /// The new log start offset, if retention by time or size removes segments. It may remove the active one too.
     pub(crate) fn expired(
         &self,
         now: Timestamp,
@@ -55,7 +54,7 @@ impl StoredLog {
         let mut start = self.start;
         for (number, segment) in self.segments.iter().enumerate() {
             bytes -= segment.log_bytes;
-            // It is no younger than what lies behind it.
+            // A segment without a timestamp is at least as old as its successors.
             let time = self.segments[number..].iter().find_map(Segment::latest);
             let age = time.map(|time| now.millis_since(time));
             let is_old = age
@@ -70,7 +69,15 @@ impl StoredLog {
         (start > self.start).then_some(start)
     }
 
-    /// The names of all files that count.
+    /// Whether a closed segment has not been compacted yet.
+    pub(crate) fn has_dirty_segment(&self) -> bool {
+        self.segments
+            .iter()
+            .nth_back(1)
+            .is_some_and(|it| it.end > self.compacted_to)
+    }
+
+    /// The names of all referenced files.
     pub(crate) fn names(&self) -> Vec<String> {
         let mut names = vec![EPOCHS.to_string(), PARTITION_METADATA.to_string()];
         for segment in &self.segments {
@@ -81,7 +88,7 @@ impl StoredLog {
         names
     }
 
-    /// The log without any of its records. It goes on where it was.
+    /// An empty log with the same end offset.
     pub(crate) fn emptied(&self) -> Self {
         Self {
             start: self.end,

@@ -16,21 +16,16 @@ impl LogFiles<'_> {
         let topic = base64(self.at.topic.as_bytes());
         let metadata = format!("version: 0\ntopic_id: {topic}\n");
         for (name, text) in [(EPOCHS, epochs), (PARTITION_METADATA, metadata)] {
-            if !self.holds(name, text.as_bytes()) {
-                self.replace(name, text.as_bytes())?;
+            if self.holds(name, text.as_bytes()) {
+                continue;
+            }
+            // The broker never depends on these files, and the next append repairs a torn one.
+            match self.defers_sync {
+                true => self.overwrite(name, text.as_bytes())?,
+                false => self.replace(name, text.as_bytes())?,
             }
         }
         Ok(())
-    }
-
-    fn holds(&self, name: &str, expected: &[u8]) -> bool {
-        let read = || {
-            let file = self.disk.open(&self.path(name))?;
-            let mut bytes = vec![0; expected.len()];
-            file.read_at(&mut bytes, 0)?;
-            Ok::<_, io::Error>(bytes == expected && file.len()? == bytes.len() as u64)
-        };
-        read().unwrap_or(false)
     }
 }
 

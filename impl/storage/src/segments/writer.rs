@@ -206,7 +206,7 @@ impl<'a> SegmentWriter<'a> {
         for output in &mut self.outputs {
             if let Some(mut output) = output.take() {
                 output.write()?;
-                if output.has_written {
+                if output.has_written && !self.files.defers_sync {
                     self.written.push(output.file);
                 }
             }
@@ -215,7 +215,7 @@ impl<'a> SegmentWriter<'a> {
         Ok(())
     }
 
-    /// Makes durable what was written. The names are not yet.
+    /// Fsyncs the files, unless that is deferred. Directory entries are left to the caller.
     pub(super) fn finish(mut self) -> io::Result<Vec<Segment>> {
         self.write_outputs()?;
         for file in &self.written {

@@ -78,7 +78,7 @@ impl DiskFile for SimFile {
 
     fn sync(&self) -> io::Result<()> {
         let mut state = self.state()?;
-        let fate = state.fate()?;
+        let fate = state.sync_fate()?;
         let state = &mut *state;
         match fate {
             Fate::Happens => {

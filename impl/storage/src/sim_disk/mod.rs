@@ -4,6 +4,7 @@
 //! the writes to it, or after any; names come back likewise. Operations are numbered, so that a run can be cut or made to
 //! fail at each of them, and every choice comes from the seed.
 
+mod bulk;
 mod content;
 mod file;
 mod names;
@@ -18,6 +19,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use content::{Content, SECTOR};
 use names::{Names, Node, parent};
 
+use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile, Lock};
 use crate::random::Random;
 
@@ -42,6 +44,7 @@ struct State {
     process: u64,
     locked: Vec<String>,
     operations: u64,
+    syncs: u64,
     cut_at: Option<u64>,
     fail_at: Option<(u64, io::ErrorKind)>,
     is_off: bool,
@@ -65,6 +68,7 @@ impl SimDisk {
             process: 0,
             locked: Vec::new(),
             operations: 0,
+            syncs: 0,
             cut_at: None,
             fail_at: None,
             is_off: false,
@@ -86,6 +90,12 @@ impl SimDisk {
     #[must_use]
     pub fn operations(&self) -> u64 {
         self.state().operations
+    }
+
+    /// How many of those operations were syncs of a file, a directory or a tree.
+    #[must_use]
+    pub fn syncs(&self) -> u64 {
+        self.state().syncs
     }
 
     /// Cuts the power during the operation with this number.
@@ -209,6 +219,11 @@ fn not_found(path: &str) -> io::Error {
 }
 
 impl State {
+    fn sync_fate(&mut self) -> io::Result<Fate> {
+        self.syncs += 1;
+        self.fate()
+    }
+
     fn fate(&mut self) -> io::Result<Fate> {
         if self.is_off {
             return Err(power_is_off());
@@ -339,7 +354,7 @@ impl Disk for SimDisk {
         if !state.names.has_dir(dir) {
             return Err(not_found(dir));
         }
-        match state.fate()? {
+        match state.sync_fate()? {
             Fate::Happens => {
                 state.names.sync(dir);
                 Ok(())
@@ -347,6 +362,11 @@ impl Disk for SimDisk {
             Fate::Interrupted => Err(power_is_off()),
             Fate::Fails(error) => Err(error),
         }
+    }
+
+    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+        let (disk, dir) = (self.clone(), dir.to_owned());
+        Some(Box::new(bulk::SimBulkSync { disk, dir }))
     }
 
     fn lock(&self, path: &str) -> io::Result<Lock> {

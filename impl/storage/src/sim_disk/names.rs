@@ -37,14 +37,22 @@ impl Names {
 
     pub(super) fn list(&self, dir: &str) -> Vec<String> {
         let name = |path: &String| path.rsplit('/').next().unwrap_or_default().to_string();
-        let inside = self.issued.keys().filter(|path| parent(path) == dir);
+        let inside = self.descendants(dir).filter(|path| parent(path) == dir);
         inside.map(name).collect()
     }
 
     pub(super) fn below(&self, dir: &str) -> Vec<String> {
-        let prefix = format!("{dir}/");
-        let inside = self.issued.keys().filter(|path| path.starts_with(&prefix));
-        inside.cloned().collect()
+        self.descendants(dir).cloned().collect()
+    }
+
+    fn descendants(&self, dir: &str) -> impl Iterator<Item = &String> {
+        let prefix = if dir.is_empty() {
+            String::new()
+        } else {
+            format!("{dir}/")
+        };
+        let paths = self.issued.range(prefix.clone()..).map(|(path, _)| path);
+        paths.take_while(move |path| path.starts_with(&prefix))
     }
 
     pub(super) fn files(&self) -> impl Iterator<Item = (&String, usize)> {

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use super::simulation::Life;
-use crate::{Disk, DiskFile, Fsync, Lock, SimDisk};
+use crate::{BulkSync, Disk, DiskFile, Fsync, Lock, SimDisk};
 
 macro_rules! faults {
     ($($fault:ident $says:literal)+) => {
@@ -31,6 +31,7 @@ faults! {
     SnapshotNotFlushed "the producers' snapshot takes its name before its bytes are durable"
     SegmentNameNotFlushed "a new segment may lose its name"
     PartitionNameNotFlushed "a new partition's directory may lose its name"
+    BulkSyncSkipped "a checkpoint references segments that no bulk sync has covered"
     SwapNotFinished "a compaction that was broken off is not finished at the start"
     CompactedNotFlushed "compacted segments take the place of others before they are durable"
     OpenTransactionCompacted "compaction goes past the last stable offset"
@@ -128,6 +129,13 @@ impl Disk for FaultyDisk {
         }
     }
 
+    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+        Some(Box::new(FaultyBulkSync {
+            bulk: self.disk.bulk_sync(dir)?,
+            is_skipped: self.has(Fault::BulkSyncSkipped),
+        }))
+    }
+
     fn lock(&self, path: &str) -> io::Result<Lock> {
         self.disk.lock(path)
     }
@@ -142,6 +150,27 @@ impl Disk for FaultyDisk {
 
     fn display(&self, path: &str) -> String {
         self.disk.display(path)
+    }
+}
+
+#[derive(Debug)]
+struct FaultyBulkSync {
+    bulk: Box<dyn BulkSync>,
+    is_skipped: bool,
+}
+
+impl BulkSync for FaultyBulkSync {
+    /// One partition acts as if it were on another file system.
+    fn covers(&self, dir: &str) -> bool {
+        self.bulk.covers(dir) && !dir.ends_with("-1")
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        if self.is_skipped {
+            Ok(())
+        } else {
+            self.bulk.sync()
+        }
     }
 }
 

@@ -142,7 +142,7 @@ fn no_more_is_read_than_a_batch_can_have() {
     // Four MiB more.
     disk.corrupt(&files(&disk, ".log")[0].0, 9);
     let error = read(&storage.reader, 0).unwrap_err().to_string();
-    assert!(error.contains("bytes leads nowhere"), "{error}");
+    assert!(error.contains("invalid batch length"), "{error}");
     for offset in 1..4 {
         let found = read(&storage.reader, offset).unwrap();
         assert_eq!(found[0].base_offset(), Offset::new(offset));

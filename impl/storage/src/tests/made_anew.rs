@@ -191,7 +191,7 @@ fn producers_that_no_record_tells_of_are_not_forgotten_before_their_time() {
     let disk = SimDisk::new(1);
     let last = without_its_beginning(&disk);
     let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
-    let says = format!("{last} is missing, and no snapshot before it is left");
+    let says = format!("{last} is missing, and there is no earlier snapshot");
     assert!(error.contains(&says), "{error}");
     assert!(error.contains("the partition t-0"), "{error}");
     disk.kill();

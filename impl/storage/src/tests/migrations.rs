@@ -68,6 +68,6 @@ fn each_step_is_taken_once_whenever_the_power_goes() {
 
 #[test]
 fn a_new_directory_needs_no_step() {
-    let format = Format::new(&SimDisk::new(1));
+    let (_, format) = crate::directory::claim(&SimDisk::new(1)).unwrap();
     assert_eq!(format.version, version_after(STEPS));
 }

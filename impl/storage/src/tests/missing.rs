@@ -118,9 +118,9 @@ fn a_log_that_lacks_records_is_refused_by_its_name() {
             let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
             let dir = format!("topics/{}-0", at(0).topic);
             for says in [
-                format!("{dir}: this is the partition t-0"),
+                format!("{dir}: the partition t-0"),
                 path,
-                format!("without any record of t-0, move {dir} to a place outside"),
+                format!("discard all records of t-0, move {dir} out of"),
             ] {
                 assert!(error.contains(&says), "{error}");
             }
@@ -248,8 +248,8 @@ fn where_the_disk_of_all_topics_is_not_mounted_nothing_is_taken_for_deleted() {
         for _ in 0..2 {
             let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
             for says in [
-                "topics: the records of all topics are missing there",
-                "mount that disk",
+                "topics: all topic data is missing",
+                "mount it",
                 "`mkdir -p topics && touch topics/mounted`",
             ] {
                 assert!(error.contains(says), "{error}");

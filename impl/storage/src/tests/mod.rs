@@ -17,6 +17,7 @@ mod made_anew;
 mod migrations;
 mod missing;
 mod retention;
+mod scale;
 mod simulation;
 mod support;
 mod topic;

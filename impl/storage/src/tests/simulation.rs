@@ -12,6 +12,7 @@ use super::account::{Accounts, account};
 use super::consumer::Consumer;
 use super::faults::{Fault, FaultyDisk};
 use super::support::{COMPACTED, TOPIC, at, create_topic, open, read_all, write};
+use crate::background::StepLimits;
 use crate::compression::tests::{CODECS, recompressed};
 use crate::segments::dir;
 use crate::{
@@ -35,6 +36,8 @@ pub(super) struct Life {
     misled: Result<(), String>,
     /// How often a checkpoint has left a log behind.
     left_behind: usize,
+    /// How often a checkpoint step has deferred one.
+    deferred: usize,
     /// What was done, for whoever has to find out why.
     story: Vec<String>,
 }
@@ -63,6 +66,7 @@ impl Life {
             consumer: None,
             misled: Ok(()),
             left_behind: 0,
+            deferred: 0,
             story: Vec::new(),
         }
     }
@@ -142,6 +146,13 @@ impl Life {
         };
         self.check(&storage, &recovered)?;
         storage.background.key_bytes = self.key_bytes;
+        let [bulk_threshold, with_bulk_sync, with_fsync] =
+            [5, 3, 3].map(|most| 1 + self.random.below(most) as usize);
+        storage.background.step_limits = StepLimits {
+            bulk_threshold,
+            with_bulk_sync,
+            with_fsync,
+        };
         self.consumer = Some(Consumer::new(&recovered));
         let epoch = recovered.leader_epoch.get();
         for _ in 0..steps {
@@ -157,7 +168,8 @@ impl Life {
             self.tell(done);
             self.consume(&storage.reader);
             std::mem::replace(&mut self.misled, Ok(()))?;
-            self.left_behind += storage.background.lagging.len();
+            self.left_behind += storage.background.lagging.stuck.len();
+            self.deferred += storage.background.lagging.deferred.len();
             if self.random.chance(5) {
                 self.break_snapshot();
             }
@@ -193,7 +205,7 @@ impl Life {
     }
 
     fn checkpoint(&mut self, disk: &mut Background, now: Timestamp) -> std::io::Result<()> {
-        let stored = disk.checkpoint(now)?;
+        let stored = disk.checkpoint_step(now)?;
         self.consumer.iter_mut().for_each(|it| it.stored(&stored));
         Ok(())
     }
@@ -388,14 +400,16 @@ fn next_batch(
 
 #[test]
 fn whatever_breaks_off_nothing_answered_is_lost() {
-    let mut left_behind = 0;
+    let (mut left_behind, mut deferred) = (0, 0);
     for seed in 0..1500 {
         let mut life = Life::new(seed, Fsync::Group);
         if let Err(what) = life.with_power_cuts() {
             panic!("seed {seed}: {what}\n{}", life.story.join("\n"));
         }
         left_behind += life.left_behind;
+        deferred += life.deferred;
     }
+    assert!(deferred > 1000, "{deferred}");
     assert!(left_behind > 100, "{left_behind}");
 }
 

@@ -1,0 +1,110 @@
+//! Read access to the stored logs, from any thread.
+
+use std::io;
+use std::sync::Arc;
+
+use fencepost::batch::RecordBatch;
+use fencepost::types::{Offset, Timestamp};
+
+use crate::findings::Finding;
+use crate::logs::{Logs, read};
+use crate::metadata::PartitionId;
+use crate::segments;
+
+/// Reads stored batches. Clones share the logs. An appended batch is readable once a checkpoint has reported it.
+#[derive(Clone, Debug)]
+pub struct Reader {
+    pub(crate) logs: Arc<Logs>,
+}
+
+impl Reader {
+    /// Returns up to `max_bytes` of whole batches, from the first that ends after `from` to the last that ends at or before
+    /// `below`. The first batch is returned even if it is larger. The result may be short, and is empty for an unknown partition.
+    ///
+    /// # Errors
+    /// An I/O error, or `InvalidData` where the batch that holds `from` is damaged. Those before and behind it are
+    /// read. [`Self::take_findings`] says more.
+    pub fn read(
+        &self,
+        at: PartitionId,
+        from: Offset,
+        below: Offset,
+        max_bytes: usize,
+    ) -> io::Result<Vec<RecordBatch>> {
+        let Some(log) = self.logs.get(at) else {
+            return Ok(Vec::new());
+        };
+        let found = read(&log).read(&self.logs.files(at), from, below, max_bytes);
+        found.inspect_err(|error| self.failed(at, error))
+    }
+
+    /// File problems found since the last call, for the operator. Each is reported once per start.
+    #[must_use]
+    pub fn take_findings(&self) -> Vec<Finding> {
+        self.logs.findings.take()
+    }
+
+    /// The marker offsets of aborted transactions that compaction removed since the last call. Pass them to
+    /// [`fencepost::partition::Partition::forget_aborted`] before serving any later read: a consumer that is sent an aborted
+    /// transaction without its marker skips that producer's subsequent records.
+    #[must_use]
+    pub fn take_emptied(&self) -> Vec<(PartitionId, Vec<Offset>)> {
+        self.logs.emptied.take()
+    }
+
+    /// Reports an I/O error, unless the log was deleted meanwhile. Corruption is reported where it is detected.
+    fn failed(&self, at: PartitionId, error: &io::Error) {
+        if error.kind() != io::ErrorKind::InvalidData && self.logs.get(at).is_some() {
+            let dir = self.logs.disk.display(&segments::dir(at));
+            let says = format!("{dir} cannot be read: {error}. Check the disk");
+            self.logs.findings.add(Finding::new(at, says));
+        }
+    }
+
+    /// The first batch with a record at or after `time`. Corrupt batches are skipped.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn find_time(&self, at: PartitionId, time: Timestamp) -> io::Result<Option<RecordBatch>> {
+        let Some(log) = self.logs.get(at) else {
+            return Ok(None);
+        };
+        let found = read(&log).find_time(&self.logs.files(at), time.as_millis());
+        found.inspect_err(|error| self.failed(at, error))
+    }
+
+    /// The size in bytes and the end offset of a partition's segments.
+    #[must_use]
+    pub fn stored(&self, at: PartitionId) -> (u64, Offset) {
+        let Some(log) = self.logs.get(at) else {
+            return (0, Offset::ZERO);
+        };
+        let stored = read(&log).stored().clone();
+        let bytes = stored.segments.iter().map(|it| it.log_bytes).sum();
+        (bytes, stored.end)
+    }
+
+    /// The path of the data directory, for display.
+    #[must_use]
+    pub fn directory(&self) -> String {
+        self.logs.disk.display("")
+    }
+
+    /// Whether the partition's segments cannot be written. The broker should reject writes to it.
+    #[must_use]
+    pub fn is_stuck(&self, at: PartitionId) -> bool {
+        read(&self.logs.stuck).contains(&at)
+    }
+
+    /// Whether the checkpoint backlog has reached its memory limit. The broker should reject all writes.
+    #[must_use]
+    pub fn is_far_behind(&self) -> bool {
+        self.logs.backlog.is_full()
+    }
+
+    /// Whether the disk was nearly full at the last [`crate::Background::is_low_on_space`] or journal roll.
+    #[must_use]
+    pub fn is_low_on_space(&self) -> bool {
+        self.logs.backlog.was_low_on_space()
+    }
+}
