@@ -1,13 +1,13 @@
 //! Kafka's error codes: the ones that a transaction can meet, with the numbers of the wire protocol.
 
-/// An answer that a peer can see. Source: `org.apache.kafka.common.protocol.Errors`.
+/// The error code of a response. Source: `org.apache.kafka.common.protocol.Errors`.
 ///
-/// Success is a value of its own ([`ErrorCode::None`]) because the wire has a slot for it in every answer;
-/// decision code says success with its own types and never passes `None` as a refusal.
+/// Success is a value of its own ([`ErrorCode::None`]) because the wire has a slot for it in every response;
+/// decision code says success with its own types and never passes `None` as an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i16)]
 pub enum ErrorCode {
-    /// The server met something it has no better word for.
+    /// An unexpected server error.
     UnknownServerError = -1,
     /// No error.
     None = 0,
@@ -21,13 +21,13 @@ pub enum ErrorCode {
     LeaderNotAvailable = 5,
     /// The addressed server is not the leader of the partition.
     NotLeaderOrFollower = 6,
-    /// No answer came in time.
+    /// The request timed out.
     RequestTimedOut = 7,
     /// A record is larger than the log allows.
     MessageTooLarge = 10,
     /// The metadata of a committed offset is too large.
     OffsetMetadataTooLarge = 12,
-    /// The connection broke before the answer came.
+    /// The connection was lost before the response arrived.
     NetworkException = 13,
     /// The coordinator is still reading its log.
     CoordinatorLoadInProgress = 14,

@@ -1,8 +1,16 @@
-//! The production implementation of Kafka's transaction protocol: pure cores, no socket, clock, lock or disk.
+//! Kafka's transaction protocol as sans-IO state machines: no sockets, clocks, locks or disks.
 //!
-//! Each core has one owner and one entry point, `step(input, now) -> effects`; whoever runs it turns effects into
-//! appends, messages and answers, and turns their results into further inputs. The crate is written from the protocol,
-//! not from the checked model in `fencepost-spec`, so that comparing the two means something.
+//! | State machine | Entry point | Responsibility |
+//! |---|---|---|
+//! | transaction coordinator | [`coordinator::Coordinator::step`] | producer IDs and epochs, transaction state, markers |
+//! | partition | [`partition::Partition::handle`] | idempotence, verification, last stable offset, aborted transactions |
+//! | group coordinator | [`group::GroupCoordinator::handle`] | committed offsets, classic and KIP-848 membership |
+//! | producer | [`client::TransactionManager::step`] | the client side of a transaction |
+//!
+//! The caller passes in one input at a time, carries out the returned effects (appends, requests, responses) in order, and
+//! reports their results as further inputs. [`batch`] and [`records`] implement Kafka's log formats.
+//!
+//! The crate shares no code with the model in `fencepost-spec`, so comparing the two can expose a bug in either.
 
 pub mod batch;
 pub mod client;

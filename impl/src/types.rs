@@ -1,4 +1,4 @@
-//! The words that every core shares: ids, epochs, offsets, times, names.
+//! The types that all state machines share: IDs, epochs, offsets, times, names.
 //!
 //! No value here has a sentinel. `-1` on the wire or in a record is read as `None` (`from_wire`) and written from
 //! `None` (`to_wire`) by the codecs and by nobody else.
@@ -119,16 +119,16 @@ count_from_zero! {
     ProducerId, i64
 }
 count_from_zero! {
-    /// Which incarnation of a producer id speaks. 0 to 32767, where 32767 is only for fencing and markers: no client
+    /// The incarnation of a producer ID. 0 to 32767, where 32767 is only for fencing and markers: no client
     /// is ever handed it.
     ProducerEpoch, i16
 }
 count_from_zero! {
-    /// Which leadership of the coordinator's log partition speaks: the leader epoch of that partition. From 0.
+    /// The leader epoch of the coordinator's `__transaction_state` partition. From 0.
     CoordinatorEpoch, i32
 }
 count_from_zero! {
-    /// Which leadership of a partition speaks. From 0.
+    /// The leader epoch of a partition. From 0.
     LeaderEpoch, i32
 }
 count_from_zero! {
@@ -141,12 +141,11 @@ count_from_zero! {
 }
 
 count_from_zero! {
-    /// Which round of membership of a group speaks. From 0.
+    /// The generation of a classic group. From 0.
     GenerationId, i32
 }
 
-/// The token by which an answer finds its request. Whoever runs a core chooses it, and never uses one twice while its
-/// answer is outstanding.
+/// Correlates a response with its request. The caller chooses it, and must not reuse it while the response is pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
@@ -166,6 +165,18 @@ impl ProducerEpoch {
     #[must_use]
     pub fn next(self) -> Option<Self> {
         self.0.checked_add(1).map(Self)
+    }
+}
+
+impl CoordinatorEpoch {
+    /// The epoch of a marker that an operator writes to abort a hanging transaction (KIP-664): -1, older than any
+    /// coordinator's.
+    pub const OPERATOR: Self = Self(-1);
+
+    /// Reads the epoch of a marker, which can be [`Self::OPERATOR`].
+    #[must_use]
+    pub fn of_marker(raw: i32) -> Option<Self> {
+        (raw >= Self::OPERATOR.0).then_some(Self(raw))
     }
 }
 
@@ -202,7 +213,7 @@ impl Sequence {
     }
 }
 
-/// A producer id with an epoch: who a client says it is.
+/// A producer ID and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerIdAndEpoch {
     /// The producer id.

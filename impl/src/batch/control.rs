@@ -51,7 +51,7 @@ impl ControlRecord {
             return Err(BatchError::ControlRecord);
         }
         let coordinator_epoch =
-            CoordinatorEpoch::from_wire(value.get_i32()).ok_or(BatchError::ControlRecord)?;
+            CoordinatorEpoch::of_marker(value.get_i32()).ok_or(BatchError::ControlRecord)?;
         Ok(Self::EndTxn(EndTxnMarker {
             result,
             coordinator_epoch,

@@ -4,31 +4,15 @@
 //! `__consumer_offsets` that owns the group, so the marker reaches the staged offsets. Source: KIP-98.
 
 use super::add_partitions_to_txn::Addition;
-use super::effect::{Answer, Effect, Effects, ErrorForm, Then};
-use super::input::{Authorization, Claim, Correlation};
+use super::effect::{Effect, Effects, ErrorForm, Then};
+use super::requests::{AddOffsetsToTxn, Authorization, Correlation};
+use super::responses::Answer;
 use super::{Coordinator, partition_for};
 use crate::error_code::ErrorCode;
-use crate::types::{GroupId, Timestamp, TopicPartition, TransactionVersion, TransactionalId};
+use crate::types::{Timestamp, TopicPartition, TransactionVersion};
 
 /// The topic that holds committed offsets.
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
-
-/// The request.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct AddOffsetsToTxn {
-    /// The request's version, 0 to 4.
-    pub version: i16,
-    /// The id.
-    pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
-    pub claim: Claim,
-    /// The group.
-    pub group_id: GroupId,
-    /// Whether the caller may write under the id.
-    pub authorization: Authorization,
-    /// Whether the caller may read with the group.
-    pub group_authorization: Authorization,
-}
 
 impl Coordinator {
     /// Serves the request.

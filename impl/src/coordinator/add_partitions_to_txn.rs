@@ -9,53 +9,16 @@ use super::decision::{
     Asked, Guard, current_epoch, known, no_pending_transition, require, same_producer_id,
     valid_transactional_id,
 };
-use super::effect::{Answer, Effect, Effects, ErrorForm, Then};
-use super::input::{Authorization, Claim, Correlation};
+use super::effect::{Effect, Effects, ErrorForm, Then};
 use super::led_partition::Write;
+use super::requests::{
+    AddPartitionsToTxn, AddPartitionsToTxnForm, Authorization, Claim, Correlation, PartitionAccess,
+};
+use super::responses::Answer;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::TransactionMetadata;
 use crate::error_code::ErrorCode;
 use crate::types::{Timestamp, TopicPartition, TransactionVersion, TransactionalId};
-
-/// The request, for one transaction.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct AddPartitionsToTxn {
-    /// Who sends it, and what for.
-    pub form: AddPartitionsToTxnForm,
-    /// The id.
-    pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
-    pub claim: Claim,
-    /// The partitions, and what the shell knows of each.
-    pub partitions: Vec<(TopicPartition, PartitionAccess)>,
-    /// Whether the client may write under the id, or the broker act for the cluster.
-    pub authorization: Authorization,
-}
-
-/// Who sends the request, and what for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum AddPartitionsToTxnForm {
-    /// A client adds partitions.
-    Client {
-        /// The request's version, 0 to 3.
-        version: i16,
-    },
-    /// A partition leader adds its partition for a client whose batch it holds.
-    Broker,
-    /// A partition leader asks whether its partition is in the transaction. Nothing is changed.
-    VerifyOnly,
-}
-
-/// What the shell knows of a partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum PartitionAccess {
-    /// It exists and the client may write to it.
-    Allowed,
-    /// The client may not write to the topic.
-    Denied,
-    /// There is no such partition.
-    Unknown,
-}
 
 /// First refusal wins. KAFKA-18660: a pending change hides what the producer's identity will be, so it comes first.
 pub(super) const ADD_GUARDS: [Guard; 4] = [

@@ -1,10 +1,9 @@
 //! How requests are judged: guards in a named order, then a row of a table.
 
+use super::requests::Claim;
 use super::transaction_metadata::Slot;
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, TransactionalId};
-
-use super::input::Claim;
 
 /// Refuses with `error` unless `holds`.
 pub(super) fn require(holds: bool, error: ErrorCode) -> Result<(), ErrorCode> {

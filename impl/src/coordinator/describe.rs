@@ -4,63 +4,13 @@
 
 use super::Coordinator;
 use super::decision::valid_transactional_id;
-use super::effect::{Answer, Effect, Effects};
-use super::input::{Authorization, Correlation};
-use super::load::Ownership;
-use super::partition_set::PartitionSet;
-use super::state_transitions::TransactionState;
-use super::transaction_metadata::{TransactionMetadata, TransactionTimeout};
+use super::effect::{Effect, Effects};
+use super::ownership::Ownership;
+use super::requests::{Authorization, Correlation, DescribeTransactions, ListTransactions};
+use super::responses::{Answer, TransactionDescription, TransactionListing};
+use super::transaction_metadata::TransactionMetadata;
 use crate::error_code::ErrorCode;
-use crate::types::{ProducerEpoch, ProducerId, Timestamp, TransactionalId};
-
-/// The request for one id.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct DescribeTransactions {
-    /// The id.
-    pub transactional_id: TransactionalId,
-    /// Whether the caller may describe it.
-    pub authorization: Authorization,
-}
-
-/// What is known of an id.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct TransactionDescription {
-    /// The state.
-    pub state: TransactionState,
-    /// The producer id.
-    pub producer_id: ProducerId,
-    /// The epoch; `None` before the first InitProducerId is durable.
-    pub producer_epoch: Option<ProducerEpoch>,
-    /// How long a transaction may stay open.
-    pub timeout: TransactionTimeout,
-    /// When the transaction began.
-    pub start_timestamp: Option<Timestamp>,
-    /// The partitions of the transaction; of a decided one, those that wait for their marker.
-    pub partitions: PartitionSet,
-}
-
-/// The request for a list. A transactional id's name is for the shell to match.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct ListTransactions {
-    /// Only these states; `None` for all. An empty list, from names that no state has, matches none.
-    pub states: Option<Vec<TransactionState>>,
-    /// Only these producer ids; `None` for all.
-    pub producer_ids: Option<Vec<ProducerId>>,
-    /// Only transactions that began longer ago than this, in milliseconds; `None` for all. As in Kafka, an id with no
-    /// transaction counts as one that began at -1.
-    pub longer_than_ms: Option<i64>,
-}
-
-/// One id of a list.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct TransactionListing {
-    /// The id.
-    pub transactional_id: TransactionalId,
-    /// The producer id.
-    pub producer_id: ProducerId,
-    /// The state.
-    pub state: TransactionState,
-}
+use crate::types::Timestamp;
 
 impl ListTransactions {
     fn includes(&self, metadata: &TransactionMetadata, now: Timestamp) -> bool {

@@ -1,8 +1,8 @@
 //! What the coordinator asks the shell to do, in the order in which it should be begun.
 
-use super::describe::{TransactionDescription, TransactionListing};
-use super::init_producer_id::InitializedProducer;
-use super::input::{Correlation, LogRecord};
+use super::requests::Correlation;
+use super::responses::{Answer, InitializedProducer};
+use super::txn_log::LogRecord;
 use crate::error_code::ErrorCode;
 use crate::records::RecordError;
 use crate::types::{
@@ -169,22 +169,4 @@ pub struct MarkerTicket {
     pub result: TransactionResult,
     /// The client's transaction version; WriteTxnMarkers v2 carries it (KIP-1228).
     pub transaction_version: TransactionVersion,
-}
-
-/// The answer to a request.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Answer {
-    /// To InitProducerId.
-    InitProducerId(Result<InitializedProducer, ErrorCode>),
-    /// To AddPartitionsToTxn: an outcome for each partition asked for, in that order ([`ErrorCode::None`] for
-    /// success), or one error for the whole request.
-    AddPartitionsToTxn(Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode>),
-    /// To AddOffsetsToTxn.
-    AddOffsetsToTxn(Result<(), ErrorCode>),
-    /// To EndTxn: from version 5 on, the identity for the next transaction.
-    EndTxn(Result<Option<ProducerIdAndEpoch>, ErrorCode>),
-    /// To DescribeTransactions.
-    DescribeTransactions(Result<TransactionDescription, ErrorCode>),
-    /// To ListTransactions.
-    ListTransactions(Result<Vec<TransactionListing>, ErrorCode>),
 }

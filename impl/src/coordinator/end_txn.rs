@@ -4,32 +4,18 @@
 //! from 5 on. The coordinator's own aborts follow the cluster's transaction version. Source: KIP-98, KIP-890.
 
 use super::decision::{known, require, valid_transactional_id};
-use super::effect::{Answer, Effect, Effects, ErrorForm, Then};
-use super::input::{Authorization, Claim, Correlation};
+use super::effect::{Effect, Effects, ErrorForm, Then};
 use super::kept_transaction::identity_after_clients;
 use super::led_partition::Write;
+use super::requests::{Authorization, Correlation, EndTxn};
+use super::responses::Answer;
 use super::state_transitions::TransactionState;
 use super::{Coordinator, end_txn_tv1, end_txn_tv2, led_mut, markers};
 use crate::error_code::ErrorCode;
-use crate::types::{ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionalId};
+use crate::types::{ProducerIdAndEpoch, Timestamp, TransactionalId};
 
 /// The first version whose answer carries the next identity, and whose decision raises the epoch.
 const FIRST_TV2_VERSION: i16 = 5;
-
-/// The request.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct EndTxn {
-    /// The request's version, 0 to 5.
-    pub version: i16,
-    /// The id.
-    pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
-    pub claim: Claim,
-    /// Commit or abort.
-    pub result: TransactionResult,
-    /// Whether the caller may write under the id.
-    pub authorization: Authorization,
-}
 
 impl Coordinator {
     /// Serves the request.

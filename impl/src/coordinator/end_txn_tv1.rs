@@ -5,7 +5,7 @@
 use super::decision::{
     Asked, Guard, current_epoch, no_pending_transition, require, same_producer_id,
 };
-use super::input::Claim;
+use super::requests::Claim;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, TransactionMetadata};
 use crate::error_code::ErrorCode;

@@ -4,7 +4,7 @@
 //! that counts is the last one that a client was given).
 
 use super::decision::{Asked, Guard, is_next_epoch, no_pending_transition, raised, require};
-use super::input::Claim;
+use super::requests::Claim;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, TransactionMetadata};
 use crate::error_code::ErrorCode;

@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use super::effect::{Effect, Effects};
 use super::input::AppendOutcome;
-use super::load::Ownership;
+use super::led_partition::LedPartition;
+use super::ownership::Ownership;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Pending, Slot, Stage};
-use super::{Coordinator, LedPartition, txn_log};
+use super::{Coordinator, txn_log};
 use crate::types::{Timestamp, TransactionalId};
 
 /// The bytes of a record beside its key, at most.

@@ -8,10 +8,11 @@ use std::sync::Arc;
 use super::decision::{
     Asked, Guard, no_pending_transition, raised, require, valid_transactional_id,
 };
-use super::effect::{Answer, Effect, Effects, ErrorForm, Then};
-use super::input::{Authorization, Claim, Correlation};
+use super::effect::{Effect, Effects, ErrorForm, Then};
 use super::led_partition::Write;
 use super::partition_set::PartitionSet;
+use super::requests::{Authorization, Claim, Correlation, InitProducerId};
+use super::responses::{Answer, InitializedProducer};
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{TransactionMetadata, TransactionTimeout};
 use super::{Config, Coordinator};
@@ -19,29 +20,6 @@ use crate::error_code::ErrorCode;
 use crate::types::{
     ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionVersion, TransactionalId,
 };
-
-/// The request.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct InitProducerId {
-    /// The request's version, 0 to 6.
-    pub version: i16,
-    /// The id; `None` for a producer that is only idempotent.
-    pub transactional_id: Option<TransactionalId>,
-    /// The transaction timeout, in milliseconds; at least 1 and at most the broker's maximum.
-    pub transaction_timeout_ms: i32,
-    /// Version 3 and later: the producer id that the producer has. Together with the epoch, or neither.
-    pub expected_producer_id: Option<ProducerId>,
-    /// Version 3 and later: the epoch that the producer has.
-    pub expected_producer_epoch: Option<ProducerEpoch>,
-    /// Version 6: the producer takes part in two-phase commit, so nobody else ends its transactions.
-    pub enable_2pc: bool,
-    /// Version 6: an open transaction is kept, to be ended with the identity of the answer.
-    pub keep_prepared_txn: bool,
-    /// Whether the caller may write under this id (or, without an id, be idempotent).
-    pub authorization: Authorization,
-    /// Whether the caller may use two-phase commit.
-    pub two_phase_commit_authorization: Authorization,
-}
 
 impl InitProducerId {
     fn expected(&self) -> Option<ProducerIdAndEpoch> {
@@ -60,15 +38,6 @@ impl InitProducerId {
             TransactionTimeout::Millis(self.transaction_timeout_ms)
         }
     }
-}
-
-/// The answer to a request that was not refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct InitializedProducer {
-    /// The producer's identity from now on.
-    pub producer: ProducerIdAndEpoch,
-    /// Version 6: the identity under which the kept transaction was written.
-    pub ongoing: Option<ProducerIdAndEpoch>,
 }
 
 /// The request beside what decides whether it is served at all.

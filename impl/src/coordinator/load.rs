@@ -8,68 +8,14 @@ use std::sync::Arc;
 use im::OrdMap;
 
 use super::effect::{Effect, Effects};
-use super::input::{Leadership, LogRecord};
+use super::input::Leadership;
 use super::led_partition::LedPartition;
+use super::ownership::{LoadingPartition, Ownership};
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::TransactionMetadata;
-use super::{Coordinator, markers, txn_log};
-use crate::records::RecordError;
-use crate::records::transaction_log::TransactionLogKey;
+use super::txn_log::LogRecord;
+use super::{Coordinator, markers};
 use crate::types::{CoordinatorEpoch, Timestamp, TransactionVersion, TransactionalId};
-
-/// A partition of the transaction log that this coordinator was elected for.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Ownership {
-    /// Its log is being read; requests have to come again.
-    Loading(LoadingPartition),
-    /// It is served.
-    Led(LedPartition),
-}
-
-impl Ownership {
-    fn coordinator_epoch(&self) -> CoordinatorEpoch {
-        match self {
-            Self::Loading(loading) => loading.coordinator_epoch,
-            Self::Led(led) => led.coordinator_epoch(),
-        }
-    }
-}
-
-/// A partition whose log is being read.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct LoadingPartition {
-    coordinator_epoch: CoordinatorEpoch,
-    transactions: OrdMap<TransactionalId, Arc<TransactionMetadata>>,
-    skipped_records: usize,
-}
-
-impl LoadingPartition {
-    /// The last record of a key wins; a null value removes it; a record of an unknown version is skipped.
-    fn replay(&mut self, record: &LogRecord) -> Result<(), RecordError> {
-        let read = TransactionLogKey::decode(&record.key).and_then(|key| {
-            let metadata = record.value.as_deref().map(txn_log::metadata).transpose()?;
-            Ok((key.transactional_id, metadata))
-        });
-        match read {
-            Ok((id, Some(metadata))) => {
-                self.transactions.insert(id, Arc::new(metadata));
-            }
-            Ok((id, None)) => {
-                self.transactions.remove(&id);
-            }
-            Err(RecordError::UnknownVersion(_)) => self.skipped_records += 1,
-            Err(
-                error @ (RecordError::UnexpectedEnd
-                | RecordError::TrailingBytes(_)
-                | RecordError::InvalidLength
-                | RecordError::InvalidText
-                | RecordError::InvalidField(_)
-                | RecordError::TooLong),
-            ) => return Err(error),
-        }
-        Ok(())
-    }
-}
 
 impl Coordinator {
     /// Takes in a change of leadership.

@@ -9,7 +9,7 @@ use super::Coordinator;
 use super::effect::{Effect, Effects, MarkerTicket, Then};
 use super::input::MarkerOutcome;
 use super::led_partition::{LedPartition, Write};
-use super::load::Ownership;
+use super::ownership::Ownership;
 use super::partition_set::PartitionSet;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Pending, Slot, Stage, TransactionMetadata};

@@ -1,14 +1,15 @@
-//! The transaction coordinator of one broker: it decides what becomes of every transaction whose id falls to a
-//! partition of the transaction log that it leads.
+//! The transaction coordinator: the state machine for the transactional IDs whose `__transaction_state` partition this
+//! broker leads.
 //!
-//! Pure: [`Coordinator::step`] takes one [`Input`] and the time, changes the state and says what is to be done. It
-//! never waits: a change that has to be durable first is kept as pending, and the end of its append is another input.
-//! A server may split its partitions over several coordinators, each with producer-id blocks of its own.
+//! [`Coordinator::step`] applies one [`Input`] and returns [`Effect`]s. It never blocks: a transition stays pending until
+//! another input reports that its record is durable. A server may spread its partitions over several coordinators, each with
+//! its own producer ID blocks.
 //!
-//! Each request has a file: what it is, its guards in the order in which they refuse, its table, what it changes.
+//! Each request is handled in the file of its name: guards in order of precedence, decision table, state change.
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
+mod append;
 mod decision;
 mod describe;
 mod effect;
@@ -22,9 +23,12 @@ mod kept_transaction;
 mod led_partition;
 mod load;
 mod markers;
+mod ownership;
 mod partition_for;
 mod partition_set;
 mod producer_ids;
+mod requests;
+mod responses;
 mod state_transitions;
 mod timeout;
 mod transaction_metadata;
@@ -35,42 +39,38 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-pub use add_offsets_to_txn::AddOffsetsToTxn;
-pub use add_partitions_to_txn::{AddPartitionsToTxn, AddPartitionsToTxnForm, PartitionAccess};
-pub use describe::{
-    DescribeTransactions, ListTransactions, TransactionDescription, TransactionListing,
-};
-pub use effect::{Answer, AppendTicket, Effect, Effects, ErrorForm, MarkerTicket, Then};
-pub use end_txn::EndTxn;
-pub use init_producer_id::{InitProducerId, InitializedProducer};
-pub use input::{
-    AppendOutcome, Authorization, Claim, Correlation, Input, Leadership, LogRecord, MarkerOutcome,
-    Request,
-};
+pub use effect::{AppendTicket, Effect, Effects, ErrorForm, MarkerTicket, Then};
+pub use input::{AppendOutcome, Input, Leadership, MarkerOutcome};
 pub use led_partition::LedPartition;
-pub use load::{LoadingPartition, Ownership};
+pub use ownership::{LoadingPartition, Ownership};
 pub use partition_for::partition_for;
 pub use partition_set::PartitionSet;
 pub use producer_ids::ProducerIdBlock;
+pub use requests::{
+    AddOffsetsToTxn, AddPartitionsToTxn, AddPartitionsToTxnForm, Authorization, Claim, Correlation,
+    DescribeTransactions, EndTxn, InitProducerId, ListTransactions, PartitionAccess, Request,
+};
+pub use responses::{Answer, InitializedProducer, TransactionDescription, TransactionListing};
 pub use state_transitions::TransactionState;
 pub use transaction_metadata::{Pending, Slot, Stage, TransactionMetadata, TransactionTimeout};
+pub use txn_log::LogRecord;
 
 use crate::error_code::ErrorCode;
 use crate::types::{CoordinatorEpoch, Timestamp, TransactionVersion, TransactionalId};
 use producer_ids::ProducerIds;
 
-/// What an operator may set. The defaults are Kafka's.
+/// The settings of a transaction coordinator. The defaults are Kafka's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Config {
     /// `transaction.state.log.num.partitions`: partitions of the transaction log. Never changed later.
     pub transaction_log_partitions: i32,
     /// `offsets.topic.num.partitions`: partitions of `__consumer_offsets`. Never changed later.
     pub offsets_partitions: i32,
-    /// `transaction.max.timeout.ms`: the longest timeout that a client may ask for, in milliseconds.
+    /// `transaction.max.timeout.ms`: the longest timeout that a client may request, in milliseconds.
     pub transaction_max_timeout_ms: i32,
-    /// `transactional.id.expiration.ms`: how long an id may be unused before it is forgotten, in milliseconds.
+    /// `transactional.id.expiration.ms`: how long an id may be unused before it expires, in milliseconds.
     pub transactional_id_expiration_ms: i64,
-    /// `transaction.two.phase.commit.enable`: whether clients may ask for two-phase commit (KIP-939).
+    /// `transaction.two.phase.commit.enable`: whether clients may request two-phase commit (KIP-939).
     pub two_phase_commit_enable: bool,
     /// The most bytes of keys that one batch of tombstones holds.
     pub tombstone_batch_bytes: usize,
@@ -117,7 +117,7 @@ impl Coordinator {
         }
     }
 
-    /// Takes in one thing that happened. `now` may step back between calls.
+    /// Applies one input and returns the effects to carry out, in order. `now` need not be monotonic.
     pub fn step(&mut self, input: Input, now: Timestamp) -> Effects {
         let mut effects = Effects::new();
         match input {

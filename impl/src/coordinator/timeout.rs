@@ -3,9 +3,10 @@
 //! What it is: the coordinator's own sweep, which no client asks for. Source: KIP-98; KAFKA-6119 (the abort raises the
 //! epoch, so that the slow producer is fenced).
 
+use super::Coordinator;
 use super::effect::{Effects, Then};
-use super::load::Ownership;
-use super::{Coordinator, LedPartition};
+use super::led_partition::LedPartition;
+use super::ownership::Ownership;
 use crate::types::{Timestamp, TransactionalId};
 
 impl Coordinator {

@@ -1,17 +1,24 @@
-//! The transaction log: records from metadata and back, and what follows when an append ends.
+//! The transaction log: records from metadata and back.
 
-use super::effect::{Answer, AppendTicket, Effect, Effects, Then};
-use super::input::{AppendOutcome, LogRecord};
+use bytes::Bytes;
+
 use super::partition_set::PartitionSet;
 use super::state_transitions::TransactionState;
-use super::transaction_metadata::{Slot, Stage, TransactionMetadata, TransactionTimeout};
-use super::{Coordinator, led_partition::LedPartition, markers};
-use crate::error_code::ErrorCode;
+use super::transaction_metadata::{TransactionMetadata, TransactionTimeout};
 use crate::records::RecordError;
 use crate::records::transaction_log::{
     TransactionLogKey, TransactionLogValue, TransactionLogValueVersion,
 };
-use crate::types::{Timestamp, TransactionVersion, TransactionalId};
+use crate::types::{TransactionVersion, TransactionalId};
+
+/// A record of the transaction log, as read from it or to be written to it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct LogRecord {
+    /// The key.
+    pub key: Bytes,
+    /// The value; `None` removes the key.
+    pub value: Option<Bytes>,
+}
 
 /// The record of an id, as a cluster at this level writes it.
 ///
@@ -112,152 +119,4 @@ pub(super) fn metadata(value: &[u8]) -> Result<TransactionMetadata, RecordError>
         client_transaction_version: value.client_transaction_version,
         has_failed_epoch_fence: false,
     })
-}
-
-impl Coordinator {
-    /// Applies the change whose record is durable, or takes it back; then answers whoever waits.
-    pub(super) fn append_finished(
-        &mut self,
-        ticket: AppendTicket,
-        outcome: AppendOutcome,
-        now: Timestamp,
-        effects: &mut Effects,
-    ) {
-        let (partition, coordinator_epoch, id, then) = match ticket {
-            AppendTicket::Tombstones {
-                partition,
-                coordinator_epoch,
-                transactional_ids,
-            } => {
-                let Ok(led) = self.led_at(partition, coordinator_epoch) else {
-                    return;
-                };
-                return led.tombstones_finished(&transactional_ids, outcome);
-            }
-            AppendTicket::Transition {
-                partition,
-                coordinator_epoch,
-                transactional_id,
-                then,
-            } => (partition, coordinator_epoch, transactional_id, then),
-        };
-        let level = self.transaction_version;
-        let led = self.led_at(partition, coordinator_epoch);
-        match (outcome, led) {
-            (AppendOutcome::Written, Ok(led)) => led.written(&id, &then, level, now, effects),
-            // The record is in a log that is another's by now: whoever loads it decides.
-            (AppendOutcome::Written, Err(error)) => answer(&then, Err(error), effects),
-            (AppendOutcome::Failed(error), led) => {
-                let error = error.of_state_topic();
-                if let Ok(led) = led {
-                    led.not_written(&id, &then, error);
-                }
-                answer(&then, Err(error), effects);
-            }
-        }
-    }
-}
-
-impl LedPartition {
-    fn written(
-        &mut self,
-        id: &TransactionalId,
-        then: &Then,
-        level: TransactionVersion,
-        now: Timestamp,
-        effects: &mut Effects,
-    ) {
-        let Some(to) = self.appending(id).map(|(_, to)| to) else {
-            return answer(then, Err(ErrorCode::NotCoordinator), effects);
-        };
-        // The answer does not wait for the markers: the decision is durable.
-        answer(then, Ok(()), effects);
-        match to.state {
-            TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
-                markers::begin_completion(self, id, to, level, now, effects);
-            }
-            TransactionState::Empty
-            | TransactionState::Ongoing
-            | TransactionState::CompleteCommit
-            | TransactionState::CompleteAbort
-            | TransactionState::Dead
-            | TransactionState::PrepareEpochFence => self.settle(id, to),
-        }
-    }
-
-    /// The id is as it was, but for two things: a completion is tried again where that can help, and a TV1 fence keeps
-    /// the raised epoch, which no client was told (KAFKA-9666).
-    fn not_written(&mut self, id: &TransactionalId, then: &Then, error: ErrorCode) {
-        let Some((mut from, to)) = self.appending(id) else {
-            return;
-        };
-        match then {
-            Then::Complete if error == ErrorCode::CoordinatorNotAvailable => {
-                self.retry_later(id);
-                if let Some(pending) = self.pending_mut(id) {
-                    pending.stage = Stage::CompletionQueued;
-                }
-                return;
-            }
-            Then::AnswerFencedInitProducerId(..) | Then::AbortTimedOut
-                if !to.client_transaction_version.supports_epoch_bump() =>
-            {
-                std::sync::Arc::make_mut(&mut from).has_failed_epoch_fence = true;
-            }
-            Then::AnswerInitProducerId(..)
-            | Then::AnswerFencedInitProducerId(..)
-            | Then::AnswerAddPartitionsToTxn(..)
-            | Then::AnswerAddOffsetsToTxn(..)
-            | Then::AnswerEndTxn(..)
-            | Then::AbortTimedOut
-            | Then::Complete => {}
-        }
-        self.settle(id, from);
-    }
-
-    /// The two sides of the change whose append is under way.
-    fn appending(&self, id: &TransactionalId) -> Option<(Metadata, Metadata)> {
-        let pending = self.get(id).and_then(Slot::pending)?;
-        match pending.stage {
-            Stage::Appending | Stage::AppendingCompletion => {
-                Some((pending.from.clone(), pending.to.clone()))
-            }
-            Stage::WritingMarkers { .. } | Stage::CompletionQueued | Stage::Abandoned => None,
-        }
-    }
-}
-
-type Metadata = std::sync::Arc<TransactionMetadata>;
-
-/// Answers whoever waits for a change, now that it is done or has failed.
-fn answer(then: &Then, done: Result<(), ErrorCode>, effects: &mut Effects) {
-    let (to, answer) = match then {
-        Then::AnswerInitProducerId(to, form, producer) => (
-            to,
-            Answer::InitProducerId(done.map(|()| *producer).map_err(|error| form.tell(error))),
-        ),
-        // KIP-98: the client comes again, and gets an epoch of its own then.
-        Then::AnswerFencedInitProducerId(to, form) => {
-            let error = done.err().unwrap_or(ErrorCode::ConcurrentTransactions);
-            (to, Answer::InitProducerId(Err(form.tell(error))))
-        }
-        Then::AnswerAddPartitionsToTxn(to, form, partitions) => {
-            let error = done.map_or_else(|error| form.tell(error), |()| ErrorCode::None);
-            let outcomes = partitions
-                .iter()
-                .map(|partition| (partition.clone(), error))
-                .collect();
-            (to, Answer::AddPartitionsToTxn(Ok(outcomes)))
-        }
-        Then::AnswerAddOffsetsToTxn(to, form) => (
-            to,
-            Answer::AddOffsetsToTxn(done.map_err(|error| form.tell(error))),
-        ),
-        Then::AnswerEndTxn(to, form, producer) => (
-            to,
-            Answer::EndTxn(done.map(|()| *producer).map_err(|error| form.tell(error))),
-        ),
-        Then::AbortTimedOut | Then::Complete => return,
-    };
-    effects.push(Effect::Reply(*to, answer));
 }

@@ -1,9 +1,10 @@
 //! Routes JoinGroup, SyncGroup, Heartbeat and LeaveGroup to their group, and persists a classic group's metadata.
 
-use super::membership::{self, Reply, Turn};
+use super::membership;
+use super::turn::{Reply, Turn};
 use super::{
     Answer, GROUP_VALUE_VERSION, Group, GroupConfig, GroupCoordinator, Heartbeat, JoinGroup,
-    LeaveGroup, Output, SyncGroup, load, offset_commit, reply,
+    LeaveGroup, Output, SyncGroup, group_record, offset_commit, reply,
 };
 use crate::batch::{NewRecord, RecordBatch};
 use crate::error_code::ErrorCode;
@@ -123,7 +124,7 @@ impl GroupCoordinator {
     fn append_group(&mut self, id: &GroupId, now: Timestamp) -> Result<RecordBatch, ErrorCode> {
         let group = self.groups.get(id).ok_or(ErrorCode::UnknownServerError)?;
         let key = GroupMetadataKey { group: id.clone() };
-        let value = load::metadata(group).encode(GROUP_VALUE_VERSION);
+        let value = group_record::metadata(group).encode(GROUP_VALUE_VERSION);
         let (Ok(key), Ok(value)) = (key.encode(), value) else {
             return Err(ErrorCode::InvalidRequest);
         };

@@ -27,15 +27,12 @@ impl GroupCoordinator {
     /// DeleteGroups, for one group: it and its offsets, staged ones too.
     ///
     /// # Errors
-    /// [`GroupError::NotFound`], [`GroupError::NotEmpty`], INVALID_GROUP_ID, or why nothing can be appended.
+    /// [`GroupError::NotFound`], [`GroupError::NotEmpty`], or why nothing can be appended.
     pub(super) fn delete_empty_group(
         &mut self,
         id: &GroupId,
         now: Timestamp,
     ) -> Result<Vec<Output>, GroupError> {
-        if id.as_str().is_empty() {
-            return Err(ErrorCode::InvalidGroupId.into());
-        }
         if self.phase_of(id)? != GroupPhase::Empty {
             return Err(GroupError::NotEmpty);
         }

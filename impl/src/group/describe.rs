@@ -46,7 +46,7 @@ pub struct MemberDescription {
     pub client_host: String,
     /// Its subscription for the chosen protocol; empty unless the group is stable.
     pub subscription: Bytes,
-    /// What it is assigned; empty unless the group is stable.
+    /// Its assignment; during a rebalance, the previous one.
     pub assignment: Bytes,
 }
 
@@ -136,7 +136,7 @@ impl GroupCoordinator {
     }
 }
 
-/// In a stable group the members' protocol data is told too; before that it is on its way to change.
+/// As in Kafka, protocol and subscriptions are reported only for a stable group.
 fn described(group: &Group) -> GroupDescription {
     let protocol = group
         .protocol
@@ -150,9 +150,7 @@ fn described(group: &Group) -> GroupDescription {
         subscription: protocol
             .as_deref()
             .map_or_else(Bytes::new, |it| member.subscription(it)),
-        assignment: protocol
-            .as_ref()
-            .map_or_else(Bytes::new, |_| member.assignment.clone()),
+        assignment: member.assignment.clone(),
     };
     GroupDescription {
         phase: group.phase,

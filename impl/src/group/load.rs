@@ -2,14 +2,12 @@
 //! followed whatever came before it (KAFKA-17306). One of a type that is not known here is skipped, as in Kafka; damage
 //! ends the load, because a group whose offset is missing begins again somewhere else.
 
-use std::collections::BTreeMap;
-
-use bytes::Bytes;
 use im::OrdMap;
 use thiserror::Error;
 
 use super::consumer::ConsumerGroups;
-use super::generation::{Group, GroupPhase, Member};
+use super::generation::{Group, GroupPhase};
+use super::group_record::group;
 use super::offsets::{CommittedOffset, Offsets};
 use super::timeline::Timeline;
 use crate::batch::{BatchError, ControlRecord, Decompress, Record, RecordBatch};
@@ -18,9 +16,7 @@ use crate::records::classic_member::ClassicMember;
 use crate::records::consumer_group::{ConsumerGroupKey, ConsumerGroupValue, MemberValue};
 use crate::records::group_metadata::{GroupMetadataKey, GroupMetadataValue};
 use crate::records::offset_commit::{OffsetCommitKey, OffsetCommitValue};
-use crate::types::{
-    GenerationId, GroupId, GroupInstanceId, MemberId, Offset, ProducerId, Timestamp,
-};
+use crate::types::{GroupId, MemberId, Offset, ProducerId, Timestamp};
 
 /// What is wrong with a log, so that it cannot be served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
@@ -222,69 +218,5 @@ fn follow_offset(
     match staged_by {
         Some(producer_id) => offsets.stage(producer_id, key, offset),
         None => offsets.commit(key, offset),
-    }
-}
-
-/// The group as its record says; its members' sessions begin when the whole log is read.
-fn group(value: GroupMetadataValue, record_offset: Offset) -> Group {
-    let protocol = value.protocol.clone().unwrap_or_default();
-    let members: BTreeMap<MemberId, Member> = value
-        .members
-        .into_iter()
-        .map(|it| {
-            let member = Member {
-                instance_id: it.group_instance_id.as_deref().map(GroupInstanceId::new),
-                client_id: it.client_id,
-                client_host: it.client_host,
-                session_timeout_ms: it.session_timeout_ms,
-                rebalance_timeout_ms: it.rebalance_timeout_ms,
-                protocols: vec![(protocol.clone(), it.subscription)],
-                assignment: it.assignment,
-                session_deadline: Timestamp::from_millis(0),
-                joining: None,
-                syncing: None,
-            };
-            (MemberId::new(&it.member_id), member)
-        })
-        .collect();
-    Group {
-        phase: match &value.leader {
-            _ if members.is_empty() => GroupPhase::Empty,
-            Some(_) => GroupPhase::Stable,
-            // It has come from the protocol of KIP-848, and nobody has assigned anything yet.
-            None => GroupPhase::PreparingRebalance,
-        },
-        generation: GenerationId::from_wire(value.generation),
-        protocol_type: value.protocol_type,
-        protocol: value.protocol,
-        leader: value.leader.as_deref().map(MemberId::new),
-        members,
-        state_timestamp: value.current_state_timestamp,
-        record_offset: Some(record_offset),
-        ..Group::default()
-    }
-}
-
-/// The group as its record keeps it.
-pub(super) fn metadata(group: &Group) -> GroupMetadataValue {
-    let protocol = group.protocol.clone().unwrap_or_default();
-    let member =
-        |(id, member): (&MemberId, &Member)| crate::records::group_metadata::MemberMetadata {
-            member_id: id.as_str().to_owned(),
-            group_instance_id: member.instance_id.as_ref().map(|id| id.as_str().to_owned()),
-            client_id: member.client_id.clone(),
-            client_host: member.client_host.clone(),
-            rebalance_timeout_ms: member.rebalance_timeout_ms,
-            session_timeout_ms: member.session_timeout_ms,
-            subscription: member.subscription(&protocol),
-            assignment: Bytes::clone(&member.assignment),
-        };
-    GroupMetadataValue {
-        protocol_type: group.protocol_type.clone(),
-        generation: GenerationId::to_wire(group.generation),
-        protocol: group.protocol.clone(),
-        leader: group.leader.as_ref().map(|id| id.as_str().to_owned()),
-        current_state_timestamp: group.state_timestamp,
-        members: group.members.iter().map(member).collect(),
     }
 }

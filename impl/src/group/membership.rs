@@ -6,31 +6,13 @@ use bytes::Bytes;
 
 use super::generation::{Group, GroupPhase, Member};
 use super::rebalance::Cause;
+use super::turn::{Reply, Turn};
 use super::{
     Answer, GroupConfig, Heartbeat, JoinGroup, Joined, JoinedMember, LeaveGroup, NotJoined,
     SyncGroup,
 };
 use crate::error_code::ErrorCode;
-use crate::types::{MemberId, RequestId, Timestamp};
-
-/// An answer on its way.
-pub(super) type Reply = (RequestId, Answer);
-
-/// What a decision leads to.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Turn {
-    /// Answers to give at once.
-    pub(super) replies: Vec<Reply>,
-    /// Whether the group's record must be written, and the answers that wait for it.
-    pub(super) record: Option<Vec<Reply>>,
-}
-
-impl Turn {
-    pub(super) fn reply(mut self, request: RequestId, answer: Answer) -> Self {
-        self.replies.push((request, answer));
-        self
-    }
-}
+use crate::types::{MemberId, Timestamp};
 
 impl Group {
     pub(super) fn join(&mut self, join: &JoinGroup, config: &GroupConfig, now: Timestamp) -> Turn {
@@ -170,6 +152,8 @@ impl Group {
         }
         let mut updated = member(join, now);
         updated.assignment = assignment.unwrap_or_default();
+        // JoinGroup below version 5 has no instance ID; the member stays static.
+        updated.instance_id = self.members.get(id).and_then(|it| it.instance_id.clone());
         updated.syncing = self.members.get(id).and_then(|it| it.syncing);
         self.members.insert(id.clone(), updated);
         let rest = self.rebalance(Cause::Other, config, now);

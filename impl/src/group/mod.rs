@@ -1,7 +1,9 @@
-//! The group coordinator of one `__consumer_offsets` partition: offsets, staged offsets, and who is a member of a group.
+//! The group coordinator of one `__consumer_offsets` partition: committed offsets, pending transactional offsets, and group
+//! membership under the classic protocol and [KIP-848](consumer).
 //!
-//! It owns that partition's log. A commit is checked, appended and followed in one step, so no check can grow old
-//! before its append; what it changes can be read by others once it is replicated.
+//! [`GroupCoordinator::handle`] applies one [`Event`] and returns [`Output`]s. The coordinator owns the partition's log and
+//! validates, appends and applies a commit in one step, so nothing can invalidate the validation before the append. The
+//! commit becomes visible when it is replicated.
 
 mod classic;
 mod compat;
@@ -14,6 +16,7 @@ mod event;
 mod expiry;
 mod gathering;
 mod generation;
+mod group_record;
 mod load;
 mod markers;
 mod membership;
@@ -28,6 +31,7 @@ mod returning;
 mod roles;
 mod timeline;
 mod topics;
+mod turn;
 mod txn_offset_commit;
 
 #[cfg(test)]
@@ -70,13 +74,13 @@ const GROUP_VALUE_VERSION: i16 = 3;
 /// The settings of a group coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct GroupConfig {
-    /// Milliseconds after which an offset of a group without members goes: `offsets.retention.minutes`.
+    /// Milliseconds after which an offset of a group without members expires: `offsets.retention.minutes`.
     pub offsets_retention_ms: i64,
     /// Most metadata that an offset may carry: `offset.metadata.max.bytes`, which Kafka counts in UTF-16 units.
     pub offset_metadata_max_bytes: usize,
-    /// Shortest session timeout that a member may ask for, in milliseconds: `group.min.session.timeout.ms`.
+    /// Shortest session timeout that a member may request, in milliseconds: `group.min.session.timeout.ms`.
     pub min_session_timeout_ms: i32,
-    /// Longest session timeout that a member may ask for, in milliseconds: `group.max.session.timeout.ms`.
+    /// Longest session timeout that a member may request, in milliseconds: `group.max.session.timeout.ms`.
     pub max_session_timeout_ms: i32,
     /// Milliseconds that an empty group waits for more members: `group.initial.rebalance.delay.ms`.
     pub initial_rebalance_delay_ms: i64,
@@ -111,10 +115,10 @@ pub struct GroupCoordinator {
     config: GroupConfig,
     partition: Partition,
     status: Status,
-    /// What the log has said so far, while it is read in pieces.
+    /// The state replayed so far, while loading.
     loading: Option<Loading>,
     load_error: Option<LoadError>,
-    /// The topics that exist; none where nobody has said.
+    /// The topics that exist; `None` before the first [`Event::TopicsChanged`].
     topics: Option<Topics>,
     offsets: Timeline<Offsets>,
     groups: OrdMap<GroupId, Group>,
@@ -129,7 +133,7 @@ pub struct GroupCoordinator {
 }
 
 impl GroupCoordinator {
-    /// A coordinator of an empty partition, following nobody yet.
+    /// A coordinator of an empty partition, a follower without a known leader.
     #[must_use]
     pub fn new(config: GroupConfig, partition: PartitionConfig) -> Self {
         Self::of(config, Partition::new(partition))
@@ -292,7 +296,7 @@ impl GroupCoordinator {
         self.groups.get(id)
     }
 
-    /// The commits that wait for the coordinator's answer.
+    /// The transactional commits that await verification.
     pub fn parked(&self) -> impl Iterator<Item = (RequestId, &ParkedCommit)> {
         self.parked.iter().map(|(request, it)| (*request, it))
     }

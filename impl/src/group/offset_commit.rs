@@ -45,9 +45,7 @@ impl GroupCoordinator {
         expire_timestamp: Option<Timestamp>,
         now: Timestamp,
     ) -> Result<Vec<Output>, ErrorCode> {
-        if commit.group.as_str().is_empty() {
-            return Err(ErrorCode::InvalidGroupId);
-        }
+        // Unlike TxnOffsetCommit, this accepts the empty group ID, the default of clients before KIP-289.
         self.serving()?;
         self.may_commit_plainly(commit)?;
         if let Some(group) = self.groups.get_mut(&commit.group) {

@@ -2,7 +2,7 @@
 
 use super::gathering::Gathering;
 use super::generation::{Group, GroupPhase, Member};
-use super::membership::Turn;
+use super::turn::Turn;
 use super::{Answer, GroupConfig};
 use crate::error_code::ErrorCode;
 use crate::types::{GenerationId, MemberId, Timestamp};

@@ -3,10 +3,10 @@
 use super::consumer::ConsumerGroups;
 use super::generation::GroupPhase;
 use super::load::LoadError;
-use super::membership::Turn;
 use super::offsets::Offsets;
 use super::rebalance::Cause;
 use super::timeline::Timeline;
+use super::turn::Turn;
 use super::{Answer, GroupCoordinator, Output, Status, reply, storage};
 use crate::batch::{Decompress, RecordBatch, no_codecs};
 use crate::error_code::ErrorCode;

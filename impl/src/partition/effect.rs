@@ -1,21 +1,21 @@
-//! What a partition asks for.
+//! The outputs of a partition.
 
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{Offset, ProducerEpoch, ProducerId, RequestId, TransactionalId};
 
-/// What must be done, in this order.
+/// An action for the caller of [`Partition::handle`](super::Partition::handle) to carry out.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Effect {
-    /// Write the batch after all that was written before.
+    /// Append the batch to the log.
     Append(RecordBatch),
-    /// Cut what was written.
+    /// Truncate the log.
     Truncate {
-        /// The first offset that goes.
+        /// The first offset to remove.
         to: Offset,
     },
     /// Ask the coordinator of this transactional id about this partition, by AddPartitionsToTxn version 4 or later, and
-    /// bring the answer back as [`super::Event::CoordinatorAnswered`].
+    /// report the result as [`super::Event::CoordinatorAnswered`].
     AskCoordinator {
         /// The request that waits for it.
         request: RequestId,
@@ -28,11 +28,11 @@ pub enum Effect {
         /// Whether the partition must already be in the transaction (TV1), or is added to it (TV2).
         verify_only: bool,
     },
-    /// Answer a request.
+    /// Send a response.
     Reply {
-        /// Which.
+        /// The request.
         request: RequestId,
-        /// With what.
+        /// Its response.
         answer: Answer,
     },
 }
@@ -46,17 +46,17 @@ pub struct Produced {
     pub last_offset: Offset,
 }
 
-/// An answer, by the request that it is for.
+/// A response of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Answer {
-    /// To a produce request. A batch that was appended before is answered with where it was appended then.
+    /// To a produce request. A duplicate batch gets its original offsets.
     Produce(Result<Produced, ErrorCode>),
     /// To a marker.
     WriteTxnMarker(Result<(), ErrorCode>),
 }
 
 impl Answer {
-    /// The same kind of answer, refusing.
+    /// The error response to the same request.
     pub(super) fn refused(self, code: ErrorCode) -> Self {
         match self {
             Self::Produce(_) => Self::Produce(Err(code)),

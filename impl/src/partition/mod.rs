@@ -1,8 +1,8 @@
 //! One replica of one data partition: the log, the producers' states, the high watermark, the last stable offset and
 //! the index of aborted transactions.
 //!
-//! A leader checks what it appends; a follower takes what the leader sends; both follow the log with the same function
-//! ([`ProducerStates::apply`]), which is also what recovery replays.
+//! [`Partition::handle`] applies one [`Event`] and returns [`Effect`]s. A leader validates what it appends and a follower
+//! trusts its leader; both, and recovery, update the producer state through [`ProducerStates::apply`].
 
 mod aborted_index;
 mod append;
@@ -59,10 +59,10 @@ use waiting::Waiting;
 /// The settings of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionConfig {
-    /// Whether a transaction's first batch waits for the coordinator's word:
+    /// Whether a transaction's first batch is verified with the coordinator:
     /// `transaction.partition.verification.enable`.
     pub verification: bool,
-    /// Milliseconds without a batch or marker after which a producer without an open transaction is forgotten:
+    /// Milliseconds without a batch or marker after which a producer without an open transaction expires:
     /// `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: i64,
 }
@@ -76,12 +76,12 @@ impl Default for PartitionConfig {
     }
 }
 
-/// What the replica is at present.
+/// The replica's current role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
     /// It leads.
     Leader(LeaderEpoch),
-    /// It follows; `None` before it has heard of any leadership.
+    /// It follows; `None` before the first leader epoch.
     Follower(Option<LeaderEpoch>),
 }
 
@@ -104,7 +104,7 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// An empty replica that follows nobody yet.
+    /// An empty follower without a known leader.
     #[must_use]
     pub fn new(config: PartitionConfig) -> Self {
         Self {
@@ -146,7 +146,7 @@ impl Partition {
         }
     }
 
-    /// What the replica is.
+    /// The replica's role.
     #[must_use]
     pub fn role(&self) -> Role {
         self.role
@@ -175,18 +175,18 @@ impl Partition {
         self.unreplicated.values()
     }
 
-    /// The questions to the coordinator that are open.
+    /// The verifications in progress.
     #[must_use]
     pub fn verifications(&self) -> &Verifications {
         &self.verifications
     }
 
-    /// The writes that wait for the coordinator's answer.
+    /// The batches that await verification.
     pub fn parked(&self) -> impl Iterator<Item = (RequestId, &Parked)> {
         self.parked.iter().map(|(request, it)| (*request, it))
     }
 
-    /// The answers that wait for the high watermark, with the offset that it must reach.
+    /// The responses that wait for the high watermark, with the offset that it must reach.
     pub fn waiting(&self) -> impl Iterator<Item = (Offset, RequestId, &Answer)> {
         self.waiting.iter()
     }
@@ -221,7 +221,7 @@ impl Partition {
         }
     }
 
-    /// Refuses all that waits, and forgets what only a leader may know.
+    /// Rejects all pending requests and drops the verification state.
     fn resign(&mut self) -> Vec<Effect> {
         let code = ErrorCode::NotLeaderOrFollower;
         self.verifications.clear();

@@ -231,7 +231,8 @@ impl ProducerStates {
             .unwrap_or_else(|| ProducerState::new(epoch, timestamp));
         // The epoch rises even without an open transaction: that is what stops a late TV2 produce.
         state.set_epoch(epoch);
-        state.coordinator_epoch = Some(marker.coordinator_epoch);
+        // An operator's epoch counts as none, which is how a snapshot restores it.
+        state.coordinator_epoch = CoordinatorEpoch::from_wire(marker.coordinator_epoch.get());
         // KAFKA-9144: the marker's time counts for expiry.
         state.last_timestamp = timestamp;
         let first_offset = state.current_txn_first_offset.take();

@@ -4,9 +4,11 @@ mod types;
 
 use std::sync::Arc;
 
-pub use types::{DeletedOffsets, Effect, HeartbeatTurn, Input, MatchTopics};
+pub use types::{DeletedOffsets, Effect, Input};
 
-use super::consumer::{ConsumerGroupError, ConsumerHeartbeat, ResolvedRegexes};
+use super::consumer::{
+    ConsumerGroupError, ConsumerHeartbeat, HeartbeatTurn, MatchTopics, ResolvedRegexes,
+};
 use super::{Answer, Event, GroupCoordinator, GroupError, OffsetCommit, Output, Response, Topics};
 use crate::error_code::ErrorCode;
 use crate::types::{GroupId, Offset, RequestId, Timestamp, TopicName, TopicPartition};
@@ -71,7 +73,7 @@ impl GroupCoordinator {
     /// [`Event::DeleteGroup`]. The caller must hold the response until the appends are replicated.
     ///
     /// # Errors
-    /// [`GroupError::NotFound`], [`GroupError::NotEmpty`], INVALID_GROUP_ID, or why the append failed.
+    /// [`GroupError::NotFound`], [`GroupError::NotEmpty`], or why the append failed.
     pub fn delete_group(
         &mut self,
         id: &GroupId,

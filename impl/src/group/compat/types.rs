@@ -1,17 +1,14 @@
 //! The released input and effect types, and their conversions.
 
-use std::collections::BTreeSet;
-
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
-use crate::group::consumer::HeartbeatAnswer;
 use crate::group::{
     Answer, Event, GroupError, Heartbeat, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, Output,
-    Response, SyncGroup, Topics, TxnOffsetCommit,
+    Response, SyncGroup, TxnOffsetCommit,
 };
 use crate::partition::WriteTxnMarker;
 use crate::types::{
-    LeaderEpoch, Offset, ProducerIdAndEpoch, RequestId, TopicName, TopicPartition, TransactionalId,
+    LeaderEpoch, Offset, ProducerIdAndEpoch, RequestId, TopicPartition, TransactionalId,
 };
 
 /// A subset of [`Event`], which supersedes it.
@@ -111,15 +108,6 @@ pub enum Effect {
     },
 }
 
-/// What a heartbeat leads to.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct HeartbeatTurn {
-    /// What must be done before the answer.
-    pub effects: Vec<Effect>,
-    /// The answer.
-    pub answer: HeartbeatAnswer,
-}
-
 /// What OffsetDelete leads to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DeletedOffsets {
@@ -128,9 +116,6 @@ pub struct DeletedOffsets {
     /// What each partition is answered, in the order of the request.
     pub results: Vec<(TopicPartition, Result<(), GroupError>)>,
 }
-
-/// Returns the topics that a regex matches.
-pub type MatchTopics<'a> = &'a dyn Fn(&str, &Topics) -> BTreeSet<TopicName>;
 
 impl From<Input> for Event {
     fn from(input: Input) -> Self {

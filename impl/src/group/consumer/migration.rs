@@ -5,7 +5,7 @@ use super::{ConsumerGroup, ConsumerGroupError};
 use crate::batch::NewRecord;
 use crate::error_code::ErrorCode;
 use crate::group::generation::Group;
-use crate::group::load::metadata;
+use crate::group::group_record::metadata;
 use crate::group::rebalance::Cause;
 use crate::group::{GROUP_VALUE_VERSION, GroupCoordinator, Output};
 use crate::records::group_metadata::GroupMetadataKey;

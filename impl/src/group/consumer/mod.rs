@@ -6,6 +6,7 @@
 mod assignor;
 mod classic;
 mod commit;
+mod compat;
 mod describe;
 mod dismissal;
 mod downgrade;
@@ -23,8 +24,8 @@ mod upgrade;
 
 use im::OrdMap;
 
-pub use super::compat::{HeartbeatTurn, MatchTopics};
 pub use assignor::Assignor;
+pub use compat::{HeartbeatTurn, MatchTopics};
 pub use describe::{
     ConsumerGroupDescription, ConsumerGroupState, ConsumerMemberDescription, NamedPartitions,
 };

@@ -1,4 +1,4 @@
-//! What a heartbeat says, and what is answered.
+//! The ConsumerGroupHeartbeat request and response.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ pub struct ConsumerHeartbeat {
     pub owned: Option<TopicPartitions>,
 }
 
-/// What a member is told.
+/// The response to a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct HeartbeatAnswer {
     /// Its id.
@@ -99,25 +99,25 @@ impl ConsumerHeartbeat {
     pub(super) fn check(&self, config: &ConsumerGroupConfig) -> Result<(), ConsumerGroupError> {
         use ConsumerGroupError::InvalidRequest;
         let is_blank = |text: Option<&str>| text.is_some_and(|it| it.trim().is_empty());
-        let gets_id = self.fresh_member_id.is_some() && self.epoch == JOINS;
-        let wrong = if is_blank(Some(self.member_id.as_str())) && !gets_id {
-            "a member needs an id"
+        let may_omit_id = self.fresh_member_id.is_some() && [JOINS, AWAY].contains(&self.epoch);
+        let wrong = if is_blank(Some(self.member_id.as_str())) && !may_omit_id {
+            "the member ID is empty"
         } else if is_blank(Some(self.group.as_str())) {
-            "a group needs a name"
+            "the group ID is empty"
         } else if is_blank(self.instance_id.as_ref().map(GroupInstanceId::as_str)) {
-            "an instance id is null or a name"
+            "the instance ID is empty"
         } else if is_blank(self.rack_id.as_deref()) {
-            "a rack id is null or a name"
+            "the rack ID is empty"
         } else if self.epoch == JOINS && self.rebalance_timeout_ms.is_none() {
-            "who joins says its rebalance timeout"
+            "a joining member must send its rebalance timeout"
         } else if self.epoch == JOINS && self.owned.as_ref().is_none_or(|it| !it.is_empty()) {
-            "who joins has no partitions yet, and says so by an empty list"
+            "a joining member must send an empty list of owned partitions"
         } else if self.epoch == JOINS && self.topics.is_none() && self.topic_regex.is_none() {
-            "who joins says its topics, by name or by an expression"
+            "a joining member must subscribe to topic names or a regex"
         } else if self.epoch == AWAY && self.instance_id.is_none() {
-            "only a member with an instance id leaves for a while"
+            "member epoch -2 requires an instance ID"
         } else if self.epoch < AWAY {
-            "an epoch is not below -2"
+            "the member epoch is below -2"
         } else {
             let asked = self.assignor.as_deref();
             let known = |name| Assignor::of(name).is_some_and(|it| config.assignors.contains(&it));

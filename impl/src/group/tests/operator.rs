@@ -3,7 +3,7 @@
 use super::super::load;
 use super::*;
 use crate::error_code::ErrorCode::{
-    InvalidGroupId, NotCoordinator, OffsetMetadataTooLarge, UnknownTopicOrPartition,
+    NotCoordinator, OffsetMetadataTooLarge, UnknownTopicOrPartition,
 };
 use crate::types::TopicName;
 
@@ -173,7 +173,7 @@ fn a_group_without_members_can_be_deleted() {
     assert_eq!(reloaded(&host), Offsets::default());
     assert_eq!(host.group.list_groups(), Ok(vec![]));
     let unnamed = host.group.delete_group(&GroupId::new(""), now(&host));
-    assert_eq!(unnamed, Err(GroupError::Refused(InvalidGroupId)));
+    assert_eq!(unnamed, Err(GroupError::NotFound));
 }
 
 #[test]
@@ -261,12 +261,18 @@ fn groups_are_listed_and_described() {
         (&told.subscription[..], &told.assignment[..]),
         (&b"s"[..], &b"0"[..])
     );
-    // While it rebalances, the members' data is on its way to change.
+    // During a rebalance only the previous assignment is reported.
     host.join("", "b");
     let described = host.group.describe_group(&id).unwrap();
     assert_eq!(described.phase, GroupPhase::PreparingRebalance);
     assert_eq!((&described.protocol[..], described.members.len()), ("", 2));
-    assert!(described.members.iter().all(|it| it.assignment.is_empty()));
+    assert!(
+        described
+            .members
+            .iter()
+            .all(|it| it.subscription.is_empty())
+    );
+    assert_eq!(&described.members[0].assignment[..], b"0");
     // A group that only commits offsets is one too.
     let request = host.request();
     host.step(Input::OffsetCommit(OffsetCommit {

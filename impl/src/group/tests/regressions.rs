@@ -219,3 +219,16 @@ fn a_failed_append_stages_and_commits_nothing() {
     assert_eq!(host.group.offsets(), before.offsets());
     assert_eq!(host.group.partition().log(), before.partition().log());
 }
+
+#[test]
+fn a_static_member_that_rejoins_without_its_instance_id_keeps_it() {
+    let mut host = Host::new();
+    let mut first = join(host.request(), "", "a");
+    first.instance_id = Some(GroupInstanceId::new("static"));
+    host.step(Input::JoinGroup(first));
+    host.sync("a", 1, &[]);
+    host.join("a", "unused");
+    host.sync("a", 2, &[]);
+    let committer = member(Some(2), "a", Some("static"));
+    assert_eq!(host.commit_as(committer, &[(0, 1)]), Ok(()));
+}

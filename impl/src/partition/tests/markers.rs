@@ -139,3 +139,39 @@ fn only_aborted_transactions_are_indexed_with_the_offset_that_is_then_stable() {
     let entries: Vec<AbortedTxn> = leader.partition.aborted().iter().copied().collect();
     assert_eq!(entries, [entry(1, 0, 3, 1), entry(3, 2, 5, 6)]);
 }
+
+#[test]
+fn an_operators_marker_is_stored_and_older_than_any_coordinators() {
+    let mut leader = Leader::tv1();
+    let operator = CoordinatorEpoch::OPERATOR;
+    let results =
+        [operator, operator, CoordinatorEpoch::new(0), operator].map(|coordinator_epoch| {
+            let marker = WriteTxnMarker {
+                request: RequestId(0),
+                producer_id: ProducerId::new(1),
+                producer_epoch: ProducerEpoch::ZERO,
+                result: TransactionResult::Abort,
+                coordinator_epoch,
+                transaction_version: TransactionVersion::V0,
+            };
+            leader
+                .partition
+                .append_marker(&marker, Timestamp::from_millis(0))?;
+            Ok(leader
+                .partition
+                .producers()
+                .get(marker.producer_id)
+                .unwrap()
+                .coordinator_epoch)
+        });
+    let fenced = Err(ErrorCode::TransactionCoordinatorFenced);
+    assert_eq!(
+        results,
+        [
+            Ok(None),
+            Ok(None),
+            Ok(Some(CoordinatorEpoch::new(0))),
+            fenced
+        ]
+    );
+}

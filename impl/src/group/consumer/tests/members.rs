@@ -346,3 +346,14 @@ fn a_group_without_members_changes_its_protocol() {
     host.join("m", "a");
     assert_eq!(host.group.group(&GroupId::new(G)), None);
 }
+
+#[test]
+fn version_0_needs_no_member_id_for_a_static_leave() {
+    let mut host = Host::new(&[('a', 1)]);
+    let (mut join, mut leave) = (joining("m", "a"), beating("", -2));
+    join.instance_id = Some(GroupInstanceId::new("static"));
+    leave.instance_id.clone_from(&join.instance_id);
+    leave.fresh_member_id = Some(MemberId::new("fresh"));
+    host.send(&join).unwrap();
+    assert_eq!(host.send(&leave), Err(ErrorCode::FencedInstanceId.into()));
+}

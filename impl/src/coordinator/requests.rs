@@ -1,0 +1,161 @@
+//! The requests that the transaction coordinator serves. Each is handled in the file of its name.
+
+use super::state_transitions::TransactionState;
+use crate::types::{
+    GroupId, ProducerEpoch, ProducerId, TopicPartition, TransactionResult, TransactionalId,
+};
+
+/// Correlates a response with its request. Chosen by the caller and returned unchanged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Correlation(pub u64);
+
+/// A request to the coordinator.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Request {
+    /// Begin a session.
+    InitProducerId(InitProducerId),
+    /// Add partitions to a transaction, or ask whether they are in it.
+    AddPartitionsToTxn(AddPartitionsToTxn),
+    /// Add a group's offsets to a transaction.
+    AddOffsetsToTxn(AddOffsetsToTxn),
+    /// End a transaction.
+    EndTxn(EndTxn),
+    /// What is known of one id.
+    DescribeTransactions(DescribeTransactions),
+    /// Which ids there are.
+    ListTransactions(ListTransactions),
+}
+
+/// The result of the broker's authorization check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Authorization {
+    /// Authorized.
+    Allowed,
+    /// Not authorized.
+    Denied,
+}
+
+/// The producer ID and epoch of a request; `None` where the wire has a negative value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Claim {
+    /// The producer id.
+    pub producer_id: Option<ProducerId>,
+    /// The epoch.
+    pub producer_epoch: Option<ProducerEpoch>,
+}
+
+/// The request.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct InitProducerId {
+    /// The request's version, 0 to 6.
+    pub version: i16,
+    /// The id; `None` for a producer that is only idempotent.
+    pub transactional_id: Option<TransactionalId>,
+    /// The transaction timeout, in milliseconds; at least 1 and at most the broker's maximum.
+    pub transaction_timeout_ms: i32,
+    /// Version 3 and later: the producer id that the producer has. Together with the epoch, or neither.
+    pub expected_producer_id: Option<ProducerId>,
+    /// Version 3 and later: the epoch that the producer has.
+    pub expected_producer_epoch: Option<ProducerEpoch>,
+    /// Version 6: the producer takes part in two-phase commit, so nobody else ends its transactions.
+    pub enable_2pc: bool,
+    /// Version 6: an open transaction is kept, to be ended with the identity of the answer.
+    pub keep_prepared_txn: bool,
+    /// Whether the caller may write under this id (or, without an id, be idempotent).
+    pub authorization: Authorization,
+    /// Whether the caller may use two-phase commit.
+    pub two_phase_commit_authorization: Authorization,
+}
+
+/// The request, for one transaction.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct AddPartitionsToTxn {
+    /// Who sends it, and what for.
+    pub form: AddPartitionsToTxnForm,
+    /// The id.
+    pub transactional_id: TransactionalId,
+    /// Who the producer says it is.
+    pub claim: Claim,
+    /// The partitions, and what the shell knows of each.
+    pub partitions: Vec<(TopicPartition, PartitionAccess)>,
+    /// Whether the client may write under the id, or the broker act for the cluster.
+    pub authorization: Authorization,
+}
+
+/// Who sends the request, and what for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum AddPartitionsToTxnForm {
+    /// A client adds partitions.
+    Client {
+        /// The request's version, 0 to 3.
+        version: i16,
+    },
+    /// A partition leader adds its partition for a client whose batch it holds.
+    Broker,
+    /// A partition leader asks whether its partition is in the transaction. Nothing is changed.
+    VerifyOnly,
+}
+
+/// What the shell knows of a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum PartitionAccess {
+    /// It exists and the client may write to it.
+    Allowed,
+    /// The client may not write to the topic.
+    Denied,
+    /// There is no such partition.
+    Unknown,
+}
+
+/// The request.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct AddOffsetsToTxn {
+    /// The request's version, 0 to 4.
+    pub version: i16,
+    /// The id.
+    pub transactional_id: TransactionalId,
+    /// Who the producer says it is.
+    pub claim: Claim,
+    /// The group.
+    pub group_id: GroupId,
+    /// Whether the caller may write under the id.
+    pub authorization: Authorization,
+    /// Whether the caller may read with the group.
+    pub group_authorization: Authorization,
+}
+
+/// The request.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct EndTxn {
+    /// The request's version, 0 to 5.
+    pub version: i16,
+    /// The id.
+    pub transactional_id: TransactionalId,
+    /// Who the producer says it is.
+    pub claim: Claim,
+    /// Commit or abort.
+    pub result: TransactionResult,
+    /// Whether the caller may write under the id.
+    pub authorization: Authorization,
+}
+
+/// The request for one id.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct DescribeTransactions {
+    /// The id.
+    pub transactional_id: TransactionalId,
+    /// Whether the caller may describe it.
+    pub authorization: Authorization,
+}
+
+/// The request for a list. A transactional id's name is for the shell to match.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ListTransactions {
+    /// Only these states; `None` for all. An empty list, from names that no state has, matches none.
+    pub states: Option<Vec<TransactionState>>,
+    /// Only these producer ids; `None` for all.
+    pub producer_ids: Option<Vec<ProducerId>>,
+    /// Only transactions that began longer ago than this, in milliseconds; `None` for all. As in Kafka, an id with no
+    /// transaction counts as one that began at -1.
+    pub longer_than_ms: Option<i64>,
+}

@@ -1,0 +1,64 @@
+//! The responses of the transaction coordinator.
+
+use super::partition_set::PartitionSet;
+use super::state_transitions::TransactionState;
+use super::transaction_metadata::TransactionTimeout;
+use crate::error_code::ErrorCode;
+use crate::types::{
+    ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TopicPartition, TransactionalId,
+};
+
+/// The response to a request.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Answer {
+    /// To InitProducerId.
+    InitProducerId(Result<InitializedProducer, ErrorCode>),
+    /// To AddPartitionsToTxn: an outcome for each partition asked for, in that order ([`ErrorCode::None`] for
+    /// success), or one error for the whole request.
+    AddPartitionsToTxn(Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode>),
+    /// To AddOffsetsToTxn.
+    AddOffsetsToTxn(Result<(), ErrorCode>),
+    /// To EndTxn: from version 5 on, the identity for the next transaction.
+    EndTxn(Result<Option<ProducerIdAndEpoch>, ErrorCode>),
+    /// To DescribeTransactions.
+    DescribeTransactions(Result<TransactionDescription, ErrorCode>),
+    /// To ListTransactions.
+    ListTransactions(Result<Vec<TransactionListing>, ErrorCode>),
+}
+
+/// The response to a request that was not refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct InitializedProducer {
+    /// The producer's identity from now on.
+    pub producer: ProducerIdAndEpoch,
+    /// Version 6: the identity under which the kept transaction was written.
+    pub ongoing: Option<ProducerIdAndEpoch>,
+}
+
+/// What is known of an id.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct TransactionDescription {
+    /// The state.
+    pub state: TransactionState,
+    /// The producer id.
+    pub producer_id: ProducerId,
+    /// The epoch; `None` before the first InitProducerId is durable.
+    pub producer_epoch: Option<ProducerEpoch>,
+    /// How long a transaction may stay open.
+    pub timeout: TransactionTimeout,
+    /// When the transaction began.
+    pub start_timestamp: Option<Timestamp>,
+    /// The partitions of the transaction; of a decided one, those that wait for their marker.
+    pub partitions: PartitionSet,
+}
+
+/// One id of a list.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct TransactionListing {
+    /// The id.
+    pub transactional_id: TransactionalId,
+    /// The producer id.
+    pub producer_id: ProducerId,
+    /// The state.
+    pub state: TransactionState,
+}

@@ -1,0 +1,23 @@
+//! The outcome of one membership decision of a classic group.
+
+use super::Answer;
+use crate::types::RequestId;
+
+/// A response and the request it belongs to.
+pub(super) type Reply = (RequestId, Answer);
+
+/// What the coordinator must do after a group's decision.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Turn {
+    /// Responses to send at once.
+    pub(super) replies: Vec<Reply>,
+    /// If the group's record must be written: the responses that wait for it.
+    pub(super) record: Option<Vec<Reply>>,
+}
+
+impl Turn {
+    pub(super) fn reply(mut self, request: RequestId, answer: Answer) -> Self {
+        self.replies.push((request, answer));
+        self
+    }
+}
