@@ -2,7 +2,8 @@
 
 use Fault::*;
 use fencepost::fault::{self, Fault};
-use fencepost_lockstep::{Options, ReplayError, Run, replay, run_case};
+use fencepost_lockstep::{Options, ReplayError, Run, replay, run_case, run_offsets_case};
+use fencepost_spec::offsets::catalogue;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2, Upgrade};
 use fencepost_spec::scenario::find;
 use fencepost_spec::trace::TraceFile;
@@ -62,6 +63,21 @@ const FAULTS: &[(Fault, &str, RuleSet)] = &[
     (MappingErrorAborts, "expired-id", Tv1),
     (FencedAborts, "zombie", Tv1),
     (OffsetsUnregistered, "offsets-only", Tv1),
+    (StaleMarkerResponseCounts, "smoke", Tv2),
+    (StaleAppendCounts, "offsets-election", Tv1),
+    (StaleProduceResponseCounts, "smoke", Tv1),
+    (TransactionTimesOutEarly, "timer", Tv1),
+    (IdExpiresEarly, "expired-id", Tv1),
+    (ProducerExpiresEarly, "eviction", Tv1),
+    (OffsetsExpireEarly, "offsets-only", Tv1),
+    (TruncationKeepsProducers, "storage", Tv1),
+    (TruncationKeepsAborted, "storage", Tv1),
+];
+
+/// Faults that need a plain commit or a deleted input topic, which only the offsets model has.
+const OFFSETS_FAULTS: &[(Fault, &str)] = &[
+    (PendingOffsetAlwaysWins, "group-plain-commit"),
+    (DeletedTopicKeepsPending, "group-deleted-topic"),
 ];
 
 /// The run of a case on cores with this fault.
@@ -120,7 +136,8 @@ fn every_fault_is_found_by_a_trace_that_fails_until_it_is_gone() {
 fn every_fault_has_a_case_and_every_kind_of_fault_in_the_cores_has_a_fault() {
     for fault in Fault::CORES {
         let cases = FAULTS.iter().filter(|(it, ..)| it == fault).count();
-        assert_eq!(cases, 1, "{fault:?}");
+        let of_offsets = OFFSETS_FAULTS.iter().filter(|(it, _)| it == fault).count();
+        assert_eq!(cases + of_offsets, 1, "{fault:?}");
         assert!(!fault.says().is_empty());
     }
     let kinds: BTreeSet<&str> = Fault::CORES.iter().map(|fault| fault.kind()).collect();
@@ -207,4 +224,16 @@ fn the_properties_bite_on_production_without_any_comparison() {
     let (scenario, rules) = ("smoke", Tv1);
     let right = run_with(None, scenario, rules, options);
     assert!(right.is_ok(), "{:?}", right.divergence);
+}
+
+#[test]
+fn the_offsets_model_finds_its_faults() {
+    for (fault, scenario) in OFFSETS_FAULTS {
+        let entry = catalogue::find(scenario).expect("a scenario of the offsets model");
+        fault::set(Some(*fault));
+        let run = run_offsets_case(entry, Tv2);
+        fault::set(None);
+        let divergence = run.divergence.unwrap_or_else(|| panic!("{fault:?}"));
+        println!("{fault:?}:\n{divergence}");
+    }
 }

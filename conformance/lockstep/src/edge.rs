@@ -2,6 +2,7 @@
 
 use super::compare::{abstracted, compare, normal, refused};
 use super::crash::Taken;
+use super::fail_over;
 use super::known::known_difference;
 use super::{Exclusion, Mismatch, Tally, Tamper};
 use crate::actors::{Difference, Frame, Outbox, Production, Said, THIRD_COPY, Took, read_step};
@@ -119,6 +120,7 @@ impl Lockstep {
                 production: read.production,
             });
         }
+        let began = production;
         let mut production = production.clone();
         let mut crashed = Ok(());
         match self.single_step(before, action, &mut production, &mut crashed, tally)? {
@@ -135,13 +137,13 @@ impl Lockstep {
             let found = abstracted(&frame, &model, &production).map_err(refused)?;
             return Ok(Edge::Taken(Box::new(After { production, found })));
         }
-        match compare(&frame, after, &production, tally) {
-            Ok(found) => {
-                crashed?;
-                Ok(Edge::Taken(Box::new(After { production, found })))
-            }
-            Err(mismatch) => Err(mismatch),
+        let found = compare(&frame, after, &production, tally)?;
+        crashed?;
+        production.probe(began, &frame, after).map_err(refused)?;
+        if let Action::FailOver(partition) = *action {
+            fail_over::compare_truncated(&frame, after, began, partition)?;
         }
+        Ok(Edge::Taken(Box::new(After { production, found })))
     }
 
     /// One delivery or one step of a core: what both sides send is compared, and what comes up after a crash inside it.

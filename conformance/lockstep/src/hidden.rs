@@ -1,23 +1,29 @@
 //! In what the production states differ that one model state was met with.
 
-use super::product::Product;
 use super::report::HiddenRow;
-use super::{Edge, Tally};
+use super::{Edge, Lockstep, Tally};
 use crate::actors::Production;
+use fencepost_spec::world::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many model states are looked at.
 const LOOKED_AT: usize = 100;
 
 /// The reasons, each with the number of model states that it was found in.
-pub(super) fn reasons(product: &Product<'_>) -> Vec<HiddenRow> {
-    let mut pairs: Vec<(u32, u32)> = product.hidden().collect();
+pub(super) fn reasons(
+    lockstep: &Lockstep,
+    mut pairs: Vec<(u32, u32)>,
+    path: impl Fn(u32) -> Vec<Action>,
+) -> Vec<HiddenRow> {
     pairs.sort_unstable();
     let mut found: BTreeMap<String, u64> = BTreeMap::new();
     // Evenly over the run, so that what only happens late is looked at too.
     let every = pairs.len().div_ceil(LOOKED_AT).max(1);
     for (first, second) in pairs.into_iter().step_by(every) {
-        let (Some(first), Some(second)) = (replay(product, first), replay(product, second)) else {
+        let (Some(first), Some(second)) = (
+            replay(lockstep, path(first)),
+            replay(lockstep, path(second)),
+        ) else {
             continue;
         };
         let fields = differing_fields(&first, &second);
@@ -67,12 +73,11 @@ fn reason(field: &str) -> String {
 }
 
 /// The production state of a pair.
-fn replay(product: &Product<'_>, at: u32) -> Option<Production> {
-    let lockstep = product.lockstep;
+fn replay(lockstep: &Lockstep, path: Vec<Action>) -> Option<Production> {
     let mut tally = Tally::default();
     let (mut state, began) = lockstep.start(&mut tally).ok()?;
     let mut production = began.production;
-    for action in product.path(at) {
+    for action in path {
         let after = lockstep.world.take(&state, &action)?;
         let edge = lockstep.step(&state, &action, &after, &production, &mut tally);
         let Ok(Edge::Taken(next)) = edge else {

@@ -3,6 +3,9 @@
 //! Both sides are explored together, breadth first, as pairs of a model state and a production state. For every enabled
 //! action both sides take it, and what they send and what they then are is compared. For every request that the model
 //! leaves waiting, production must give exactly the answer that the model predicts, and stay as it is.
+//!
+//! After each step, copies of the state machines also receive what the model omits: stale responses, timers just before
+//! their deadline, and truncation at a fail-over. [`run_offsets_case`] compares the offsets model with the group coordinator.
 
 pub mod actors;
 pub mod map;
@@ -14,9 +17,11 @@ mod crash;
 mod divergence;
 mod edge;
 mod exclusion;
+mod fail_over;
 mod hidden;
 mod judge;
 mod known;
+mod offsets_model;
 mod product;
 mod refused;
 mod replay;
@@ -31,6 +36,7 @@ pub use divergence::{Divergence, Mismatch, Side};
 pub use edge::{After, Edge, Lockstep};
 pub use exclusion::{Exclusion, Exclusions};
 pub use judge::Judged;
+pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
 pub use replay::{ReplayError, out_of_sight, replay};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};

@@ -107,7 +107,9 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
         refused_actions: product.refused,
         impl_states: product.impl_states.len() as u64,
         hidden_states: product.hidden().count() as u64,
-        hidden_reasons: hidden::reasons(&product),
+        hidden_reasons: hidden::reasons(&lockstep, product.hidden().collect(), |at| {
+            product.path(at)
+        }),
         complete,
         // What only happens past a step that production lacks cannot be met.
         properties: Properties::new(&product.judged, expected, complete && !product.is_cut()),
@@ -149,8 +151,8 @@ struct Found {
     mismatch: Mismatch,
 }
 
-pub(super) struct Product<'a> {
-    pub(super) lockstep: &'a Lockstep,
+struct Product<'a> {
+    lockstep: &'a Lockstep,
     /// Of each model state, the production states that it was met with.
     seen: HashMap<u128, Vec<Met>>,
     impl_states: HashSet<u128>,
@@ -333,7 +335,7 @@ impl<'a> Product<'a> {
     }
 
     /// The first two pairs of each model state that was met with more than one production state.
-    pub(super) fn hidden(&self) -> impl Iterator<Item = (u32, u32)> {
+    fn hidden(&self) -> impl Iterator<Item = (u32, u32)> {
         self.seen.values().filter_map(|met| match met.as_slice() {
             [first, second, ..] => Some((first.index, second.index)),
             [_] | [] => None,
@@ -341,7 +343,7 @@ impl<'a> Product<'a> {
     }
 
     /// The actions that lead to a pair.
-    pub(super) fn path(&self, at: u32) -> Vec<Action> {
+    fn path(&self, at: u32) -> Vec<Action> {
         let mut steps = Vec::new();
         let mut index = at as usize;
         while index != 0 {

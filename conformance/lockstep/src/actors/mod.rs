@@ -7,9 +7,9 @@
 mod abstraction;
 mod broker;
 mod broker_leadership;
+mod broker_probes;
 mod client;
 mod limits;
-mod membership;
 mod offsets;
 mod outbox;
 mod production;
@@ -61,5 +61,22 @@ impl Difference {
             core,
             effect: format!("{effect:?}"),
         }
+    }
+}
+
+/// Fails unless `apply`, which feeds `input` to a copy of the state machine, has no effect and changes nothing.
+fn expect_ignored<M: Clone + PartialEq, E: std::fmt::Debug>(
+    input: &'static str,
+    machine: &M,
+    apply: impl FnOnce(&mut M) -> Vec<E>,
+) -> Result<(), Difference> {
+    let mut copy = machine.clone();
+    let effects = apply(&mut copy);
+    if !effects.is_empty() {
+        Err(Difference::effect(input, effects))
+    } else if copy != *machine {
+        Err(Difference::effect(input, format_args!("the state changed")))
+    } else {
+        Ok(())
     }
 }

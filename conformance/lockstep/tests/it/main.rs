@@ -1,4 +1,5 @@
 //! Model and production side by side, through the public interface.
 
 mod agreement;
+mod offsets_model;
 mod random;

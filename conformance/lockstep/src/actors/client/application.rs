@@ -1,31 +1,16 @@
 //! The application: the model's script, as calls of the production client.
 
-use super::shell::partition_of;
+use super::shell::{batch_id, partition_of};
 use super::{Ended, Gap, Place, Running, Said, Told};
 use crate::actors::Difference;
-use crate::actors::membership::member_name;
+use crate::actors::offsets::membership::member_name;
 use crate::map::{DATA_TOPIC, GROUP};
-use fencepost::client::{BatchId, Call, ConsumerGroupMetadata, Input, OffsetAndMetadata, State};
+use fencepost::client::{Call, ConsumerGroupMetadata, Input, OffsetAndMetadata, State};
 use fencepost::types::{GenerationId, GroupId, MemberId, Offset as ImplOffset, TopicPartition};
 use fencepost_spec::client::{Item, Outcome, Phase, Workload};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::*;
 use std::collections::BTreeMap;
-
-/// The application's name for the batch of an item.
-pub(super) fn batch_id(txn: u8, item: u8) -> BatchId {
-    BatchId(u64::from(txn) << 8 | u64::from(item))
-}
-
-/// What the record of an item says.
-pub(super) fn payload(workload: &Workload, position: Payload, batch: BatchId) -> Payload {
-    if workload.inputs > 0 {
-        position
-    } else {
-        // Items are counted by bytes.
-        Payload(batch.0 as u8 + 1)
-    }
-}
 
 impl Running {
     pub(super) fn start(

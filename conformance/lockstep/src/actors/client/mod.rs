@@ -9,6 +9,7 @@ mod answers;
 mod application;
 mod gap;
 mod outgoing;
+mod probes;
 mod resend;
 mod shell;
 

@@ -1,10 +1,10 @@
 //! What the client sends, as the model's messages.
 
-use super::application::{input, payload};
-use super::shell::{Early, Sent, partition_of};
+use super::application::input;
+use super::shell::{Early, Sent, partition_of, payload};
 use super::{Place, Running, Said};
 use crate::actors::Difference;
-use crate::actors::membership::spec_member_of;
+use crate::actors::offsets::membership::spec_member_of;
 use crate::map;
 use fencepost::client::{Input, ProduceBatch, Request};
 use fencepost::error_code::ErrorCode as ImplError;

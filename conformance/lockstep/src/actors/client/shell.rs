@@ -1,11 +1,11 @@
 //! The shell: what the client sends as the model's messages, and which answer is whose.
 
-use super::application::payload;
 use super::{Gap, Place, Running, Said};
 use crate::actors::Difference;
 use fencepost::client::{BatchId, Cause, Effect, Input, Operation, Request, Response};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::TopicPartition;
+use fencepost_spec::client::Workload;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 use std::collections::VecDeque;
@@ -125,5 +125,20 @@ impl Running {
     /// What a batch in flight says.
     pub(super) fn payload_of(&self, place: Place<'_>, sent: &Sent) -> Payload {
         payload(place.workload, self.position, sent.batch)
+    }
+}
+
+/// The application's name for the batch of an item.
+pub(super) fn batch_id(txn: u8, item: u8) -> BatchId {
+    BatchId(u64::from(txn) << 8 | u64::from(item))
+}
+
+/// What the record of an item says.
+pub(super) fn payload(workload: &Workload, position: Payload, batch: BatchId) -> Payload {
+    if workload.inputs > 0 {
+        position
+    } else {
+        // Items are counted by bytes.
+        Payload(batch.0 as u8 + 1)
     }
 }

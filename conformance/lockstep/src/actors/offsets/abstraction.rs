@@ -2,7 +2,7 @@
 
 use super::{Offsets, key};
 use crate::actors::Difference;
-use crate::actors::membership::spec_member;
+use crate::actors::offsets::membership::spec_member;
 use crate::actors::replica::{abstract_batch, abstract_leading, abstract_leading_without_log};
 use crate::map::{self, PartitionToken, Unmapped};
 use fencepost::group::ParkedCommit;

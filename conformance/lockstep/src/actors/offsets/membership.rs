@@ -4,12 +4,12 @@
 //! Beside the producers there are two members that never own the input. The model's rebalances begin and end in steps of
 //! their own: one of the two begins them, and the other one, which is the last to join again, holds them open.
 
-use super::production::Excluded;
-use super::{Difference, Offsets};
+use super::Offsets;
+use crate::actors::{Difference, Excluded};
 use crate::map::{GROUP, Unmapped};
 use bytes::Bytes;
 use fencepost::group::{
-    Effect, Group as ImplGroup, GroupPhase, Heartbeat, Input, JoinGroup, MemberIdentity, SyncGroup,
+    Event, Group as ImplGroup, GroupPhase, Heartbeat, JoinGroup, MemberIdentity, Output, SyncGroup,
 };
 use fencepost::types::{GenerationId, GroupId, GroupInstanceId, MemberId, RequestId, Timestamp};
 use fencepost_spec::group::{Group, GroupState, MemberSet};
@@ -23,7 +23,7 @@ const STRANGER: ProducerIndex = ProducerIndex(7);
 const INPUT: &[u8] = b"input";
 
 /// Its answers are nobody's but the harness's: no token is ever so large.
-pub(super) const REQUEST: RequestId = RequestId(u64::MAX);
+pub(in crate::actors) const REQUEST: RequestId = RequestId(u64::MAX);
 
 /// The members that a producer can be; whoever else is no member.
 const MEMBERS: [&str; 3] = ["member-0", "member-1", "member-of-another-group"];
@@ -38,23 +38,23 @@ const LEADER: &str = "a-leader";
 const KEEPER: &str = "b-keeper";
 
 /// How long the group waits for its first members.
-pub(super) const INITIAL_REBALANCE_DELAY_MS: i64 = 1_000;
+pub(in crate::actors) const INITIAL_REBALANCE_DELAY_MS: i64 = 1_000;
 
 /// How long a producer may be silent.
-const SESSION_MS: i32 = 10_000;
+pub(super) const SESSION_MS: i32 = 10_000;
 
 /// How long the other two may.
 const LONG_SESSION_MS: i32 = 1_800_000;
 
 /// Whose instance id each producer has, where members are static. A producer that takes another one's has that.
-pub(super) type Instances = [Option<u8>; 2];
+pub(in crate::actors) type Instances = [Option<u8>; 2];
 
 /// Who is in the group and who owns the input, as the model says it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Membership {
-    pub(super) state: GroupState,
-    pub(super) generation: Generation,
-    pub(super) owner: ProducerIndex,
+pub(in crate::actors) struct Membership {
+    pub(in crate::actors) state: GroupState,
+    pub(in crate::actors) generation: Generation,
+    pub(in crate::actors) owner: ProducerIndex,
     members: MemberSet,
     replaced: MemberSet,
 }
@@ -80,7 +80,7 @@ impl Membership {
     }
 
     /// The group with these members.
-    pub(super) fn of(self, group: Group) -> Group {
+    pub(in crate::actors) fn of(self, group: Group) -> Group {
         Group {
             state: self.state,
             generation: self.generation,
@@ -93,7 +93,7 @@ impl Membership {
 }
 
 /// The member that a producer is.
-pub(super) fn member_name(producer: ProducerIndex) -> &'static str {
+pub(in crate::actors) fn member_name(producer: ProducerIndex) -> &'static str {
     MEMBERS[usize::from(producer.0).min(MEMBERS.len() - 1)]
 }
 
@@ -106,12 +106,14 @@ fn instance_id(instance: u8) -> GroupInstanceId {
 }
 
 /// The same in the model's words.
-pub(super) fn spec_member(member: &MemberIdentity) -> Result<Option<GroupMember>, Unmapped> {
+pub(in crate::actors) fn spec_member(
+    member: &MemberIdentity,
+) -> Result<Option<GroupMember>, Unmapped> {
     spec_member_of(member.generation, &member.member_id)
 }
 
 /// The same of a generation and a member's id.
-pub(super) fn spec_member_of(
+pub(in crate::actors) fn spec_member_of(
     generation: Option<GenerationId>,
     member_id: &MemberId,
 ) -> Result<Option<GroupMember>, Unmapped> {
@@ -135,7 +137,7 @@ pub(super) fn spec_member_of(
 impl Offsets {
     /// The same with a group in its first generation, in which the first producer owns the input. Where members are
     /// static, each producer has an instance id of its own.
-    pub(super) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
+    pub(in crate::actors) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
         if are_static {
             self.instances = [Some(0), Some(1)];
         }
@@ -150,7 +152,7 @@ impl Offsets {
     }
 
     /// Who a committer says it is: nobody in the old form of the request.
-    pub(super) fn member_identity(&self, member: Option<GroupMember>) -> MemberIdentity {
+    pub(in crate::actors) fn member_identity(&self, member: Option<GroupMember>) -> MemberIdentity {
         match member {
             None => MemberIdentity::anonymous(),
             Some(member) => MemberIdentity {
@@ -167,12 +169,15 @@ impl Offsets {
     }
 
     /// A rebalance begins: the leader joins again.
-    pub(super) fn prepare_rebalance(&mut self) -> Result<(), Difference> {
+    pub(in crate::actors) fn prepare_rebalance(&mut self) -> Result<(), Difference> {
         self.join_helper(LEADER, true)
     }
 
     /// The rebalance ends: everybody is there, and this member is assigned the input.
-    pub(super) fn complete_rebalance(&mut self, owner: ProducerIndex) -> Result<(), Difference> {
+    pub(in crate::actors) fn complete_rebalance(
+        &mut self,
+        owner: ProducerIndex,
+    ) -> Result<(), Difference> {
         let is_there = |offsets: &Self, id: &MemberId| {
             let group = offsets.group();
             let member = group.and_then(|group| group.members().get(id).cloned());
@@ -196,7 +201,7 @@ impl Offsets {
     }
 
     /// The owner is not heard from for too long; whoever else is a member is.
-    pub(super) fn expire_member(&mut self) -> Result<(), Difference> {
+    pub(in crate::actors) fn expire_member(&mut self) -> Result<(), Difference> {
         let missing = || Difference::Missing("generation".to_owned());
         let group = self.group().ok_or_else(missing)?;
         let generation = group.generation().ok_or_else(missing)?;
@@ -207,7 +212,7 @@ impl Offsets {
             .collect();
         let later = SESSION_MS.into();
         for (member_id, instance_id) in others {
-            let beat = Input::Heartbeat(Heartbeat {
+            let beat = Event::Heartbeat(Heartbeat {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
                 member_id,
@@ -220,7 +225,7 @@ impl Offsets {
     }
 
     /// A new process comes with the owner's instance id. None that is a member already has another one's.
-    pub(super) fn replace_static_member(
+    pub(in crate::actors) fn replace_static_member(
         &mut self,
         member: ProducerIndex,
     ) -> Result<Option<Excluded>, Difference> {
@@ -258,7 +263,7 @@ impl Offsets {
         session_timeout_ms: i32,
         again: bool,
     ) -> Result<(), Difference> {
-        let join = Input::JoinGroup(JoinGroup {
+        let join = Event::JoinGroup(JoinGroup {
             request: REQUEST,
             group: GroupId::new(GROUP),
             member_id: MemberId::new(if again { name } else { "" }),
@@ -288,7 +293,7 @@ impl Offsets {
         members.sort_by_key(|(member, _)| Some(member) != leader.as_ref());
         for (member_id_of, instance_id) in members {
             let assignments = vec![(member_id(owner), Bytes::from_static(INPUT))];
-            let sync = Input::SyncGroup(SyncGroup {
+            let sync = Event::SyncGroup(SyncGroup {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
                 instance_id,
@@ -306,21 +311,19 @@ impl Offsets {
     }
 
     fn tick_after(&mut self, millis: i64) -> Result<(), Difference> {
-        self.member_step(Input::Tick, millis)
+        self.member_step(Event::Tick, millis)
     }
 
     /// A request of a member's, whose answer only the harness hears, so much later than everything else.
-    fn member_step(&mut self, input: Input, later_ms: i64) -> Result<(), Difference> {
-        let now: Timestamp = super::offsets::now().plus_millis(later_ms);
+    fn member_step(&mut self, input: Event, later_ms: i64) -> Result<(), Difference> {
+        let now: Timestamp = super::now().plus_millis(later_ms);
         let mut effects = self.step_core(input, now);
         effects.extend(self.replicate_core());
         for effect in effects {
             match effect {
-                Effect::Append(_) | Effect::Truncate { .. } => {}
-                Effect::Reply { request, .. } if request == REQUEST => {}
-                Effect::Reply { .. } | Effect::AskCoordinator { .. } => {
-                    return Err(Difference::effect("group", effect));
-                }
+                Output::Append(_) | Output::Truncate { .. } => {}
+                Output::Reply { request, .. } if request == REQUEST => {}
+                other => return Err(Difference::effect("group", other)),
             }
         }
         Ok(())
@@ -328,7 +331,7 @@ impl Offsets {
 
     /// State, generation, owner of the input and members, as the model says them; the start of the model's group where
     /// nobody has joined.
-    pub(super) fn membership(&self) -> Result<Membership, Difference> {
+    pub(in crate::actors) fn membership(&self) -> Result<Membership, Difference> {
         let Some(group) = self.group() else {
             return Ok(Membership::of_nobody());
         };

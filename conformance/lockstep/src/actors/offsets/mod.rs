@@ -2,13 +2,16 @@
 //! its own.
 
 mod abstraction;
+pub(super) mod membership;
+mod probes;
 
-use super::membership::{INITIAL_REBALANCE_DELAY_MS, Instances, Membership, REQUEST};
 use super::recovery::Disk;
 use super::{Difference, Outbox, Write};
 use crate::map::{self, Clock, GROUP, PartitionToken, group_answer};
 use fencepost::error_code::ErrorCode as ImplError;
-use fencepost::group::{Answer, Effect, GroupConfig, GroupCoordinator, Input, OffsetFetch};
+use fencepost::group::{
+    Answer, Event, GroupConfig, GroupCoordinator, OffsetFetch, Output, Response,
+};
 use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::records::offset_commit::OffsetCommitKey;
 use fencepost::types::{GroupId, LeaderEpoch, RequestId, TopicPartition};
@@ -16,6 +19,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::group::GroupState;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
+use membership::{INITIAL_REBALANCE_DELAY_MS, Instances, Membership, REQUEST};
 
 /// The offsets partition and its group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -78,7 +82,7 @@ impl Offsets {
     pub(super) fn stop(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         self.stopped = Some(self.membership()?);
         let leader_epoch = LeaderEpoch::new(LEADERSHIP.get() + 1);
-        let effects = self.step_core(Input::BecomeFollower { leader_epoch }, now());
+        let effects = self.step_core(Event::BecomeFollower { leader_epoch }, now());
         self.effects(effects, out)?;
         for answer in std::mem::take(&mut self.held) {
             out.push(lost(answer));
@@ -116,7 +120,7 @@ impl Offsets {
         let copy = self.free_copy(token)?;
         let member = self.member_identity(request.member);
         let commit = map::txn_offset_commit(request, member, copy)?;
-        self.step(Input::TxnOffsetCommit(commit), out)
+        self.step(Event::TxnOffsetCommit(commit), out)
     }
 
     /// A member asks where to start.
@@ -132,7 +136,7 @@ impl Offsets {
             partitions: Some(vec![key().partition]),
             require_stable: true,
         };
-        self.step(Input::OffsetFetch(fetch), out)
+        self.step(Event::OffsetFetch(fetch), out)
     }
 
     /// A marker arrives. Its refusal is answered at once, its acknowledgement is held.
@@ -145,7 +149,7 @@ impl Offsets {
         let copy = self.free_copy(token)?;
         let marker = map::write_txn_marker(marker, copy)?;
         let mut answers = Outbox::default();
-        self.step(Input::WriteTxnMarker(marker), &mut answers)?;
+        self.step(Event::WriteTxnMarker(marker), &mut answers)?;
         out.writes.append(&mut answers.writes);
         for answer in answers.messages {
             if is_acknowledgement(&answer) {
@@ -186,19 +190,19 @@ impl Offsets {
         let Some((_, request)) = waiting else {
             return Ok(());
         };
-        self.step(Input::CoordinatorAnswered { request, answer }, out)
+        self.step(Event::CoordinatorAnswered { request, answer }, out)
     }
 
     /// Committed offsets have been idle for too long.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let later = now().plus_millis(Clock::OFFSETS_RETENTION_MS);
-        let effects = self.core.step(Input::Tick, later);
+        let effects = self.core.handle(Event::Tick, later);
         self.effects(effects, out)?;
         self.replicate(out)
     }
 
-    fn step(&mut self, input: Input, out: &mut Outbox) -> Result<(), Difference> {
-        let effects = self.core.step(input, now());
+    fn step(&mut self, input: Event, out: &mut Outbox) -> Result<(), Difference> {
+        let effects = self.core.handle(input, now());
         self.effects(effects, out)?;
         self.replicate(out)
     }
@@ -206,16 +210,16 @@ impl Offsets {
     /// A step of the core, with its effects.
     pub(super) fn step_core(
         &mut self,
-        input: Input,
+        input: Event,
         now: fencepost::types::Timestamp,
-    ) -> Vec<Effect> {
-        self.core.step(input, now)
+    ) -> Vec<Output> {
+        self.core.handle(input, now)
     }
 
     /// Everything in the log is replicated.
-    pub(super) fn replicate_core(&mut self) -> Vec<Effect> {
+    pub(super) fn replicate_core(&mut self) -> Vec<Output> {
         let up_to = self.core.partition().log().end_offset();
-        self.step_core(Input::Replicated { up_to }, now())
+        self.step_core(Event::Replicated { up_to }, now())
     }
 
     /// The group, where somebody has joined it.
@@ -228,16 +232,16 @@ impl Offsets {
         self.effects(effects, out)
     }
 
-    fn effects(&self, effects: Vec<Effect>, out: &mut Outbox) -> Result<(), Difference> {
+    fn effects(&self, effects: Vec<Output>, out: &mut Outbox) -> Result<(), Difference> {
         for effect in effects {
             match effect {
-                Effect::Append(batch) => out.write(Write::Batch {
+                Output::Append(batch) => out.write(Write::Batch {
                     partition: self.index,
                     batch,
                 }),
                 // The log in memory is the one that is compared.
-                Effect::Truncate { .. } => {}
-                Effect::AskCoordinator {
+                Output::Truncate { .. } => {}
+                Output::AskCoordinator {
                     request,
                     transactional_id,
                     producer,
@@ -258,8 +262,12 @@ impl Offsets {
                     }));
                 }
                 // To a member: the harness has its own way to bring it back.
-                Effect::Reply { request, .. } if request == REQUEST => {}
-                Effect::Reply { request, answer } => out.push(self.answer(request, &answer)?),
+                Output::Reply { request, .. } if request == REQUEST => {}
+                Output::Reply {
+                    request,
+                    response: Response::Classic(answer),
+                } => out.push(self.answer(request, &answer)?),
+                other => return Err(Difference::effect("group", other)),
             }
         }
         Ok(())
@@ -278,7 +286,10 @@ impl Offsets {
         for copy in 0..2 {
             let request = token.copied(copy).pack()?;
             let parked = self.core.parked().any(|(known, _)| known == request);
-            let waiting = self.core.waiting().any(|(_, known, _)| known == request);
+            let waiting = self
+                .core
+                .pending_responses()
+                .any(|(_, known, _)| known == request);
             if !parked && !waiting {
                 return Ok(copy);
             }
@@ -301,8 +312,8 @@ fn serving(partition: Partition) -> GroupCoordinator {
     };
     let mut core = GroupCoordinator::of(config, partition);
     let leader_epoch = LEADERSHIP;
-    core.step(Input::BecomeLeader { leader_epoch }, now());
-    core.step(Input::Load { leader_epoch }, now());
+    core.handle(Event::BecomeLeader { leader_epoch }, now());
+    core.handle(Event::Load { leader_epoch }, now());
     core
 }
 

@@ -2,6 +2,7 @@
 
 mod before;
 mod deliver;
+mod probes;
 mod take;
 
 use super::replica::seed_batch;

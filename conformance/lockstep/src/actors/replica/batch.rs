@@ -4,7 +4,8 @@ use super::{LEADERSHIP, now};
 use crate::actors::Difference;
 use crate::map::{self, Unmapped};
 use bytes::Bytes;
-use fencepost::batch::{ControlRecord, RecordBatch};
+use fencepost::batch::{ControlRecord, RecordBatch, no_codecs};
+use fencepost::partition::{CheckedRecords, Produce, ProduceBatch, RecordRules};
 use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
 
@@ -85,4 +86,25 @@ pub(in crate::actors) fn seed_batch(record: &s::Record) -> Result<RecordBatch, D
     batch
         .write()
         .map_err(|error| Unmapped::new("batch", error).into())
+}
+
+/// Validates the records as the broker does before they reach the partition.
+pub(super) fn validated(produce: Produce) -> Result<ProduceBatch, Unmapped> {
+    // Validation depends on the version only for zstd, which no scenario uses.
+    const VERSION: i16 = 12;
+    let records = CheckedRecords::check(
+        produce.records,
+        VERSION,
+        &RecordRules::default(),
+        &no_codecs,
+        now(),
+    );
+    let records = records.map_err(|error| Unmapped::new("rejected batch", error))?;
+    Ok(ProduceBatch::new(
+        produce.request,
+        produce.transactional_id,
+        produce.support,
+        produce.acks,
+        records,
+    ))
 }

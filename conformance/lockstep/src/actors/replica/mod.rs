@@ -2,6 +2,7 @@
 
 mod abstraction;
 mod batch;
+mod probes;
 
 pub(super) use abstraction::{abstract_leading, abstract_leading_without_log};
 pub(super) use batch::{abstract_batch, seed_batch};
@@ -11,7 +12,7 @@ use super::{Difference, Frame, Outbox, Write};
 use crate::map::{self, Clock, PartitionToken, partition_answer};
 use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
-use fencepost::partition::{Effect, Input, Partition, PartitionConfig, Snapshot, Stored};
+use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Snapshot, Stored};
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
@@ -116,7 +117,7 @@ impl Replica {
             copy: 0,
         };
         let copy = free_copy(self.core()?, token)?;
-        let input = Input::Produce(map::produce(request, copy)?);
+        let input = Event::Produce(batch::validated(map::produce(request, copy)?)?);
         self.step(frame, input, out)
     }
 
@@ -142,7 +143,7 @@ impl Replica {
         let token = PartitionToken::unpack(first.request);
         let copy = free_copy(self.core()?, token)?;
         let marker = map::write_txn_marker(marker, copy)?;
-        self.step(frame, Input::WriteTxnMarker(marker), out)
+        self.step(frame, Event::WriteTxnMarker(marker), out)
     }
 
     /// The coordinator's verdict on a parked batch; one that is parked no more hears nothing.
@@ -175,20 +176,20 @@ impl Replica {
         let Some((_, request)) = waiting else {
             return Ok(());
         };
-        self.step(frame, Input::CoordinatorAnswered { request, answer }, out)
+        self.step(frame, Event::CoordinatorAnswered { request, answer }, out)
     }
 
     /// One more record is on every replica.
     pub(super) fn replicate(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let core = self.core()?;
         let up_to = ImplOffset::new(core.high_watermark().get() + 1);
-        self.effects(|core| core.step(Input::Replicated { up_to }, now()), out)
+        self.effects(|core| core.handle(Event::Replicated { up_to }, now()), out)
     }
 
     /// Producers without an open transaction have been idle for too long.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let later = now().plus_millis(Clock::PRODUCER_EXPIRATION_MS);
-        self.effects(|core| core.step(Input::Tick, later), out)
+        self.effects(|core| core.handle(Event::Tick, later), out)
     }
 
     /// The producer state is written to disk.
@@ -260,20 +261,20 @@ impl Replica {
 
     fn resign(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let next = LeaderEpoch::new(LEADERSHIP.get() + 1);
-        let resigned = Input::BecomeFollower { leader_epoch: next };
-        self.effects(|core| core.step(resigned, now()), out)
+        let resigned = Event::BecomeFollower { leader_epoch: next };
+        self.effects(|core| core.handle(resigned, now()), out)
     }
 
     fn step(
         &mut self,
         frame: &Frame<'_>,
-        input: Input,
+        input: Event,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        self.effects(|core| core.step(input, now()), out)?;
+        self.effects(|core| core.handle(input, now()), out)?;
         if !frame.scenario.pace.replica_behind {
             let up_to = self.core()?.log().end_offset();
-            self.effects(|core| core.step(Input::Replicated { up_to }, now()), out)?;
+            self.effects(|core| core.handle(Event::Replicated { up_to }, now()), out)?;
         }
         Ok(())
     }
@@ -341,10 +342,10 @@ fn now() -> fencepost::types::Timestamp {
 }
 
 fn leading(mut core: Partition) -> Partition {
-    let elected = Input::BecomeLeader {
+    let elected = Event::BecomeLeader {
         leader_epoch: LEADERSHIP,
     };
-    core.step(elected, now());
+    core.handle(elected, now());
     core
 }
 

@@ -1,0 +1,39 @@
+//! Stale responses at a producer.
+
+use super::Client;
+use crate::actors::{Difference, Frame, expect_ignored};
+use crate::map::Topics;
+use fencepost::client::Input;
+use fencepost::error_code::ErrorCode;
+
+impl Client {
+    /// Delivers a late success and a late error for each batch that this step has completed or expired.
+    pub(in crate::actors) fn probe(
+        &self,
+        before: &Self,
+        frame: &Frame<'_>,
+    ) -> Result<(), Difference> {
+        let (Self::Running(after), Self::Running(before)) = (self, before) else {
+            return Ok(());
+        };
+        let topics = Topics {
+            data: frame.scenario.partitions,
+        };
+        for sent in &before.sent {
+            if after.sent.iter().any(|it| it.batch == sent.batch) {
+                continue;
+            }
+            for code in [ErrorCode::None, ErrorCode::InvalidProducerEpoch] {
+                let input = Input::BatchAnswered {
+                    partition: topics.partition(sent.partition),
+                    batch: sent.batch,
+                    code,
+                };
+                expect_ignored("a stale Produce response", &after.core, |core| {
+                    core.step(input)
+                })?;
+            }
+        }
+        Ok(())
+    }
+}

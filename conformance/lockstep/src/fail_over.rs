@@ -1,0 +1,59 @@
+//! Fail-over by truncation.
+//!
+//! The model's new leader rebuilds its state from the log, and so does the replica that the run continues with. A running
+//! replica rolls its state back instead, which must give the same result.
+
+use super::Mismatch;
+use super::compare::{forget_batches, refused, takes_snapshots};
+use crate::actors::{Frame, Production};
+use crate::map::normal_partition;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::partition::Partition;
+use fencepost_spec::types::PartitionIndex;
+use fencepost_spec::world::State;
+
+/// `model` is the state after the fail-over, `production` the state before it.
+pub(super) fn compare_truncated(
+    frame: &Frame<'_>,
+    model: &State,
+    production: &Production,
+    partition: PartitionIndex,
+) -> Result<(), Mismatch> {
+    let index = usize::from(partition.0);
+    let mut recovered = model.partitions[index].clone();
+    recovered.recover(frame.rules);
+    let expected = comparable(frame, normal_partition(&recovered, false));
+    for leader in production.replicas()[index]
+        .truncated_leaders()
+        .map_err(refused)?
+    {
+        let found = leader
+            .abstract_state(Some(expected.applied))
+            .map_err(refused)?;
+        let found = comparable(frame, found);
+        if found != expected {
+            return Err(Mismatch::Value {
+                what: format!("p{index} after truncation"),
+                model: format!("{expected:?}"),
+                production: format!("{found:?}"),
+            });
+        }
+    }
+    Ok(())
+}
+
+fn comparable(frame: &Frame<'_>, mut partition: Partition) -> Partition {
+    partition.snapshot = None;
+    if takes_snapshots(frame) {
+        forget_batches(&mut partition);
+    }
+    // Replaying the log restores expired producers and truncating does not. Open transactions never expire.
+    if frame.scenario.budgets.left(Fault::Eviction) > 0 {
+        forget_batches(&mut partition);
+        partition.producers.retain(|it| it.open.is_some());
+        for producer in &mut partition.producers {
+            producer.coordinator_epoch = None;
+        }
+    }
+    partition
+}

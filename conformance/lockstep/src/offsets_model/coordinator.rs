@@ -1,0 +1,266 @@
+//! Translates the actions of the offsets model to events of the group coordinator.
+
+use crate::Mismatch;
+use crate::map::{self, Clock, GROUP};
+use fencepost::error_code::ErrorCode;
+use fencepost::group::{
+    Answer, CommittedOffset, Event, GroupConfig, GroupCoordinator, MemberIdentity, OffsetCommit,
+    OffsetFetch, OffsetToCommit, Output, Response, Topic, Topics, TxnOffsetCommit,
+};
+use fencepost::partition::{PartitionConfig, WriteTxnMarker};
+use fencepost::types::{
+    CoordinatorEpoch, LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch,
+    RequestId, TopicPartition,
+};
+use fencepost_spec::offsets::{Action, Commit, Group, State, TOPICS};
+use fencepost_spec::types::TransactionVersion;
+use std::collections::VecDeque;
+use std::fmt::Debug;
+
+/// Each request completes before the next one starts.
+const REQUEST: RequestId = RequestId(0);
+
+/// A group coordinator whose appends and verifications succeed at once.
+#[derive(Clone, Hash)]
+pub(super) struct Coordinator(GroupCoordinator);
+
+impl Coordinator {
+    pub(super) fn new(initial: &State) -> Self {
+        // Any metadata is too large, which is how a single partition gets rejected.
+        let config = GroupConfig {
+            offset_metadata_max_bytes: 0,
+            ..GroupConfig::default()
+        };
+        let mut coordinator = Self(GroupCoordinator::new(config, PartitionConfig::default()));
+        coordinator.send(topics(initial));
+        coordinator.load(LeaderEpoch::new(0));
+        coordinator
+    }
+
+    /// Takes the model's step, and compares the response.
+    pub(super) fn take(
+        &mut self,
+        model: &Group,
+        (before, action, after): (&State, Action, &State),
+        stale_topic_ids: &mut u64,
+    ) -> Result<(), Mismatch> {
+        let (event, expected) = match action {
+            // `compare` fetches in every state.
+            Action::Read => return Ok(()),
+            Action::Stage | Action::StageWithout(_) => {
+                return self.stage(model, action, after, stale_topic_ids);
+            }
+            // An empty transaction has no marker.
+            Action::End(_) if before.member.processed.is_empty() => return Ok(()),
+            Action::End(result) => {
+                let producer = producer(model, after);
+                let marker = WriteTxnMarker {
+                    request: REQUEST,
+                    producer_id: producer.producer_id,
+                    producer_epoch: producer.producer_epoch,
+                    result: map::result(result),
+                    coordinator_epoch: CoordinatorEpoch::new(0),
+                    transaction_version: map::cluster_version(model.version),
+                };
+                (
+                    Event::WriteTxnMarker(marker),
+                    Some(Answer::WriteTxnMarker(Ok(()))),
+                )
+            }
+            Action::CommitPlainly(topic, offset) => {
+                let commit = OffsetCommit {
+                    request: REQUEST,
+                    group: GROUP.into(),
+                    member: MemberIdentity::anonymous(),
+                    offsets: vec![to_commit(topic, offset)],
+                };
+                let committed = Answer::OffsetCommit(vec![(partition(topic), Ok(()))]);
+                (
+                    Event::OffsetCommit {
+                        commit,
+                        retention_ms: None,
+                    },
+                    Some(committed),
+                )
+            }
+            Action::Delete(topic) => {
+                self.send(topics(after));
+                let (name, id) = (partition(topic).topic, Some(topic_id(before, topic)));
+                (Event::TopicDeleted { name, id }, None)
+            }
+            Action::Create(_) => (topics(after), None),
+        };
+        same("response", Vec::from_iter(expected), self.send(event))
+    }
+
+    fn stage(
+        &mut self,
+        model: &Group,
+        action: Action,
+        after: &State,
+        stale_topic_ids: &mut u64,
+    ) -> Result<(), Mismatch> {
+        let mut offsets = Vec::new();
+        for input in &after.member.processed {
+            if model.rules.topics_have_ids && after.topics[usize::from(input.topic)].id != input.id
+            {
+                *stale_topic_ids += 1;
+                continue;
+            }
+            let mut offset = to_commit(input.topic, input.number + 1);
+            if action == Action::StageWithout(input.topic) {
+                offset.metadata.push('x');
+            }
+            offsets.push(offset);
+        }
+        let responses = self.send(Event::TxnOffsetCommit(TxnOffsetCommit {
+            request: REQUEST,
+            version: map::request_word(model.version),
+            transactional_id: "member".into(),
+            producer: producer(model, after),
+            group: GROUP.into(),
+            member: MemberIdentity::anonymous(),
+            offsets,
+        }));
+        let [Answer::TxnOffsetCommit(results)] = &responses[..] else {
+            return Err(Mismatch::Refused(format!(
+                "response to TxnOffsetCommit: {responses:?}"
+            )));
+        };
+        let accepted = results.iter().filter(|(_, result)| result.is_ok());
+        let accepted: Vec<_> = accepted.map(|(partition, _)| partition.clone()).collect();
+        let pending = after.offsets.staged.iter().map(|it| partition(it.topic));
+        same("accepted partitions", pending.collect(), accepted)
+    }
+
+    pub(super) fn compare(&self, model: &State) -> Result<(), Mismatch> {
+        let mut copy = self.clone();
+        let log_end = self.0.partition().log().end_offset().get();
+        same("log end offset", model.log.len() as i64, log_end)?;
+        for topic in 0..TOPICS as u8 {
+            copy.compare_topic(model, topic)?;
+        }
+        let leader_epoch = LeaderEpoch::new(1);
+        copy.send(Event::BecomeFollower { leader_epoch });
+        copy.load(LeaderEpoch::new(2));
+        same("offsets after a reload", self.0.offsets(), copy.0.offsets())
+    }
+
+    fn compare_topic(&mut self, model: &State, topic: u8) -> Result<(), Mismatch> {
+        let partition = partition(topic);
+        let expected = |it: Commit| (i64::from(it.offset), i64::from(it.at));
+        let found = |it: &CommittedOffset| (it.value.offset.get(), it.record_offset.get());
+        let offsets = self.0.offsets();
+        let committed = offsets.iter().find(|(key, _)| key.partition == partition);
+        let committed = committed.map(|(_, offset)| offset.clone());
+        same(
+            "committed offset and its log position",
+            model.offsets.committed[usize::from(topic)].map(expected),
+            committed.as_ref().map(found),
+        )?;
+        let pending = model.offsets.staged.iter().find(|it| it.topic == topic);
+        let staged = offsets
+            .staged()
+            .find(|(_, key, _)| key.partition == partition);
+        same(
+            "pending offset and its log position",
+            pending.map(|it| expected(it.commit)),
+            staged.map(|it| found(it.2)),
+        )?;
+        let fetched = self.send(Event::OffsetFetch(OffsetFetch {
+            request: REQUEST,
+            group: GROUP.into(),
+            partitions: Some(vec![partition.clone()]),
+            require_stable: true,
+        }));
+        let result = pending.map_or(Ok(committed), |_| Err(ErrorCode::UnstableOffsetCommit));
+        same(
+            "response",
+            vec![Answer::OffsetFetch(Ok(vec![(partition, result)]))],
+            fetched,
+        )
+    }
+
+    fn load(&mut self, leader_epoch: LeaderEpoch) {
+        self.send(Event::BecomeLeader { leader_epoch });
+        self.send(Event::Load { leader_epoch });
+    }
+
+    /// Handles the event and everything it causes, and returns the responses.
+    fn send(&mut self, event: Event) -> Vec<Answer> {
+        let (mut events, mut responses) = (VecDeque::from([event]), Vec::new());
+        while let Some(event) = events.pop_front() {
+            for output in self.0.handle(event, Clock::default().late()) {
+                match output {
+                    Output::Append(batch) => events.push_back(Event::Replicated {
+                        up_to: batch.next_offset(),
+                    }),
+                    Output::AskCoordinator { request, .. } => {
+                        events.push_back(Event::CoordinatorAnswered {
+                            request,
+                            answer: Ok(()),
+                        })
+                    }
+                    Output::Reply {
+                        response: Response::Classic(answer),
+                        ..
+                    } => responses.push(answer),
+                    // A truncation or a response of another kind shows as a wrong log end or a missing response.
+                    _ => {}
+                }
+            }
+        }
+        responses
+    }
+}
+
+fn same<T: PartialEq + Debug>(what: &str, model: T, production: T) -> Result<(), Mismatch> {
+    if model == production {
+        return Ok(());
+    }
+    Err(Mismatch::Value {
+        what: what.to_owned(),
+        model: format!("{model:?}"),
+        production: format!("{production:?}"),
+    })
+}
+
+/// Under TV2 each transaction has its own epoch, and its marker has the next one.
+fn producer(model: &Group, state: &State) -> ProducerIdAndEpoch {
+    ProducerIdAndEpoch {
+        producer_id: ProducerId::new(0),
+        producer_epoch: match model.version {
+            TransactionVersion::Tv1 => ProducerEpoch::ZERO,
+            TransactionVersion::Tv2 => ProducerEpoch::new(state.member.transaction.into()),
+        },
+    }
+}
+
+fn partition(topic: u8) -> TopicPartition {
+    TopicPartition::new(&format!("input-{topic}"), 0)
+}
+
+fn topic_id(state: &State, topic: u8) -> [u8; 16] {
+    // Never all zeros, which a record stores for "no ID".
+    let mut id = [1; 16];
+    id[..2].copy_from_slice(&[topic, state.topics[usize::from(topic)].id]);
+    id
+}
+
+fn topics(state: &State) -> Event {
+    let mut topics = Topics::default();
+    for (topic, _) in (0..).zip(&state.topics).filter(|(_, it)| it.exists) {
+        let id = topic_id(state, topic);
+        topics.insert(partition(topic).topic, Topic { id, partitions: 1 });
+    }
+    Event::TopicsChanged(topics)
+}
+
+fn to_commit(topic: u8, offset: u8) -> OffsetToCommit {
+    OffsetToCommit {
+        partition: partition(topic),
+        offset: Offset::new(offset.into()),
+        leader_epoch: None,
+        metadata: String::new(),
+    }
+}
