@@ -84,6 +84,8 @@ pub const DEFAULT: &[Case] = &[
     case("lost-marker", Tv2),
     case("timer-once", Tv1),
     case("timer-once", Tv2),
+    case("inputs-read-on", Tv1),
+    case("inputs-read-on", Tv2),
 ];
 
 /// `conform --profile mutation`: small runs that meet every kind of step.

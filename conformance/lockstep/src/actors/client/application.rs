@@ -73,6 +73,10 @@ impl Running {
             let state = self.core.state();
             if self.ending && matches!(state, State::Ready | State::Initializing) {
                 self.ended();
+                // An application that never fetches its offset moves on to the next input, even after an abort.
+                if place.workload.inputs > 0 && !place.workload.items.contains(&Item::FetchOffset) {
+                    self.position.0 += 1;
+                }
                 if self.txn >= place.workload.transactions {
                     if state == State::Initializing {
                         said.messages
