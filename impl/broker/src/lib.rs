@@ -20,6 +20,7 @@ mod compat;
 mod faults;
 mod metrics;
 pub mod node;
+mod pattern;
 pub mod protocol;
 pub mod server;
 pub mod settings;

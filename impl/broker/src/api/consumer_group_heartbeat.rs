@@ -1,7 +1,5 @@
 //! ConsumerGroupHeartbeat (KIP-848).
 
-use std::sync::Arc;
-
 use fencepost::group::consumer::{ConsumerHeartbeat, HeartbeatAnswer};
 use fencepost::group::{Event, Response};
 use fencepost::records::consumer_group::TopicPartitions as Held;
@@ -10,21 +8,22 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use kafka_protocol::protocol::StrBytes;
-use regex_lite::{Regex, RegexBuilder};
 use uuid::Uuid;
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::pattern::resolver::RegexResolver;
 use crate::state::ids::IdGenerator;
 use crate::state::pending::Outcome;
-use crate::state::replicas::Replicas;
+use crate::state::replicas::Groups;
 
 /// The first version in which members generate their own IDs (KIP-1082).
 const MEMBER_ID_VERSION: i16 = 1;
 
 pub(super) fn handle(
     mut cx: RequestContext<'_>,
-    replicas: &Replicas,
+    groups: &Groups,
+    resolver: &mut RegexResolver,
     ids: &mut IdGenerator,
 ) -> Handled {
     let heartbeat = Box::new(from_wire(&cx, cx.decode()?, ids));
@@ -34,30 +33,23 @@ pub(super) fn handle(
             .with_error_message(Some(message.into()))
     };
     let requested = heartbeat.topic_regex.as_deref().filter(|it| !it.is_empty());
-    if let Some(Err(error)) = requested.map(whole) {
-        return cx.respond(&rejected(
-            ResponseError::InvalidRegularExpression.code(),
-            error.to_string(),
-        ));
-    }
     let id = heartbeat.group.clone();
-    let group = replicas.groups.coordinator_of(&id).consumer_group(&id);
-    let regexes = group
+    let coordinator = groups.coordinator_of(&id);
+    let subscribed = coordinator
+        .consumer_group(&id)
         .into_iter()
-        .flat_map(|it| it.regexes())
-        .chain(requested)
-        .map(|source| {
-            let regex = whole(source).ok();
-            let names = replicas
-                .topics
-                .iter()
-                .filter(|(name, _)| regex.as_ref().is_some_and(|it| it.is_match(name)));
-            (
-                source.to_owned(),
-                Arc::new(names.map(|(name, _)| TopicName::new(name)).collect()),
-            )
-        })
-        .collect();
+        .flat_map(|it| it.regexes());
+    let topics = coordinator.topics().cloned().unwrap_or_default();
+    let regexes = match resolver.resolve(requested, subscribed, &topics) {
+        Ok(regexes) => regexes,
+        Err(error) => {
+            let code = ResponseError::InvalidRegularExpression.code();
+            return cx.respond(&rejected(
+                code,
+                format!("Invalid subscription regex: {error}."),
+            ));
+        }
+    };
     cx.submit_to_group(id.as_str(), |request, _| Event::ConsumerHeartbeat {
         request,
         heartbeat,
@@ -120,28 +112,4 @@ fn success(answer: HeartbeatAnswer) -> ConsumerGroupHeartbeatResponse {
         .with_member_epoch(answer.epoch)
         .with_heartbeat_interval_ms(answer.heartbeat_interval_ms)
         .with_assignment(assignment)
-}
-
-/// An expression matches whole names, as in Kafka.
-fn whole(expression: &str) -> Result<Regex, regex_lite::Error> {
-    const LARGEST: usize = 1 << 20;
-    let compiled = |it: &str| RegexBuilder::new(it).size_limit(LARGEST).build();
-    // By itself first: else `a)(b` would pass for one.
-    compiled(expression)?;
-    compiled(&format!("^(?:{expression})$"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn expressions_match_whole_names() {
-        let matches = |expression, name| whole(expression).map(|it| it.is_match(name));
-        assert!(matches("a|ab", "ab").is_ok_and(|it| it));
-        assert!(matches("a.*", "ab").is_ok_and(|it| it));
-        assert!(matches("a", "ab").is_ok_and(|it| !it));
-        assert!(matches("a)(b", "ab").is_err());
-        assert!(matches("(a{1000}){1000}{1000}", "a").is_err(), "too large");
-    }
 }

@@ -52,6 +52,7 @@ mod write_txn_markers;
 pub(crate) use context::Response;
 use kafka_protocol::messages::ApiKey;
 
+use crate::pattern::resolver::RegexResolver;
 use crate::protocol::apis::Api;
 use crate::protocol::rejection::RequestError;
 use crate::protocol::split;
@@ -104,6 +105,7 @@ pub(crate) fn handle(
                 controller: &mut state.controller,
                 ids: &mut state.ids,
                 jobs: &mut state.jobs,
+                regexes: &mut state.regexes,
                 replicas: &mut state.replicas,
                 store: &mut state.store,
             };
@@ -129,6 +131,7 @@ struct Parts<'a> {
     controller: &'a mut Controller,
     ids: &'a mut IdGenerator,
     jobs: &'a mut Vec<Job>,
+    regexes: &'a mut RegexResolver,
     replicas: &'a mut Replicas,
     store: &'a mut Store,
 }
@@ -139,6 +142,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         controller,
         ids,
         jobs,
+        regexes,
         replicas,
         store,
     } = parts;
@@ -199,7 +203,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::DescribeProducers => describe_producers::handle(cx, replicas),
         ApiKey::DescribeTransactions => describe_transactions::handle(cx),
         ApiKey::ListTransactions => list_transactions::handle(cx),
-        ApiKey::ConsumerGroupHeartbeat => consumer_group_heartbeat::handle(cx, replicas, ids),
+        ApiKey::ConsumerGroupHeartbeat => {
+            consumer_group_heartbeat::handle(cx, &replicas.groups, regexes, ids)
+        }
         ApiKey::ConsumerGroupDescribe => consumer_group_describe::handle(cx, &replicas.groups),
         _ => Err(RequestError::Unsupported),
     }

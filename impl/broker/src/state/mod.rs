@@ -29,6 +29,7 @@ pub(crate) mod watch;
 use fencepost::coordinator::Coordinator;
 
 use crate::clock::Clock;
+use crate::pattern::resolver::RegexResolver;
 use config::NodeConfig;
 use connections::Connections;
 use controller::Controller;
@@ -55,6 +56,7 @@ pub(crate) struct State {
     pub(crate) pending: Pending,
     pub(crate) fetches: Fetches,
     pub(crate) connections: Connections,
+    pub(crate) regexes: RegexResolver,
     pub(crate) jobs: Vec<Job>,
     pub(crate) watch: Box<dyn Watch>,
 }
@@ -78,6 +80,7 @@ impl State {
             pending: Pending::default(),
             fetches: Fetches::new(config.fetch_session_slots, config.fetch_max_bytes),
             connections: Connections::default(),
+            regexes: RegexResolver::default(),
             jobs: Vec::new(),
             watch,
             config,

@@ -1,14 +1,18 @@
 //! The partitions of `__transaction_state`, which hold the transaction coordinator's records in Kafka's format.
 
 use bytes::Bytes;
-use fencepost::batch::{NewBatch, NewRecord, RecordBatch};
+use fencepost::batch::{NewBatch, NewRecord, RecordBatch, no_codecs};
 use fencepost::coordinator::LogRecord;
 use fencepost::error_code::ErrorCode;
-use fencepost::partition::{self, Acks, Effect, Event, Partition, TransactionSupport};
+use fencepost::partition::{
+    Acks, CheckedRecords, Effect, Event, Partition, ProduceBatch, RecordRules, TransactionSupport,
+};
 use fencepost::types::{LeaderEpoch, Offset, RequestId, Timestamp};
 
 /// An upper bound on the size of a tombstone record, excluding its key.
 const TOMBSTONE_OVERHEAD: usize = 28;
+/// Any version would do: these batches are neither compressed nor transactional.
+const PRODUCE_VERSION: i16 = 3;
 
 /// The transaction log.
 #[derive(Debug)]
@@ -78,14 +82,16 @@ impl TxnLog {
                 .collect(),
         };
         let records = batch.write().map_err(|error| error.code())?.bytes().clone();
-        let produce = partition::Produce {
-            request: RequestId(0),
-            transactional_id: None,
-            support: TransactionSupport::Verify,
-            acks: Acks::All,
-            records,
+        let rules = RecordRules {
+            max_message_bytes: usize::MAX,
+            ..RecordRules::default()
         };
-        let effects = replica.handle(partition::Input::Produce(produce).into(), timestamp);
+        let records =
+            CheckedRecords::check(records, PRODUCE_VERSION, &rules, &no_codecs, timestamp)
+                .or(Err(ErrorCode::UnknownServerError))?;
+        let support = TransactionSupport::of_produce(PRODUCE_VERSION);
+        let produce = ProduceBatch::new(RequestId(0), None, support, Acks::All, records);
+        let effects = replica.handle(Event::Produce(produce), timestamp);
         let appended = effects.into_iter().find_map(|effect| match effect {
             Effect::Append(batch) => Some(batch),
             Effect::Truncate { .. } | Effect::AskCoordinator { .. } | Effect::Reply { .. } => None,

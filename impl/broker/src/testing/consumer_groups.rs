@@ -131,3 +131,40 @@ fn an_operator_manages_a_group_of_kip_848() -> Result<(), Error> {
     assert_eq!(described(&mut connection)?.error_code, GROUP_ID_NOT_FOUND);
     Ok(())
 }
+
+#[test]
+fn a_regex_subscription_follows_topic_creation() -> Result<(), Error> {
+    const INVALID_REGULAR_EXPRESSION: i16 = 128;
+    let broker = TestBroker::start()?;
+    broker.create_topic("a.b-1", 1)?;
+    let mut connection = Connection::open(broker.address())?;
+    let heartbeat = ConsumerGroupHeartbeatRequest::default()
+        .with_group_id(group())
+        .with_member_id(text("m"));
+    let join = |regex| {
+        heartbeat
+            .clone()
+            .with_rebalance_timeout_ms(60_000)
+            .with_subscribed_topic_regex(Some(text(regex)))
+            .with_topic_partitions(Some(Vec::new()))
+    };
+    assert_eq!(
+        connection.call(1, &join("a**"))?.error_code,
+        INVALID_REGULAR_EXPRESSION
+    );
+    let joined = connection.call(1, &join(r"\Qa.b\E[\w-.]+"))?;
+    assert_eq!(
+        joined.assignment.map(|it| it.topic_partitions.len()),
+        Some(1)
+    );
+    let heartbeat = heartbeat.with_member_epoch(joined.member_epoch);
+    for (name, epoch_bumps) in [("axb-2", 0), ("a.b-2", 1)] {
+        broker.create_topic(name, 1)?;
+        assert_eq!(connection.call(1, &heartbeat)?.error_code, 0);
+        assert_eq!(
+            described(&mut connection)?.group_epoch,
+            joined.member_epoch + epoch_bumps
+        );
+    }
+    Ok(())
+}
