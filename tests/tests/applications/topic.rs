@@ -1,0 +1,108 @@
+//! Writes to a topic and inspects its log. Each call connects anew, because the broker keeps being killed.
+
+use std::net::SocketAddr;
+use std::time::{Duration, UNIX_EPOCH};
+
+use fencepost::batch::{Header, NewBatch, NewRecord};
+use fencepost::types::{Offset, Timestamp};
+use fencepost_conformance::audit::read_live;
+use fencepost_conformance::wire::{
+    Connection, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
+};
+
+pub const PARTITIONS: usize = 3;
+
+pub struct Topic {
+    pub broker: SocketAddr,
+    pub name: &'static str,
+}
+
+impl Topic {
+    pub fn create(broker: SocketAddr, name: &'static str) -> Self {
+        let topic = Self { broker, name };
+        let mut connection = topic.connect();
+        let id = connection.brokers().expect("Metadata")[0].id;
+        let spec = TopicSpec {
+            replicas: vec![id; PARTITIONS],
+            ..TopicSpec::one_partition(name)
+        };
+        assert_eq!(
+            connection.create_topic(&spec).expect("CreateTopics"),
+            ErrorCode::NONE
+        );
+        topic
+    }
+
+    /// Spreads the lines over all partitions.
+    pub fn produce(&self, lines: &[String]) {
+        let now = UNIX_EPOCH.elapsed().expect("it is after 1970");
+        let now = Timestamp::from_millis(now.as_millis() as i64);
+        let record = |line: &String| NewRecord::new(now, None, Some(line.clone().into()));
+        let mut connection = self.connect();
+        for (index, partition) in self.partitions().iter().enumerate() {
+            let share = lines.iter().skip(index).step_by(PARTITIONS);
+            let batch = NewBatch {
+                base_offset: Offset::ZERO,
+                leader_epoch: None,
+                producer: None,
+                is_transactional: false,
+                is_control: false,
+                records: share.map(record).collect(),
+            };
+            let bytes = batch.write().expect("a valid batch").bytes().clone();
+            let response = connection.produce_bytes(11, None, partition, bytes);
+            assert_eq!(response.expect("Produce").error, ErrorCode::NONE);
+        }
+    }
+
+    /// The high watermark or the last stable offset of each partition.
+    pub fn end_offsets(&self, isolation: IsolationLevel) -> [i64; PARTITIONS] {
+        let mut connection = self.connect();
+        self.partitions().map(|partition| {
+            let response = connection.latest_offset(&partition, isolation);
+            let (error, offset) = response.expect("ListOffsets");
+            assert_eq!(error, ErrorCode::NONE);
+            offset
+        })
+    }
+
+    pub fn has_open_transaction(&self) -> bool {
+        let written = self.end_offsets(IsolationLevel::ReadUncommitted);
+        let stable = self.end_offsets(IsolationLevel::ReadCommitted);
+        stable
+            .iter()
+            .zip(&written)
+            .any(|(stable, written)| stable < written)
+    }
+
+    /// The headers of the non-empty data batches below `ends`, aborted ones included.
+    pub fn batches_below(&self, ends: [i64; PARTITIONS]) -> Vec<Header> {
+        let mut connection = self.connect();
+        let mut headers = Vec::new();
+        for (partition, end) in self.partitions().iter().zip(ends) {
+            let read = read_live(&mut connection, partition, None, |batch| {
+                let header = *batch.header();
+                if !header.is_control && header.record_count > 0 && header.base_offset.get() < end {
+                    headers.push(header);
+                }
+                Ok(())
+            });
+            read.expect("the log is readable");
+        }
+        headers
+    }
+
+    /// The number of records in [`Self::batches_below`].
+    pub fn records_below(&self, ends: [i64; PARTITIONS]) -> usize {
+        let batches = self.batches_below(ends);
+        batches.iter().map(|it| it.record_count as usize).sum()
+    }
+
+    fn partitions(&self) -> [TopicPartition; PARTITIONS] {
+        std::array::from_fn(|index| TopicPartition::new(self.name, index as i32))
+    }
+
+    fn connect(&self) -> Connection {
+        Connection::open(self.broker, Duration::from_secs(60)).expect("the broker is running")
+    }
+}
