@@ -4,7 +4,8 @@
 
 #[macro_use]
 mod table;
-pub(crate) mod cells;
+mod cells;
+mod compat;
 mod later;
 mod list;
 mod own;

@@ -1,13 +1,13 @@
 //! Searching the answer to a question.
 
-use fencepost_search::{Checks, Options, Reason, TooManyProperties, run_bfs};
-use fencepost_spec::ask::{Asked, Moment};
+use fencepost_search::{Checks, Options, Reason, SearchModel, TooManyProperties, run_bfs};
+use fencepost_spec::ask::{Asked, Observable};
 use fencepost_spec::world::{Action, State};
 
 /// What a search for a condition says.
-pub struct Answer {
+pub struct Answer<S = State, A = Action> {
     /// The shortest way to where it holds, if there is one.
-    pub way: Option<Way>,
+    pub way: Option<Way<S, A>>,
     /// States visited, each counted once for all that was seen on the way to it.
     pub distinct: u64,
     /// Why not everything was seen; `None` where it was, or the way was found.
@@ -15,11 +15,11 @@ pub struct Answer {
 }
 
 /// Steps, and the states before, between and after them.
-pub struct Way {
+pub struct Way<S = State, A = Action> {
     /// The steps.
-    pub actions: Vec<Action>,
+    pub actions: Vec<A>,
     /// The states: one more.
-    pub states: Vec<State>,
+    pub states: Vec<S>,
 }
 
 /// Looks for the shortest way to where the condition holds.
@@ -28,10 +28,21 @@ pub struct Way {
 /// [`TooManyProperties`] never: there is one condition.
 #[inline(never)]
 pub fn find(asked: &Asked, options: &Options) -> Result<Answer, TooManyProperties> {
+    find_in(asked, options)
+}
+
+/// [`find`] for any model. It is compiled in the caller's crate.
+///
+/// # Errors
+/// As [`find`].
+pub fn find_in<M: Observable + SearchModel + 'static>(
+    asked: &Asked<M>,
+    options: &Options,
+) -> Result<Answer<M::State, M::Action>, TooManyProperties> {
     let checks = Checks::new(
         ["condition"],
-        |asked: &Asked, moment: &Moment| u64::from(asked.holds(moment)),
-        |asked: &Asked, moment: &Moment| u64::from(asked.holds_at_end(moment)),
+        |asked: &Asked<M>, moment| u64::from(asked.holds(moment)),
+        |asked: &Asked<M>, moment| u64::from(asked.holds_at_end(moment)),
     )?;
     let checks = checks.stepping(|asked, from, action, to| asked.step(from, &action, to));
     let mut found = run_bfs(asked, &checks, options);

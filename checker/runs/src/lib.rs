@@ -17,12 +17,13 @@ pub use cells::cells;
 pub use contested::contested;
 pub use cycles::cycles;
 pub use few::{AT_ONCE, Together};
-pub use find::{Answer, Way, find};
+pub use find::{Answer, Way, find, find_in};
 pub use met::Met;
 
 use fencepost_search::{Checks, Estimate, Options, Outcome, TooManyProperties, run_bfs};
 use fencepost_spec::properties;
 use fencepost_spec::world::{Action, State, World};
+use std::time::Duration;
 
 /// What a search of a world found.
 pub type Found = Outcome<State, Action>;
@@ -69,9 +70,15 @@ pub fn search_news(
 /// About how many states a world has.
 #[inline(never)]
 pub fn estimate(world: &World) -> Estimate {
-    /// So many states of a level say enough, and take a second together.
+    estimate_within(world, Duration::MAX).0
+}
+
+/// [`estimate`] with a time limit. The flag is false if deeper levels were left uncounted.
+#[inline(never)]
+pub fn estimate_within(world: &World, limit: Duration) -> (Estimate, bool) {
+    /// The sample size per level.
     const KEPT: usize = 1_500;
-    fencepost_search::estimate(world, KEPT)
+    fencepost_search::estimate_within(world, KEPT, limit)
 }
 
 /// Searches a world level by level.

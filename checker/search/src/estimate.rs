@@ -6,6 +6,7 @@
 use crate::fingerprint::Fingerprint;
 use crate::model::SearchModel;
 use std::collections::{HashMap, HashSet};
+use std::time::{Duration, Instant};
 
 /// No level below this one is looked at: a model that goes round for ever has no last one.
 const DEEPEST: usize = 1_000;
@@ -21,6 +22,16 @@ pub struct Estimate {
 
 /// Estimates how many states a model has by expanding at most `kept` states of each level.
 pub fn estimate<M: SearchModel>(model: &M, kept: usize) -> Estimate {
+    estimate_within(model, kept, Duration::MAX).0
+}
+
+/// [`estimate`] with a time limit, checked between levels. The flag is false if deeper levels were left uncounted.
+pub fn estimate_within<M: SearchModel>(
+    model: &M,
+    kept: usize,
+    limit: Duration,
+) -> (Estimate, bool) {
+    let started = Instant::now();
     let mut level: Vec<M::State> = model.init_states();
     let mut seen: HashSet<u128> = level
         .iter()
@@ -28,6 +39,15 @@ pub fn estimate<M: SearchModel>(model: &M, kept: usize) -> Estimate {
         .collect();
     let (mut distinct, mut exact) = (level.len() as f64, true);
     for _ in 0..DEEPEST {
+        if started.elapsed() >= limit {
+            return (
+                Estimate {
+                    distinct,
+                    exact: false,
+                },
+                false,
+            );
+        }
         let mut next: HashMap<u128, (M::State, u8)> = HashMap::new();
         let mut actions = Vec::new();
         for (i, state) in level.iter().enumerate() {
@@ -64,7 +84,7 @@ pub fn estimate<M: SearchModel>(model: &M, kept: usize) -> Estimate {
             .map(|(_, state)| state)
             .collect();
     }
-    Estimate { distinct, exact }
+    (Estimate { distinct, exact }, true)
 }
 
 /// How many there are, where each that was caught says in which halves.
@@ -90,6 +110,8 @@ mod tests {
         let states = run_bfs(&model, &Checks::none(), &Options::default()).distinct as f64;
         let all = estimate(&model, usize::MAX);
         assert_eq!((all.distinct, all.exact), (states, true));
+        let (root, finished) = estimate_within(&model, 500, Duration::ZERO);
+        assert_eq!((root.distinct, root.exact, finished), (1.0, false, false));
         let some = estimate(&model, 500);
         assert!(!some.exact);
         let factor = some.distinct / states;

@@ -40,7 +40,7 @@ pub use bench::{BenchReport, BenchRow, Effort, bench_bfs, bench_known_models, be
 pub use bfs::{run_bfs, run_bfs_observed, run_bfs_stored};
 pub use checks::{Checks, TooManyProperties};
 pub use dfs::run_dfs;
-pub use estimate::{Estimate, estimate};
+pub use estimate::{Estimate, estimate, estimate_within};
 pub use fingerprint::{Digest, Fingerprint, StateHasher};
 pub use limits::resident_bytes;
 pub use liveness::{Goal, Lasso, LassoError, Liveness, LivenessOutcome, Strength, run_liveness};

@@ -7,6 +7,10 @@ use crate::properties::Id;
 use crate::types::{PartitionIndex, ProducerIndex};
 use std::fmt;
 
+/// The faults that only the journal and offsets models have.
+pub(super) const OTHER_FAULTS: [&str; 4] =
+    ["power-cut", "kill", "plain-commit", "refused-partition"];
+
 /// What a state, and the way to it, may be like.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
@@ -203,6 +207,17 @@ impl Fate {
 }
 
 impl Order {
+    pub(super) fn holds(self, left: i32, right: i32) -> bool {
+        match self {
+            Self::Less => left < right,
+            Self::AtMost => left <= right,
+            Self::Equal => left == right,
+            Self::Unequal => left != right,
+            Self::AtLeast => left >= right,
+            Self::Greater => left > right,
+        }
+    }
+
     /// Every order, with its sign.
     pub const ALL: [(&'static str, Self); 6] = [
         ("<", Self::Less),

@@ -1,6 +1,7 @@
-//! Whether a condition holds in a state, given what was seen on the way.
+//! Conditions on the protocol model.
 
 use super::condition::*;
+use super::observable::Observable;
 use crate::client::Outcome;
 use crate::coverage::{Cell, CellRequest};
 use crate::fault::Fault;
@@ -10,99 +11,76 @@ use crate::trace::fault_verb;
 use crate::types::*;
 use crate::world::{Action, State, World};
 
-/// A condition made ready for a world: what needs a memory has a place in one.
-#[derive(Clone, Debug)]
-pub(super) enum Node {
-    All(Vec<Self>),
-    Any(Vec<Self>),
-    Not(Box<Self>),
-    /// What this watch waits for was seen.
-    Seen(u32),
-    Is(Fact),
-}
-
-/// What is noted while a run goes on.
-#[derive(Clone, Debug)]
-pub(super) enum Watch {
-    /// A state in which this holds.
-    State(Node),
-    /// A step of this kind.
-    Step(Fact),
-}
-
-impl Node {
-    /// Makes a condition ready. `end` becomes true where it speaks of the end.
-    pub fn of(condition: &Condition, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
-        match condition {
-            Condition::Is(fact @ (Fact::Answered(..) | Fact::Happened(_))) => {
-                Self::seen(Watch::Step(*fact), watches)
+impl Observable for World {
+    fn observes(&self, fact: Fact) -> bool {
+        let scenario = &self.scenario;
+        let all = scenario.partitions + u8::from(scenario.offsets);
+        let partition = |p: PartitionIndex| p.0 < all;
+        let producer = |p: ProducerIndex| usize::from(p.0) < scenario.workloads.len();
+        let reader = |n: u8| usize::from(n) < scenario.readers.len();
+        let id = |id: u8| usize::from(id) < scenario.ids;
+        let txn = |txn: Txn| match txn {
+            Txn::Of(who, n) => {
+                producer(who) && n < scenario.workloads[usize::from(who.0)].transactions
             }
-            Condition::Is(fact) => Self::Is(*fact),
-            Condition::All(parts) => {
-                Self::All(parts.iter().map(|it| Self::of(it, watches, end)).collect())
+            Txn::It => true,
+        };
+        let number = |number: Number| match number {
+            Number::Literal(_) => true,
+            Number::LastStableOffset(p) | Number::HighWatermark(p) | Number::LogEnd(p) => {
+                partition(p)
             }
-            Condition::Any(parts) => {
-                Self::Any(parts.iter().map(|it| Self::of(it, watches, end)).collect())
-            }
-            Condition::Not(part) => Self::Not(Box::new(Self::of(part, watches, end))),
-            Condition::Ever(part) => {
-                let part = Self::of(part, watches, end);
-                Self::seen(Watch::State(part), watches)
-            }
-            // It was never otherwise.
-            Condition::Always(part) => {
-                let part = Self::of(part, watches, end);
-                let otherwise = Watch::State(Self::Not(Box::new(part)));
-                Self::Not(Box::new(Self::seen(otherwise, watches)))
-            }
-            Condition::End(part) => {
-                *end = true;
-                Self::of(part, watches, end)
-            }
+            Number::IdEpoch(n) => id(n),
+            Number::ProducerEpoch(p) => producer(p),
+            Number::Position(n) => reader(n),
+            Number::CommittedOffset | Number::Generation => scenario.offsets,
+        };
+        match fact {
+            Fact::Compare(left, _, right) => number(left) && number(right),
+            Fact::Id(n, _) => id(n),
+            Fact::Believes(broker, n, _) => broker < scenario.brokers && id(n),
+            Fact::Stands(who, _) | Fact::Answered(who, ..) => who.is_none_or(producer),
+            Fact::Told(it, _) => txn(it),
+            Fact::Holds(p, _, it) => p.is_none_or(partition) && it.is_none_or(txn),
+            Fact::Open(p) => p.is_none_or(partition),
+            Fact::PassedBy(who, it) | Fact::Returned(who, it) => who.is_none_or(reader) && txn(it),
+            Fact::Happened(word) => !OTHER_FAULTS.contains(&word),
+            Fact::Broken(_) => true,
         }
     }
 
-    fn seen(watch: Watch, watches: &mut Vec<Watch>) -> Self {
-        watches.push(watch);
-        Self::Seen(watches.len() as u32 - 1)
+    fn transactions(&self) -> Vec<Txn> {
+        let workloads = (0..).map(ProducerIndex).zip(&self.scenario.workloads);
+        let transactional = workloads.filter(|(_, w)| w.transactional_id.is_some());
+        transactional
+            .flat_map(|(who, w)| (0..w.transactions).map(move |n| Txn::Of(who, n)))
+            .collect()
     }
 
-    /// Whether it holds.
-    pub fn holds(&self, world: &World, state: &State, seen: u64) -> bool {
-        match self {
-            Self::All(parts) => parts.iter().all(|it| it.holds(world, state, seen)),
-            Self::Any(parts) => parts.iter().any(|it| it.holds(world, state, seen)),
-            Self::Not(part) => !part.holds(world, state, seen),
-            Self::Seen(bit) => seen >> bit & 1 == 1,
-            Self::Is(fact) => is(*fact, world, state),
-        }
-    }
-}
-
-impl Watch {
-    /// Whether a state is what it waits for.
-    pub fn sees(&self, world: &World, state: &State, seen: u64) -> bool {
-        match self {
-            Self::State(node) => node.holds(world, state, seen),
-            Self::Step(_) => false,
-        }
+    fn holds_in(&self, fact: Fact, state: &State) -> bool {
+        is(fact, self, state)
     }
 
-    /// Whether a step is what it waits for; `cell` is what it decided.
-    pub fn notes(&self, action: &Action, cell: Option<Cell>) -> bool {
-        match self {
-            Self::State(_) => false,
-            Self::Step(Fact::Happened(word)) => {
-                action.verb().word == *word || is_fault(action, word)
-            }
-            Self::Step(Fact::Answered(who, request, error)) => cell.is_some_and(|cell| {
-                let from = asker(action);
-                cell.answer == *error
-                    && who.is_none_or(|who| from == Some(who))
+    fn happens_in(fact: Fact, action: &Action, cell: Option<Cell>) -> bool {
+        match fact {
+            Fact::Happened(word) => action.verb().word == word || is_fault(action, word),
+            Fact::Answered(who, request, error) => cell.is_some_and(|cell| {
+                cell.answer == error
+                    && who.is_none_or(|who| asker(action) == Some(who))
                     && request.is_none_or(|word| word == request_of(cell.request))
             }),
-            Self::Step(_) => false,
+            _ => false,
         }
+    }
+
+    fn step_into(
+        &self,
+        from: &State,
+        action: &Action,
+        to: &mut State,
+        cell: &mut Option<Cell>,
+    ) -> bool {
+        self.take_into(from, action, to, |it| *cell = Some(it))
     }
 }
 
@@ -184,14 +162,7 @@ fn is(fact: Fact, world: &World, state: &State) -> bool {
     };
     match fact {
         Fact::Compare(left, order, right) => match (number(left, state), number(right, state)) {
-            (Some(left), Some(right)) => match order {
-                Order::Less => left < right,
-                Order::AtMost => left <= right,
-                Order::Equal => left == right,
-                Order::Unequal => left != right,
-                Order::AtLeast => left >= right,
-                Order::Greater => left > right,
-            },
+            (Some(left), Some(right)) => order.holds(left, right),
             // What is not known is neither less nor more.
             (_, _) => false,
         },

@@ -5,8 +5,11 @@
 
 mod condition;
 mod examples;
+mod journal;
 mod judge;
 mod moment;
+mod observable;
+mod offsets;
 mod read;
 #[cfg(test)]
 mod tests;
@@ -16,5 +19,6 @@ mod words;
 pub use condition::{Condition, Fact, Fate, Kind, Number, Order, Stage, Txn};
 pub use examples::{EXAMPLES, Example};
 pub use moment::{Asked, Moment};
+pub use observable::Observable;
 pub use read::NotUnderstood;
-pub use turns::{Turn, turns};
+pub use turns::{Turn, turns, turns_in};

@@ -1,22 +1,21 @@
 //! The model in which a question is searched: the world, with what the question has to remember beside each state.
 
-use super::condition::{Condition, Fact, Number, Txn};
-use super::judge::{Node, Watch};
+use super::condition::{Condition, Fact, Txn};
+use super::observable::{Node, Observable, Watch};
 use crate::coverage::Cell;
-use crate::types::{PartitionIndex, ProducerIndex};
-use crate::world::{Action, State, World};
+use crate::world::{State, World};
 use stateright::Model;
 
 /// A state, and what was seen on the way to it.
 #[derive(Debug, PartialEq, Eq, Hash)]
-pub struct Moment {
+pub struct Moment<S = State> {
     /// The state.
-    pub state: State,
+    pub state: S,
     /// A bit for each thing that the question asks about the way.
     seen: u64,
 }
 
-impl Clone for Moment {
+impl<S: Clone> Clone for Moment<S> {
     fn clone(&self) -> Self {
         Self {
             state: self.state.clone(),
@@ -32,18 +31,22 @@ impl Clone for Moment {
 
 /// A world of which something is asked.
 #[derive(Clone, Debug)]
-pub struct Asked {
-    world: World,
+pub struct Asked<M = World> {
+    world: M,
     condition: Node,
     watches: Vec<Watch>,
     end: bool,
 }
 
-impl Asked {
+impl<M: Observable> Asked<M> {
     /// The question made ready for a world; `None` where it speaks of somebody who is not in it, or of more than can be
     /// remembered.
-    pub fn of(world: World, condition: &Condition) -> Option<Self> {
-        if !condition.fits(&world) {
+    pub fn of(world: M, condition: &Condition) -> Option<Self> {
+        if !condition
+            .facts()
+            .into_iter()
+            .all(|fact| world.observes(fact))
+        {
             return None;
         }
         let condition = condition.about_one(&world);
@@ -58,12 +61,12 @@ impl Asked {
     }
 
     /// The world.
-    pub fn world(&self) -> &World {
+    pub fn world(&self) -> &M {
         &self.world
     }
 
     /// Whether the condition holds in a state that something can follow.
-    pub fn holds(&self, moment: &Moment) -> bool {
+    pub fn holds(&self, moment: &Moment<M::State>) -> bool {
         !self.end
             && self
                 .condition
@@ -71,17 +74,22 @@ impl Asked {
     }
 
     /// Whether it holds in one that nothing can follow.
-    pub fn holds_at_end(&self, moment: &Moment) -> bool {
+    pub fn holds_at_end(&self, moment: &Moment<M::State>) -> bool {
         self.condition
             .holds(&self.world, &moment.state, moment.seen)
     }
 
     /// Takes a step, written over `to`; false where the action is not enabled.
-    pub fn step(&self, from: &Moment, action: &Action, to: &mut Moment) -> bool {
+    pub fn step(
+        &self,
+        from: &Moment<M::State>,
+        action: &M::Action,
+        to: &mut Moment<M::State>,
+    ) -> bool {
         let mut cell = None;
         let taken = self
             .world
-            .take_into(&from.state, action, &mut to.state, |it| cell = Some(it));
+            .step_into(&from.state, action, &mut to.state, &mut cell);
         if taken {
             to.seen = self.seen(from.seen, Some((action, cell)), &to.state);
         }
@@ -89,10 +97,10 @@ impl Asked {
     }
 
     /// What was seen, after a step to `state`. A watch reads what those before it have seen.
-    fn seen(&self, before: u64, step: Option<(&Action, Option<Cell>)>, state: &State) -> u64 {
+    fn seen(&self, before: u64, step: Option<(&M::Action, Option<Cell>)>, state: &M::State) -> u64 {
         let mut seen = before;
         for (bit, watch) in self.watches.iter().enumerate() {
-            let noted = step.is_some_and(|(action, cell)| watch.notes(action, cell));
+            let noted = step.is_some_and(|(action, cell)| watch.notes::<M>(action, cell));
             if noted || watch.sees(&self.world, state, seen) {
                 seen |= 1 << bit;
             }
@@ -101,21 +109,23 @@ impl Asked {
     }
 }
 
-impl Model for Asked {
-    type State = Moment;
-    type Action = Action;
+impl<M: Observable> Model for Asked<M> {
+    type State = Moment<M::State>;
+    type Action = M::Action;
 
-    fn init_states(&self) -> Vec<Moment> {
-        let state = self.world.initial();
-        let seen = self.seen(0, None, &state);
-        vec![Moment { state, seen }]
+    fn init_states(&self) -> Vec<Moment<M::State>> {
+        let moment = |state| Moment {
+            seen: self.seen(0, None, &state),
+            state,
+        };
+        self.world.init_states().into_iter().map(moment).collect()
     }
 
-    fn actions(&self, moment: &Moment, actions: &mut Vec<Action>) {
-        self.world.candidates(&moment.state, actions);
+    fn actions(&self, moment: &Moment<M::State>, actions: &mut Vec<M::Action>) {
+        self.world.actions(&moment.state, actions);
     }
 
-    fn next_state(&self, moment: &Moment, action: Action) -> Option<Moment> {
+    fn next_state(&self, moment: &Moment<M::State>, action: M::Action) -> Option<Moment<M::State>> {
         let mut next = moment.clone();
         self.step(moment, &action, &mut next).then_some(next)
     }
@@ -133,45 +143,8 @@ impl Condition {
         }
     }
 
-    /// Whether everybody that it names is in the world.
-    fn fits(&self, world: &World) -> bool {
-        let scenario = &world.scenario;
-        let all = scenario.partitions + u8::from(scenario.offsets);
-        let partition = |p: PartitionIndex| p.0 < all;
-        let producer = |p: ProducerIndex| usize::from(p.0) < scenario.workloads.len();
-        let reader = |n: u8| usize::from(n) < scenario.readers.len();
-        let id = |id: u8| usize::from(id) < scenario.ids;
-        let txn = |txn: Txn| match txn {
-            Txn::Of(who, n) => {
-                producer(who) && n < scenario.workloads[usize::from(who.0)].transactions
-            }
-            Txn::It => true,
-        };
-        let number = |number: Number| match number {
-            Number::Literal(_) => true,
-            Number::LastStableOffset(p) | Number::HighWatermark(p) | Number::LogEnd(p) => {
-                partition(p)
-            }
-            Number::IdEpoch(n) => id(n),
-            Number::ProducerEpoch(p) => producer(p),
-            Number::Position(n) => reader(n),
-            Number::CommittedOffset | Number::Generation => scenario.offsets,
-        };
-        self.facts().into_iter().all(|fact| match fact {
-            Fact::Compare(left, _, right) => number(left) && number(right),
-            Fact::Id(n, _) => id(n),
-            Fact::Believes(broker, n, _) => broker < scenario.brokers && id(n),
-            Fact::Stands(who, _) | Fact::Answered(who, ..) => who.is_none_or(producer),
-            Fact::Told(it, _) => txn(it),
-            Fact::Holds(p, _, it) => p.is_none_or(partition) && it.is_none_or(txn),
-            Fact::Open(p) => p.is_none_or(partition),
-            Fact::PassedBy(who, it) | Fact::Returned(who, it) => who.is_none_or(reader) && txn(it),
-            Fact::Broken(_) | Fact::Happened(_) => true,
-        })
-    }
-
     /// The same for one transaction after the other, where it speaks of `it`.
-    pub(super) fn about_one(&self, world: &World) -> Self {
+    pub(super) fn about_one(&self, world: &impl Observable) -> Self {
         let speaks = |fact: &Fact| {
             matches!(
                 fact,
@@ -184,9 +157,7 @@ impl Condition {
         if !self.facts().iter().any(speaks) {
             return self.clone();
         }
-        let workloads = (0..).map(ProducerIndex).zip(&world.scenario.workloads);
-        let own = workloads.filter(|(_, w)| w.transactional_id.is_some());
-        let all = own.flat_map(|(who, w)| (0..w.transactions).map(move |n| Txn::Of(who, n)));
+        let all = world.transactions().into_iter();
         Self::Any(all.map(|txn| self.about(txn)).collect())
     }
 

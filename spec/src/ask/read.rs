@@ -2,7 +2,7 @@
 
 use super::condition::*;
 use super::examples::EXAMPLES;
-use super::words::{fate, known, meant, words};
+use super::words::{fate, known, meant, spelled, words};
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
@@ -26,6 +26,9 @@ pub(super) const REQUESTS: [&str; 9] = [
     "verify_partition",
 ];
 
+/// The longest condition, in bytes.
+const LONGEST: usize = 16_384;
+
 /// So deep may parentheses be.
 const DEEPEST: usize = 32;
 
@@ -43,15 +46,28 @@ impl FromStr for Condition {
     type Err = NotUnderstood;
 
     fn from_str(text: &str) -> Result<Self, NotUnderstood> {
+        if text.len() > LONGEST {
+            return Err(NotUnderstood {
+                what: "the condition is too long".to_owned(),
+                expected: format!("at most {LONGEST} bytes"),
+            });
+        }
         let words = words(text);
         let mut reader = Reader {
             words: &words,
             at: 0,
             depth: 0,
+            repaired: None,
         };
         let condition = reader.any()?;
         match reader.peek() {
-            None => Ok(condition),
+            None => match reader.repaired {
+                None => Ok(condition),
+                Some(what) => Err(NotUnderstood {
+                    what,
+                    expected: format!("a condition as in `{condition}`"),
+                }),
+            },
             Some(word) => Err(NotUnderstood {
                 what: format!("`{word}` closes nothing"),
                 expected: "as many ( as )".to_owned(),
@@ -64,6 +80,8 @@ struct Reader<'a> {
     words: &'a [String],
     at: usize,
     depth: usize,
+    /// What was wrong with the first fact that was replaced by a guess, in order to suggest a whole condition.
+    repaired: Option<String>,
 }
 
 impl Reader<'_> {
@@ -146,11 +164,26 @@ impl Reader<'_> {
         let rest = &self.words[self.at..];
         let ends = |word: &String| ENDS.iter().any(|end| word.eq_ignore_ascii_case(end));
         let length = rest.iter().position(ends).unwrap_or(rest.len());
-        let words: Vec<_> = rest[..length].iter().map(String::as_str).collect();
+        let mut words: Vec<_> = rest[..length].iter().map(String::as_str).collect();
         self.at += length;
-        fact(&words)
-            .map(Condition::Is)
-            .ok_or_else(|| unknown(&words))
+        let never = words
+            .iter()
+            .position(|word| word.eq_ignore_ascii_case("never"));
+        let never = never.map(|at| words.remove(at)).is_some();
+        let condition = match fact(&words) {
+            Some(fact) => Condition::Is(fact),
+            None => {
+                let error = unknown(&words);
+                self.repaired.get_or_insert_with(|| error.what.clone());
+                guess(&words).ok_or(error)?
+            }
+        };
+        if !never {
+            return Ok(condition);
+        }
+        // Nothing has happened yet in the initial state, so `never` is about complete runs.
+        let ever = Condition::Ever(Box::new(condition));
+        Ok(Condition::End(Box::new(Condition::Not(Box::new(ever)))))
     }
 }
 
@@ -178,15 +211,20 @@ fn fact(words: &[&str]) -> Option<Fact> {
         [what, "happened"] => {
             // As a trace writes it, or as scenarios and bounds name the fault.
             let verbs = VERBS.iter().map(|verb| verb.word);
-            let mut known = verbs.chain(Fault::ALL.iter().map(|fault| fault.name()));
+            let mut known = verbs
+                .chain(Fault::ALL.iter().map(|fault| fault.name()))
+                .chain(OTHER_FAULTS);
             Fact::Happened(known.find(|known| known.eq_ignore_ascii_case(what))?)
         }
-        ["answered", error] => Fact::Answered(None, None, error_code(error)?),
-        [who, "answered", error] => match producer(who) {
+        ["timed_out"] => Fact::Happened(Fault::Timer.name()),
+        ["answered", error] | ["producer", "answered" | "returned", error] => {
+            Fact::Answered(None, None, error_code(error)?)
+        }
+        [who, "answered" | "returned", error] if reader(who).is_none() => match producer(who) {
             Some(who) => Fact::Answered(Some(who), None, error_code(error)?),
             None => Fact::Answered(None, Some(request(who)?), error_code(error)?),
         },
-        [who, what, "answered", error] => Fact::Answered(
+        [who, what, "answered" | "returned", error] => Fact::Answered(
             Some(producer(who)?),
             Some(request(what)?),
             error_code(error)?,
@@ -323,37 +361,48 @@ fn unknown(words: &[&str]) -> NotUnderstood {
             || request(word).is_some()
             || known.iter().any(|it| it.eq_ignore_ascii_case(word))
     };
-    if let Some((word, meant)) = words.iter().find_map(|word| Some((word, meant(word)?))) {
-        return NotUnderstood {
-            what: format!("`{word}` is no word of a question"),
-            expected: format!("what it means, as in `{meant}`"),
-        };
-    }
-    if let Some(word) = words.iter().find(|word| !is_known(word)) {
-        let near = nearest(word, known.iter().map(String::as_str));
-        let near = if near.len() > 3 {
-            &near[..0]
-        } else {
-            &near[..]
-        };
-        return NotUnderstood {
-            what: format!("`{word}` is no word of a question"),
-            expected: match near {
-                [] => "a word that `fencepost find --list` shows".to_owned(),
-                near => near.join(" or "),
-            },
-        };
-    }
-    let text = words.join(" ");
+    let text: Vec<_> = words.iter().map(|word| spelled(word)).collect();
+    let text = text.join(" ");
     let near = nearest(&text, EXAMPLES.iter().map(|example| example.asks));
     NotUnderstood {
-        what: match words {
-            [] => "a condition is missing".to_owned(),
-            _ => format!("`{text}` says nothing that a state can be like"),
+        what: match words.iter().find(|word| !is_known(word)) {
+            Some(word) => format!("unknown word `{word}`"),
+            None if words.is_empty() => "a condition is missing".to_owned(),
+            None => format!("`{text}` is not a condition"),
         },
         expected: format!(
-            "something as in `{}`",
+            "a condition as in `{}` (`fencepost find --list` shows every form)",
             near.first().unwrap_or(&"id 0 CompleteCommit")
         ),
     }
+}
+
+/// The condition that was probably meant: a known paraphrase, or the same words with one of them corrected.
+fn guess(tokens: &[&str]) -> Option<Condition> {
+    /// No fact has more words.
+    const LONGEST_FACT: usize = 12;
+    if let Some(meant) = tokens.iter().find_map(|token| meant(token)) {
+        return meant.parse().ok();
+    }
+    let known = known();
+    let corrections = |token: &str| {
+        if producer(token).is_some() {
+            return vec![format!("{token}0")];
+        }
+        let near = nearest(token, known.iter().map(String::as_str));
+        // `nearest` returns every word if none is near.
+        let is_typo = near.len() <= 3 && !near.contains(&token);
+        near.into_iter()
+            .filter(|_| is_typo)
+            .map(str::to_owned)
+            .collect()
+    };
+    (0..tokens.len().min(LONGEST_FACT)).find_map(|at| {
+        corrections(tokens[at]).iter().find_map(|correction| {
+            let mut corrected = tokens.to_vec();
+            corrected[at] = correction;
+            let corrected = words(&corrected.join(" "));
+            fact(&corrected.iter().map(String::as_str).collect::<Vec<_>>()).map(Condition::Is)
+        })
+    })
 }

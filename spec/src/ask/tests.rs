@@ -267,3 +267,48 @@ fn what_is_printed_reads_back() {
         panic!("{error}");
     }
 }
+
+#[test]
+fn standard_terms_are_understood() {
+    for (text, meaning) in [
+        (
+            "EndTxn returns INVALID_TXN_STATE",
+            "end_txn answered INVALID_TXN_STATE",
+        ),
+        ("P gets PRODUCER_FENCED", "P answered PRODUCER_FENCED"),
+        (
+            "P EndTxn is rejected with PRODUCER_FENCED",
+            "P end_txn answered PRODUCER_FENCED",
+        ),
+        ("a consumer receives P0", "a reader returned P0"),
+        ("the transaction timed out", "timer happened"),
+        ("S1 is violated", "S1 broken"),
+        (
+            "P0 is never told committed",
+            "in the end not ever P0 told committed",
+        ),
+    ] {
+        assert_eq!(read(text), Ok(read(meaning).expect(meaning)));
+    }
+}
+
+#[test]
+fn a_suggestion_is_a_whole_condition_that_parses() {
+    for (text, meant) in [
+        ("a record is duplicated in p0", "S6 violated"),
+        ("P0 is read twice", "S6 violated"),
+        ("P never told committed", "P0 never told committed"),
+        (
+            "timer happened and P told committed",
+            "timer happened and P0 told committed",
+        ),
+        (
+            "P timed out or id 0 Ongoign",
+            "timer happened or id 0 Ongoing",
+        ),
+    ] {
+        let error = read(text).expect_err(text);
+        let suggestion = error.rsplit('`').nth(1).expect("a suggestion");
+        assert_eq!(read(suggestion), Ok(read(meant).expect(meant)), "{error}");
+    }
+}

@@ -2,6 +2,7 @@
 
 use super::condition::Condition;
 use super::moment::Asked;
+use super::observable::Observable;
 use crate::world::{Action, World};
 use stateright::Model;
 
@@ -16,6 +17,15 @@ pub struct Turn {
 
 /// The last step that makes each part of a condition true, in order; nothing of a part that held all along.
 pub fn turns(world: &World, condition: &Condition, actions: &[Action]) -> Vec<Turn> {
+    turns_in(world, condition, actions)
+}
+
+/// [`turns`] for any model.
+pub fn turns_in<M: Observable<Action: Copy>>(
+    world: &M,
+    condition: &Condition,
+    actions: &[M::Action],
+) -> Vec<Turn> {
     let mut turns: Vec<Turn> = Vec::new();
     for part in parts(world, &condition.about_one(world), actions) {
         let along = along(world, &part, actions);
@@ -29,7 +39,11 @@ pub fn turns(world: &World, condition: &Condition, actions: &[Action]) -> Vec<Tu
 }
 
 /// What has to hold for the condition to hold at the end: of alternatives, the first that does.
-fn parts(world: &World, condition: &Condition, actions: &[Action]) -> Vec<Condition> {
+fn parts<M: Observable<Action: Copy>>(
+    world: &M,
+    condition: &Condition,
+    actions: &[M::Action],
+) -> Vec<Condition> {
     match condition {
         Condition::All(all) => all
             .iter()
@@ -48,7 +62,11 @@ fn parts(world: &World, condition: &Condition, actions: &[Action]) -> Vec<Condit
 }
 
 /// Whether a condition holds in the first state of a run and after each of its steps.
-fn along(world: &World, condition: &Condition, actions: &[Action]) -> Vec<bool> {
+fn along<M: Observable<Action: Copy>>(
+    world: &M,
+    condition: &Condition,
+    actions: &[M::Action],
+) -> Vec<bool> {
     let Some(asked) = Asked::of(world.clone(), condition) else {
         return Vec::new();
     };

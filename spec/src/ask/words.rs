@@ -1,6 +1,6 @@
 //! The words of a question: what several of them mean as one, and which say nothing.
 
-use super::condition::{Fate, Stage};
+use super::condition::{Fate, OTHER_FAULTS, Stage};
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
@@ -30,6 +30,21 @@ const PHRASES: &[(&[&str], &str)] = &[
     (&["told", "nothing", "certain"], "unknown"),
     (&["passed", "by"], "passed"),
     (&["record"], "data"),
+    (&["timed", "out"], "timed_out"),
+    (&["times", "out"], "timed_out"),
+    (&["violated"], "broken"),
+    (&["consumer"], "reader"),
+    (&["skipped"], "passed"),
+    (&["occurred"], "happened"),
+    (&["returns"], "returned"),
+    (&["gets"], "returned"),
+    (&["got"], "returned"),
+    (&["receives"], "returned"),
+    (&["received"], "returned"),
+    (&["rejected"], "answered"),
+    (&["fails"], "answered"),
+    (&["failed"], "answered"),
+    (&["responds"], "answered"),
 ];
 
 /// Words that only make a sentence of it.
@@ -85,6 +100,7 @@ const OTHERS: &[&str] = &[
     "or",
     "not",
     "ever",
+    "never",
     "always",
     "forever",
     "end",
@@ -100,6 +116,17 @@ const MEANT: &[(&[&str], &str)] = &[
         &["hangs", "hanging", "stuck", "blocked"],
         "p0 has an open transaction forever",
     ),
+    (
+        &[
+            "twice",
+            "duplicate",
+            "duplicated",
+            "duplicates",
+            "reordered",
+        ],
+        "S6 violated",
+    ),
+    (&["timed_out"], "timer happened"),
     (&["fenced"], "P answered PRODUCER_FENCED"),
 ];
 
@@ -133,7 +160,16 @@ pub(super) fn known() -> Vec<String> {
     known.extend(VERBS.iter().map(|verb| verb.word.to_owned()));
     known.extend(Fault::ALL.iter().map(|fault| fault.name().to_owned()));
     known.extend(NAMES.iter().map(|name| (*name).to_owned()));
+    known.extend(OTHER_FAULTS.map(str::to_owned));
     known
+}
+
+/// A token as a user writes it: `committold` is `told committed`.
+pub(super) fn spelled(token: &str) -> String {
+    let phrase = PHRASES
+        .iter()
+        .find(|(words, one)| words.len() > 1 && *one == token);
+    phrase.map_or_else(|| token.to_owned(), |(words, _)| words.join(" "))
 }
 
 /// The words of a text, with signs apart, phrases as one word, and without those that say nothing. Names keep their letter

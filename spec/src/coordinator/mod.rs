@@ -299,7 +299,7 @@ impl Coordinator {
     /// Takes the next producer id of this broker's block.
     fn allocate_producer_id(&mut self) -> ProducerId {
         let id = self.next_producer_id;
-        self.next_producer_id = ProducerId(id.0 + 1);
+        self.next_producer_id = ProducerId(id.0.wrapping_add(1));
         id
     }
 

@@ -210,7 +210,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-power-cut",
-        says: "With fsync=never the power fails, and takes what clients were told.",
+        says: "With fsync=never a power failure loses writes that were already acknowledged.",
         profile: Profile::Default,
         runs: &[
             (Tv1, &[S1, S2, S4, S5, S7, S8]),

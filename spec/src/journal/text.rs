@@ -25,17 +25,18 @@ impl Action {
     pub fn sentence(&self) -> String {
         match self {
             Self::Step(step) => Line::from(step).sentence(),
-            Self::Fetch(reader) => format!("reader/{reader}: its fetch is answered"),
+            Self::Fetch(reader) => format!("reader/{reader}: the broker handles its Fetch"),
             Self::ReserveProducerIds => "node: records the next block of producer ids".to_owned(),
             Self::Write(records) => {
-                format!("node: the system has taken {records} more of its records")
+                format!("node: writes {records} journal record(s) to the page cache")
             }
-            Self::Flush(records) => format!("node: {records} more of its records are on disk"),
+            Self::Flush(records) => format!("node: fsyncs {records} journal record(s)"),
             Self::CutPower => {
-                "node: the power fails, and what is not on disk is gone; it starts again".to_owned()
+                "node: loses power and restarts without the records that were not fsynced"
+                    .to_owned()
             }
             Self::Kill(written) => format!(
-                "node: the process is killed when the system had taken {written} of the records that are not on disk; it starts again"
+                "node: is killed and restarts; {written} unsynced record(s) had reached the page cache"
             ),
         }
     }

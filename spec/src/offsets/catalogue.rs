@@ -93,7 +93,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-deleted-topic-by-name",
-        says: "The same with requests that name the topic alone: an offset of the old one is taken for the new one's.",
+        says: "TxnOffsetCommit names its topic without an ID, so an offset of a deleted topic is committed for the recreated one.",
         runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
         scenario: Scenario {
             deletions: 1,

@@ -25,14 +25,12 @@ impl fmt::Display for Action {
 
 impl Action {
     /// As a sentence.
-    fn says(self) -> String {
+    pub fn sentence(self) -> String {
         match self {
-            Self::Read => "P: reads where to go on".to_owned(),
-            Self::Stage => {
-                "P: processes what comes next, and stages the offsets after it".to_owned()
-            }
+            Self::Read => "P: fetches its committed offsets".to_owned(),
+            Self::Stage => "P: processes the next input and sends TxnOffsetCommit".to_owned(),
             Self::StageWithout(topic) => {
-                format!("P: does so, and the offset of topic {topic} is refused")
+                format!("P: sends TxnOffsetCommit, which is rejected for topic {topic}")
             }
             Self::End(TransactionResult::Commit) => "P: commits its transaction".to_owned(),
             Self::End(TransactionResult::Abort) => "P: aborts its transaction".to_owned(),
@@ -50,7 +48,7 @@ pub fn told(actions: &[Action], states: &[State]) -> String {
     let mut text = String::new();
     for (number, (action, ends)) in (1..).zip(actions.iter().zip(states.windows(2))) {
         // A string takes every write.
-        let _ = writeln!(text, "  {number:>3}. {}", action.says());
+        let _ = writeln!(text, "  {number:>3}. {}", action.sentence());
         for topic in 0..TOPICS {
             let offset = |state: &State| state.offsets.committed[topic].map(|it| it.offset);
             let shown = |offset: Option<u8>| offset.map_or("none".to_owned(), |it| it.to_string());

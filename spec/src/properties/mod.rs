@@ -78,13 +78,13 @@ properties! {
         "A marker decides only records of the transaction that the coordinator decided."
         "KIP-890, Motivation",
     S5 Safety "fencing"
-        "Once a newer instance of an id has its identity, nothing of an older instance is appended or staged."
+        "Once a newer instance of an id has its producer id and epoch, no record or offset of an older instance is appended."
         "KIP-98, Zombie fencing",
     S6 Safety "exactly once and in order"
-        "In each partition every committed record stands once, and in the order in which it was sent; no input is passed over."
+        "In each partition every committed record appears once, in the order in which it was sent; no input is skipped."
         "KIP-98, Idempotent producer guarantees; KIP-447",
     S7 Safety "honest answers"
-        "A definite error means that the transaction is not committed, and a producer that nobody fenced is never refused for good: it hears an error after which it goes on, at once or after an abort."
+        "A definite error means that the transaction is not committed, and a producer that was not fenced never receives a fatal error or an unjustified rejection."
         "KIP-98; KIP-360; KIP-588; KIP-1050",
     S8 Safety "identities are issued once"
         "A producer id and epoch are never given to two instances, never go back, and never overflow."

@@ -335,8 +335,11 @@ fn was_replaced(world: &World, state: &State, producer: &Producer) -> bool {
     let other = state.producers.iter().any(|q| {
         let same_id = id.is_some() && world.workload(q.index).transactional_id == id;
         // An instance without an identity may have been given one that is still on its way.
-        let newer = q.first_identity.is_none() || q.first_identity > mine;
-        q.index != producer.index && q.is_started() && same_id && (newer || q.ghost_resent_init)
+        let newer = || match (id, q.first_identity, mine) {
+            (Some(id), Some(theirs), Some(mine)) => world.issued_after(state, id, theirs, mine),
+            (_, _, _) => true,
+        };
+        q.index != producer.index && q.is_started() && same_id && (newer() || q.ghost_resent_init)
     });
     other || producer.ghost_resent_init
 }

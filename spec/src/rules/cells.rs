@@ -1,92 +1,28 @@
-//! Cells of EndTxn's table that answer otherwise, as many as are changed.
-//!
-//! The rule has room for one. Several are a list that is kept here as long as the process lives, and the rule holds the
-//! list's name: a cell that no request meets, for under `transaction.version` 1 nothing is a retry.
+//! Overrides of single cells of EndTxn's decision table.
 
 use super::EndTxnRules;
-use crate::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
-use crate::error_code::ErrorCode;
-use crate::types::{TransactionResult, TransactionVersion};
-use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
-
-/// A cell, and what it says instead.
-pub(crate) type Changed = (EndTxnCell, EndTxnRow);
-
-/// What cells say instead.
-pub(super) type Cells = BTreeMap<EndTxnCell, EndTxnRow>;
-
-/// The lists, by their names. The same cells have one name, so that rules that are alike are equal.
-static LISTS: RwLock<BTreeMap<Changed, Cells>> = RwLock::new(BTreeMap::new());
+use super::compat::{self, Changed};
+use crate::coordinator::{EndTxnCell, EndTxnRow};
 
 impl EndTxnRules {
-    /// Another cell that answers otherwise, beside those that do already.
+    /// Adds an override.
     pub(crate) fn change_cell(&mut self, (cell, row): Changed) {
-        let mut cells = of(self.cell);
+        let mut cells = compat::of(self.cell);
         cells.insert(cell, row);
-        self.cell = rule(cells);
+        self.cell = compat::rule(cells);
     }
 
-    /// What this cell says instead; `None` where it says what Kafka's does.
+    /// The override of a cell; `None` where Kafka's row applies.
     pub(crate) fn changed_row(&self, cell: EndTxnCell) -> Option<EndTxnRow> {
-        match self.cell? {
-            (changed, row) if changed == cell => Some(row),
-            name => lists().get(&name)?.get(&cell).copied(),
-        }
+        compat::row(self.cell, cell)
     }
-}
-
-/// The cells that the rule changes.
-pub(super) fn of(rule: Option<Changed>) -> Cells {
-    let Some(changed) = rule else {
-        return Cells::new();
-    };
-    let one = || Cells::from([changed]);
-    lists().get(&changed).cloned().unwrap_or_else(one)
-}
-
-/// The rule that changes these cells.
-pub(super) fn rule(cells: Cells) -> Option<Changed> {
-    let (cell, row) = cells.first_key_value()?;
-    if cells.len() == 1 && !is_name(*cell) {
-        return Some((*cell, *row));
-    }
-    let mut lists = LISTS.write().unwrap_or_else(PoisonError::into_inner);
-    if let Some((name, _)) = lists.iter().find(|(_, known)| **known == cells) {
-        return Some(*name);
-    }
-    let name = names().find(|name| !lists.contains_key(name));
-    let name = name.expect("nobody tries hundreds of tables in one process");
-    lists.insert(name, cells);
-    Some(name)
-}
-
-fn lists() -> RwLockReadGuard<'static, BTreeMap<Changed, Cells>> {
-    LISTS.read().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn is_name(cell: EndTxnCell) -> bool {
-    (cell.version, cell.freshness) == (TransactionVersion::Tv1, Freshness::Retry)
-}
-
-fn names() -> impl Iterator<Item = Changed> {
-    let results = [TransactionResult::Abort, TransactionResult::Commit];
-    let errors = ErrorCode::ALL.iter().copied();
-    itertools::iproduct!(TransactionState::ALL, results, errors).map(|(state, result, error)| {
-        let cell = EndTxnCell {
-            version: TransactionVersion::Tv1,
-            state,
-            result,
-            freshness: Freshness::Retry,
-        };
-        (cell, EndTxnRow::Refuse(error))
-    })
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::coordinator::EndTxnCell;
+    use crate::coordinator::{EndTxnCell, EndTxnRow};
     use crate::rules::{Rules, Setting};
+    use crate::scenario::{RuleSet, named};
     use crate::types::TransactionVersion::Tv2;
 
     fn settings(texts: &[&str]) -> Vec<Setting> {
@@ -121,6 +57,24 @@ mod tests {
             changed(&[ONE])
         );
         assert!(Setting::agree(&settings(&all)).is_ok());
+    }
+
+    #[test]
+    fn a_scenario_file_can_override_every_cell() {
+        let lines = EndTxnCell::all().map(|cell| {
+            let mut rules = Rules::kafka(Tv2);
+            rules.end_txn.change_cell((cell, EndTxnRow::AlreadyDone));
+            format!(
+                "rule: {}\n",
+                Setting::between(&Rules::kafka(Tv2), &rules)[0]
+            )
+        });
+        let entry =
+            named(&format!("like: smoke\n{}", lines.collect::<String>())).expect("a scenario");
+        let rules = entry.rules(RuleSet::Tv2).end_txn;
+        assert!(
+            EndTxnCell::all().all(|cell| rules.changed_row(cell) == Some(EndTxnRow::AlreadyDone))
+        );
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Rules of releases after Kafka 4.4.0.
 
-use super::cells::{self, Changed};
+use super::compat::{self, Changed};
 use super::value::{Value, others, set};
 use super::{Rule, Rules};
 use crate::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
@@ -31,9 +31,9 @@ pub(super) const LATER: &[Rule] = &[Rule {
         if known && on {
             rules.end_txn.change_cell((cell, row));
         } else if known && is_fenced(rules) {
-            let mut others = cells::of(rules.end_txn.cell);
+            let mut others = compat::of(rules.end_txn.cell);
             others.remove(&cell);
-            rules.end_txn.cell = cells::rule(others);
+            rules.end_txn.cell = compat::rule(others);
         }
         known
     },

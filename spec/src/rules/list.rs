@@ -1,6 +1,7 @@
 //! The rules as a list, and changes of them by hand: `end_txn.bump_epoch_at_prepare=off`.
 
 use super::Rules;
+use super::compat::{self, Cells};
 use crate::types::TransactionVersion;
 use crate::words::nearest;
 use std::fmt;
@@ -85,7 +86,7 @@ impl Setting {
         let mut scratch = Rules::kafka(TransactionVersion::Tv2);
         if !(rule.set)(&mut scratch, value) {
             return Err(NoSetting {
-                what: format!("`{value}` is no value of {}", rule.key),
+                what: format!("`{value}` is not a value of {}", rule.key),
                 expected: rule.choices().join(" or "),
             });
         }
@@ -126,25 +127,56 @@ impl Setting {
     /// # Errors
     /// [`NoSetting`] names the first that takes back an earlier one.
     pub fn agree(settings: &[Self]) -> Result<(), NoSetting> {
-        for (at, later) in settings.iter().enumerate() {
-            let undone =
-                |earlier: &&Self| applied(&[*earlier, later]) != applied(&[later, *earlier]);
-            if let Some(earlier) = settings[..at].iter().find(undone) {
-                return Err(NoSetting {
-                    what: format!("`{later}` takes back `{earlier}`"),
-                    expected: "one of them".to_owned(),
-                });
-            }
+        let mut settings_in_order = settings.iter().enumerate();
+        settings_in_order.try_for_each(|(at, later)| later.agrees_with(&settings[..at]))
+    }
+
+    /// Rejects a setting that contradicts an earlier one.
+    pub(crate) fn agrees_with(&self, earlier: &[Self]) -> Result<(), NoSetting> {
+        let conflicts = |other: &&Self| applied(&[other, self]) != applied(&[self, other]);
+        match earlier.iter().find(conflicts) {
+            Some(other) => Err(NoSetting {
+                what: format!("`{self}` contradicts `{other}`"),
+                expected: "one of them".to_owned(),
+            }),
+            None => Ok(()),
         }
-        Ok(())
     }
 }
 
-/// Kafka's rules with these changes.
-fn applied(settings: &[&Setting]) -> Rules {
-    let mut rules = Rules::kafka(TransactionVersion::Tv2);
-    settings.iter().for_each(|it| it.apply(&mut rules));
-    rules
+/// Kafka's rules with these settings applied.
+fn applied(settings: &[&Setting]) -> (Rules, Cells) {
+    edited(
+        Rules::kafka(TransactionVersion::Tv2),
+        settings.iter().copied(),
+    )
+}
+
+/// Applies settings, keeping the EndTxn overrides in a table of their own.
+fn edited<'a>(mut rules: Rules, settings: impl Iterator<Item = &'a Setting>) -> (Rules, Cells) {
+    let mut cells = compat::of(rules.end_txn.cell.take());
+    for setting in settings {
+        setting.apply(&mut rules);
+        match rules.end_txn.cell.take() {
+            added @ Some(_) => cells.extend(compat::of(added)),
+            // A setting that adds no override may remove some.
+            None => cells.retain(|cell, row| {
+                rules.end_txn.cell = Some((*cell, *row));
+                setting.apply(&mut rules);
+                rules.end_txn.cell.take().is_some()
+            }),
+        }
+    }
+    (rules, cells)
+}
+
+impl Rules {
+    /// These rules with the settings applied in order.
+    pub(crate) fn with(self, settings: &[Setting]) -> Self {
+        let (mut rules, cells) = edited(self, settings.iter());
+        rules.end_txn.cell = compat::rule(cells);
+        rules
+    }
 }
 
 impl PartialEq for Setting {

@@ -1,6 +1,6 @@
 //! What a rule may be, as text.
 
-use super::cells::{self, Changed};
+use super::compat::{self, Changed};
 use super::{EpochRule, OpenRule};
 use crate::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState};
 use crate::error_code::ErrorCode;
@@ -189,7 +189,7 @@ impl Value for Option<Changed> {
     }
 
     fn text(&self) -> String {
-        let cells: Vec<_> = cells::of(*self).into_iter().map(cell_text).collect();
+        let cells: Vec<_> = compat::of(*self).into_iter().map(cell_text).collect();
         match cells.is_empty() {
             true => "none".to_owned(),
             false => cells.join(","),
@@ -201,14 +201,14 @@ impl Value for Option<Changed> {
             return Some(None);
         }
         let cells: Option<_> = text.split(',').map(read_cell).collect();
-        Some(cells::rule(cells?))
+        Some(compat::rule(cells?))
     }
 
     /// Each cell is a rule of its own, so that one does not take back another.
     fn set_to(&self, value: Self) -> Self {
-        let mut cells = cells::of(value.and(*self));
-        cells.extend(cells::of(value));
-        cells::rule(cells)
+        let mut cells = compat::of(value.and(*self));
+        cells.extend(compat::of(value));
+        compat::rule(cells)
     }
 
     /// Every cell with every other answer that the tables have.

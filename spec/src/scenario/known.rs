@@ -43,12 +43,12 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     reported(
         "operator",
-        "an operator's abort marker passes a coordinator that commits",
+        "an operator aborts on one partition a transaction that the coordinator commits",
         "KIP-664",
     ),
     found(
         "two-phase",
-        "after a take-over the next batch is refused for the marker's epoch",
+        "the marker of a taken-over transaction clears the next batch's verification guard",
     ),
     KnownBreak {
         rules: Some(RuleSet::Tv2),
@@ -61,17 +61,17 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
         rules: Some(RuleSet::Tv1),
         ..reported(
             "bump-retry",
-            "a retry for a new epoch is fenced after a fail-over",
+            "a retried epoch bump is fenced after a fail-over",
             "KAFKA-20357",
         )
     },
     found(
         "stale-coordinator",
-        "a deposed coordinator answers from its old cache",
+        "a deposed coordinator responds from its stale cache",
     ),
     reported(
         "upgrade-retry",
-        "a retry for a new epoch is fenced after a fail-over",
+        "a retried epoch bump is fenced after a fail-over",
         "KAFKA-20357",
     ),
     reported(
@@ -101,7 +101,7 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     reported(
         "hanging",
-        "without verification a late batch opens a transaction that nobody ends",
+        "without verification a late batch opens a hanging transaction",
         "KAFKA-12671",
     ),
     found(
@@ -110,11 +110,11 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     found(
         "late-bump",
-        "an older instance's late request for a new epoch fences the newest",
+        "an older instance's delayed epoch bump fences the newest",
     ),
     found(
         "election-two-transactions",
-        "an older instance's late request for a new epoch fences the newest",
+        "an older instance's delayed epoch bump fences the newest",
     ),
     found(
         "pipeline",
@@ -122,27 +122,27 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     found(
         "any-client",
-        "somebody who may use the id ends or joins its transactions",
+        "another client with the same transactional id ends or joins its transactions",
     ),
     found(
         "any-client-last-epoch",
-        "somebody who may use the id ends or joins its transactions",
+        "another client with the same transactional id ends or joins its transactions",
     ),
     found(
         "any-client-kept",
-        "somebody who may use the id ends or joins its transactions",
+        "another client with the same transactional id ends or joins its transactions",
     ),
     found(
         "any-client-election",
-        "somebody who may use the id ends or joins its transactions",
+        "another client with the same transactional id ends or joins its transactions",
     ),
     found(
         "crowd",
-        "somebody who may use the id ends or joins its transactions",
+        "another client with the same transactional id ends or joins its transactions",
     ),
     found(
         "crowd-wide",
-        "somebody who may use the id ends or joins its transactions",
+        "another client with the same transactional id ends or joins its transactions",
     ),
 ];
 

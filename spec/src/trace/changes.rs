@@ -67,7 +67,7 @@ impl fmt::Display for Change {
             (Some(_), None) if self.is_message() => write!(f, "no longer in flight: {field}"),
             (Some(before), Some(after)) => write!(f, "{actor} {field}: {before} -> {after}"),
             (None, Some(after)) => write!(f, "{actor} {field}: {after}"),
-            (Some(before), None) => write!(f, "{actor} {field}: no longer {before}"),
+            (Some(before), None) => write!(f, "{actor} {field}: removed (was {before})"),
             (None, None) => Ok(()),
         }
     }

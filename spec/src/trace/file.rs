@@ -121,7 +121,7 @@ impl TraceFile {
 const KEYS: [&str; 5] = ["story", "scenario", "rules", "mutant", "expect"];
 
 /// The text of a trace, without comments: its header, in any order and letter case, and its actions.
-pub(crate) struct Parts<'a> {
+pub struct Parts<'a> {
     header: Vec<(usize, &'static str, &'a str)>,
     /// The actions, with the number of their line (from 1).
     pub actions: Vec<(usize, &'a str)>,
@@ -129,6 +129,7 @@ pub(crate) struct Parts<'a> {
 }
 
 impl<'a> Parts<'a> {
+    /// Splits a trace of any model into header and actions; fails on an unknown header.
     pub fn of(text: &'a str) -> Result<Self, Unreadable> {
         let (mut header, mut actions, mut last) = (Vec::new(), Vec::new(), 0);
         for (number, text) in lines(text) {

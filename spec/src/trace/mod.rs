@@ -16,8 +16,8 @@ pub mod vocabulary;
 
 pub use changes::{Change, changes};
 pub use facts::{Fact, facts};
-pub use file::{Expect, TraceFile};
-pub(crate) use file::{Parts, header_line, lines};
+pub use file::{Expect, Parts, TraceFile};
+pub(crate) use file::{header_line, lines};
 pub use lasso::NoLasso;
 pub use line::{Line, request_word};
 pub use read::actors;

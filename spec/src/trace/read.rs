@@ -110,7 +110,7 @@ fn field(word: &str, verb: &Verb) -> Result<(String, String), (String, String)> 
     match key.kind.meant(value) {
         Some(value) => Ok((key.name.to_owned(), value)),
         None => Err((
-            format!("`{value}` is no value for `{name}`"),
+            format!("`{value}` is not a value for `{name}`"),
             key.kind.expected(),
         )),
     }

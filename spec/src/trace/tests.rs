@@ -199,7 +199,7 @@ fn an_unknown_word_is_unreadable_and_the_message_names_what_was_expected() {
         ("P start at=1", "`start` has no key `at`", "takes no values"),
         (
             "P end result=maybe",
-            "`maybe` is no value for `result`",
+            "`maybe` is not a value for `result`",
             "commit or abort",
         ),
         ("P end", "`end` needs `result`", "commit or abort"),

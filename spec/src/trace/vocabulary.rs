@@ -61,7 +61,7 @@ const fn verb(
 
 /// Every verb.
 pub const VERBS: &[Verb] = &[
-    verb(Producer, "start", "starts, and asks for an identity", &[]),
+    verb(Producer, "start", "starts and sends InitProducerId", &[]),
     verb(Producer, "end", "ends its transaction", &[RESULT]),
     verb(
         Producer,
@@ -90,32 +90,32 @@ pub const VERBS: &[Verb] = &[
     verb(
         Producer,
         "give_up",
-        "gives up a batch whose fate is open",
+        "expires a batch that may still be delivered",
         AT,
     ),
-    verb(Producer, "crash", "stops for good", &[]),
+    verb(Producer, "crash", "crashes", &[]),
     verb(
         Producer,
         "coordinator_answer",
-        "gets the coordinator's answer",
+        "receives the coordinator's response",
         COORDINATOR_ANSWER,
     ),
     verb(
         Producer,
         "produce_answer",
-        "gets the answer to a batch",
+        "receives the Produce response",
         &[NUMBER, ATTEMPT, PARTITION, IDENTITY, SEQUENCE, ERROR],
     ),
     verb(
         Producer,
         "txn_offset_commit_answer",
-        "gets the answer to TxnOffsetCommit",
+        "receives the TxnOffsetCommit response",
         &[NUMBER, ATTEMPT, ERROR],
     ),
     verb(
         Producer,
         "offset_fetch_answer",
-        "gets the answer to OffsetFetch",
+        "receives the OffsetFetch response",
         &[
             NUMBER,
             ATTEMPT,
@@ -127,25 +127,25 @@ pub const VERBS: &[Verb] = &[
     verb(
         Coordinator,
         "init_producer_id",
-        "takes InitProducerId",
+        "handles InitProducerId",
         INIT,
     ),
     verb(
         Coordinator,
         "add_partitions_to_txn",
-        "takes AddPartitionsToTxn",
+        "handles AddPartitionsToTxn",
         ADD,
     ),
     verb(
         Coordinator,
         "add_offsets_to_txn",
-        "takes AddOffsetsToTxn",
+        "handles AddOffsetsToTxn",
         ADD,
     ),
     verb(
         Coordinator,
         "end_txn",
-        "takes EndTxn",
+        "handles EndTxn",
         &[
             FROM, NUMBER, ATTEMPT, IDENTITY, RESULT, VERSION, TXN, STRANGER, NAMES,
         ],
@@ -153,19 +153,19 @@ pub const VERBS: &[Verb] = &[
     verb(
         Coordinator,
         "verify_partition",
-        "is asked by a partition leader whether the partition is in the transaction",
+        "handles a partition leader's verify-only AddPartitionsToTxn",
         VERIFY,
     ),
     verb(
         Coordinator,
         "add_partition_by_broker",
-        "is asked by a partition leader to add the partition to the transaction",
+        "handles a partition leader's AddPartitionsToTxn",
         VERIFY,
     ),
     verb(
         Coordinator,
         "write_txn_markers_answer",
-        "gets the acknowledgement of a marker",
+        "receives the WriteTxnMarkers response",
         MARKER_ANSWER,
     ),
     verb(
@@ -177,7 +177,7 @@ pub const VERBS: &[Verb] = &[
     verb(
         Coordinator,
         "append_txn_record_answer",
-        "learns how its append to the transaction-state log ended",
+        "receives the result of its transaction log append",
         &[EPOCH, ID, ERROR],
     ),
     verb(
@@ -192,12 +192,7 @@ pub const VERBS: &[Verb] = &[
         "sends a marker again, while the first copy may still arrive",
         &[ID, PARTITION],
     ),
-    verb(
-        Coordinator,
-        "timeout",
-        "finds a transaction timed out",
-        &[ID],
-    ),
+    verb(Coordinator, "timeout", "times out a transaction", &[ID]),
     verb(
         Coordinator,
         "expire_id",
@@ -213,11 +208,11 @@ pub const VERBS: &[Verb] = &[
     verb(
         Coordinator,
         "load",
-        "has read the transaction-state log",
+        "finishes loading the transaction log",
         &[],
     ),
     verb(Coordinator, "resign", "learns that it no longer leads", &[]),
-    verb(Coordinator, "crash", "stops and starts again", &[]),
+    verb(Coordinator, "crash", "crashes and restarts", &[]),
     verb(
         Coordinator,
         "step_clock_back",
@@ -239,29 +234,29 @@ pub const VERBS: &[Verb] = &[
     verb(
         Log,
         "commit_record",
-        "has its oldest appended record replicated",
+        "replicates its oldest pending record",
         &[],
     ),
-    verb(Partition, "produce", "takes a batch", PRODUCE),
-    verb(Partition, "write_txn_markers", "takes a marker", MARKER),
+    verb(Partition, "produce", "handles Produce", PRODUCE),
+    verb(
+        Partition,
+        "write_txn_markers",
+        "handles WriteTxnMarkers",
+        MARKER,
+    ),
     verb(
         Partition,
         "verify_answer",
-        "gets the coordinator's verdict on a waiting batch",
+        "receives the verification result for a pending batch",
         VERDICT,
     ),
     verb(
         Partition,
         "fail_verification",
-        "waits in vain for the coordinator's verdict on a waiting batch",
+        "times out verifying a pending batch",
         VERDICT,
     ),
-    verb(
-        Partition,
-        "replicate",
-        "has its next record replicated",
-        &[],
-    ),
+    verb(Partition, "replicate", "replicates its next record", &[]),
     verb(Partition, "apply_record", "applies its next record", &[]),
     verb(
         Partition,
@@ -280,40 +275,35 @@ pub const VERBS: &[Verb] = &[
     verb(
         Partition,
         "evict",
-        "forgets an idle producer",
+        "expires an idle producer's state",
         &[must("producer_id", Number)],
     ),
-    verb(Partition, "compact", "is cleaned", &[]),
+    verb(Partition, "compact", "is compacted", &[]),
     verb(
         Partition,
         "follower_fetch",
-        "is fetched from by a replica that was away",
+        "is fetched from by a lagging replica",
         &[],
     ),
-    verb(
-        Partition,
-        "promote",
-        "is led by a replica that was away",
-        &[],
-    ),
+    verb(Partition, "promote", "is led by a lagging replica", &[]),
     verb(Partition, "delete_topic", "is deleted with its topic", &[]),
     verb(
         Partition,
         "operator_marker",
-        "takes an operator's abort marker",
+        "handles an operator's abort marker",
         &[],
     ),
-    verb(Group, "txn_offset_commit", "takes TxnOffsetCommit", STAGE),
+    verb(Group, "txn_offset_commit", "handles TxnOffsetCommit", STAGE),
     verb(
         Group,
         "offset_fetch",
-        "takes OffsetFetch",
+        "handles OffsetFetch",
         &[FROM, NUMBER, ATTEMPT],
     ),
     verb(
         Group,
         "materialise",
-        "applies a marker to the staged offsets",
+        "applies a marker to the pending offsets",
         &[],
     ),
     verb(Group, "prepare_rebalance", "begins a rebalance", &[]),
@@ -336,17 +326,12 @@ pub const VERBS: &[Verb] = &[
         &[must("member", ProducerName)],
     ),
     verb(Group, "expire_offsets", "expires the group's offsets", &[]),
-    verb(
-        Reader,
-        "take_bound",
-        "has the bound of its fetch taken",
-        &[],
-    ),
-    verb(Reader, "take_data", "has the data of its fetch taken", &[]),
+    verb(Reader, "take_bound", "Fetch reads its upper bound", &[]),
+    verb(Reader, "take_data", "Fetch reads the records", &[]),
     verb(
         Reader,
         "take_aborted",
-        "gets its fetch with the aborted list, and delivers",
+        "receives the Fetch response with the aborted transactions",
         &[],
     ),
     verb(
@@ -371,7 +356,7 @@ pub const VERBS: &[Verb] = &[
     verb(
         Network,
         "find_no_leader",
-        "finds no leader for a partition that is owed a marker",
+        "a marker's partition has no leader",
         MARKER,
     ),
     verb(

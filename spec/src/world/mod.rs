@@ -7,6 +7,7 @@ mod encoding;
 mod monitor;
 mod part;
 mod precedence;
+pub(crate) mod producer_ids;
 mod settle;
 mod state;
 mod stranger;
@@ -17,6 +18,7 @@ pub use part::Part;
 pub use state::{Manager, Seed, State};
 
 use crate::coverage::Cell;
+use crate::message::Message;
 use crate::properties;
 use crate::rules::Rules;
 use crate::scenario::Scenario;
@@ -105,6 +107,13 @@ impl World {
         let mut out = Out::default();
         self.apply(scratch, action, &mut out);
         out.cell
+    }
+
+    /// The messages that `action` sends in `state`, including those that the scenario delivers or drops within the step.
+    pub fn sent(&self, state: &State, action: &Action) -> Vec<Message> {
+        let mut out = Out::default();
+        self.apply(&mut state.clone(), action, &mut out);
+        out.messages.to_vec()
     }
 
     /// Every action that is enabled in `state`, in order, with the state it leads to.

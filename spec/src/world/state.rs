@@ -131,15 +131,17 @@ impl State {
     }
 
     fn seed(&mut self, scenario: &Scenario, rules: &Rules) {
+        for (coordinator, block) in self.coordinators.iter_mut().zip(scenario.seed.blocks()) {
+            coordinator.next_producer_id = block;
+        }
         match scenario.seed {
             Seed::Fresh => {}
-            Seed::Logged { identity, next } => {
+            Seed::Logged { identity, .. } => {
                 let created = TransactionMetadata::created(identity.producer_id, false);
                 self.set_logged(TransactionMetadata {
                     producer_epoch: identity.producer_epoch,
                     ..created
                 });
-                self.coordinators[0].next_producer_id = next;
             }
             Seed::SequenceAt(sequence) => {
                 let identity = Identity::new(ProducerId(1), ProducerEpoch::FIRST);
@@ -154,9 +156,7 @@ impl State {
                 self.producers[0].identity = Some(identity);
             }
             Seed::TakenOver {
-                ongoing,
-                client,
-                next,
+                ongoing, client, ..
             } => {
                 let ghost = Ghost::of(ProducerIndex(0), 0, scenario.ghost_key);
                 let created = TransactionMetadata::created(ongoing.producer_id, true);
@@ -176,7 +176,6 @@ impl State {
                     true,
                     (Payload(1), ghost),
                 );
-                self.coordinators[0].next_producer_id = next;
                 self.producers[0].crash_before_start();
                 self.manager.prepared = Some(ongoing);
             }

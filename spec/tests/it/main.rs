@@ -9,6 +9,7 @@ mod journal;
 mod kip_939;
 mod large;
 mod liveness;
+mod numbering;
 mod repaired;
 mod search;
 mod spilled;

@@ -90,15 +90,12 @@ impl Entry {
             RuleSet::Tv1 | RuleSet::Upgrade => TransactionVersion::Tv1,
             RuleSet::Tv2 => TransactionVersion::Tv2,
         };
-        let mut value = Rules {
+        let value = Rules {
             upgrade: rules == RuleSet::Upgrade,
             verification: self.scenario(rules).verification,
             ..Rules::kafka(version)
         };
-        for setting in self.settings() {
-            setting.apply(&mut value);
-        }
-        value
+        value.with(self.settings())
     }
 
     /// The rules that were changed by hand.

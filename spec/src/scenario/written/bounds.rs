@@ -4,6 +4,7 @@ use crate::client::Item;
 use crate::fault::Fault;
 use crate::scenario::Scenario;
 use crate::world::Seed;
+use crate::world::producer_ids::RESERVED;
 
 /// The keys that say it, what is too much, and what is expected.
 type Beyond = (&'static [&'static str], String, String);
@@ -129,6 +130,12 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         &["start"],
         "a start that no producer goes on from",
         "an id for id 0, and P without one for a sequence",
+    )?;
+    check(
+        !seed.reissues_an_id(),
+        &["start"],
+        "the coordinator would issue a producer id that is already in use",
+        &format!("a next producer id that starts a range of {RESERVED} unused ids"),
     )?;
     for (fault, count) in budgets.iter() {
         let what = format!("too much of {}", fault.name());

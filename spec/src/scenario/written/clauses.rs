@@ -1,12 +1,14 @@
 //! What the lines of a scenario say: a producer's script, a start, which requests are sent again.
 
-use super::read::Wrong;
 use crate::client::{Item, Workload};
 use crate::message::RequestKind;
 use crate::trace::request_word;
 use crate::types::*;
 use crate::words::nearest;
 use crate::world::Seed;
+
+/// What is invalid, and what was expected.
+pub(super) type Wrong = (String, String);
 
 /// What a line of a producer may say.
 const CLAUSES: [&str; 11] = [
@@ -36,7 +38,7 @@ const REQUESTS: [RequestKind; 6] = [
 pub(super) fn number(text: &str) -> Result<u8, Wrong> {
     let wrong = |_| {
         (
-            format!("`{text}` is no number from 0 to 255"),
+            format!("`{text}` is not a number from 0 to 255"),
             "a number as in 2".to_owned(),
         )
     };
@@ -49,7 +51,7 @@ pub(super) fn partition(text: &str) -> Result<PartitionIndex, Wrong> {
     let index = digits.and_then(|digits| digits.parse().ok());
     let wrong = || {
         (
-            format!("`{text}` is no partition"),
+            format!("`{text}` is not a partition"),
             "a partition as in p0".to_owned(),
         )
     };
@@ -64,7 +66,7 @@ pub(super) fn producer(text: &str) -> Result<ProducerIndex, Wrong> {
         .find(|it| it.to_string().eq_ignore_ascii_case(text.trim()));
     found.ok_or_else(|| {
         (
-            format!("`{text}` is no producer"),
+            format!("`{text}` is not a producer"),
             "P, Q, R or S".to_owned(),
         )
     })
@@ -73,8 +75,8 @@ pub(super) fn producer(text: &str) -> Result<ProducerIndex, Wrong> {
 fn identity(text: &str) -> Result<Identity, Wrong> {
     let wrong = || {
         (
-            format!("`{text}` is no identity"),
-            "PRODUCER_ID/EPOCH, as in 42/32764".to_owned(),
+            format!("`{text}` is not a producer id and epoch of the model"),
+            "PRODUCER_ID/EPOCH, as in 42/32764, with an id of at most 255 and an epoch of at most 32767".to_owned(),
         )
     };
     let (id, epoch) = text.split_once('/').ok_or_else(wrong)?;
@@ -159,7 +161,7 @@ pub(super) fn start(value: &str) -> Result<Seed, Wrong> {
         }),
         ["sequence", n] => match n.parse() {
             Ok(n @ 0..) => Ok(Seed::SequenceAt(Sequence(n))),
-            Ok(_) | Err(_) => Err((format!("`{n}` is no sequence"), "0 to 2147483647".to_owned())),
+            Ok(_) | Err(_) => Err((format!("`{n}` is not a sequence"), "0 to 2147483647".to_owned())),
         },
         ["id", "0", "ongoing", "at", ongoing, "client", client, "next", "producer", "id", n] => {
             Ok(Seed::TakenOver {
@@ -169,7 +171,7 @@ pub(super) fn start(value: &str) -> Result<Seed, Wrong> {
             })
         }
         _ => Err((
-            format!("`{value}` is no start"),
+            format!("`{value}` is not an initial state"),
             "fresh; id 0 at 42/32764, next producer id 73; sequence 2147483646; or id 0 ongoing at 42/32766, \
              client 73/0, next producer id 74"
                 .to_owned(),

@@ -65,7 +65,10 @@ pub fn named(text: &str) -> Result<&'static Entry, Unreadable> {
         true => text.to_owned(),
         false => text.replace(BREAK, "\n"),
     };
-    let said: Vec<_> = lines(&text).map(|(_, line)| line).collect();
+    // A description may contain the separator of the one-line form.
+    let said: Vec<_> = lines(&text)
+        .map(|(_, line)| line.replace(BREAK, ","))
+        .collect();
     let word = said
         .join(";")
         .split_whitespace()

@@ -1,7 +1,7 @@
 //! Reading a scenario: the lines, each a key and what it says.
 
 use super::bounds::within;
-use super::clauses::{self, number, partition, producer};
+use super::clauses::{self, Wrong, number, partition, producer};
 use crate::client::{Item, Workload};
 use crate::fault::{Budgets, Fault};
 use crate::properties::{Id, PROPERTIES};
@@ -40,6 +40,11 @@ pub const KEYS: &[(&str, &str)] = &[
     ("rule", "log.timer_bumps_epoch=off"),
 ];
 
+/// Enough to set every rule and every cell of EndTxn's table, one per line.
+const MAX_LINES: usize = 300;
+/// Enough for every cell on one line.
+const MAX_LINE_BYTES: usize = 8_192;
+
 /// A scenario as far as it was read.
 #[derive(Clone, Debug)]
 pub(super) struct Draft {
@@ -49,9 +54,6 @@ pub(super) struct Draft {
     pub scenario: Scenario,
     pub settings: Vec<Setting>,
 }
-
-/// A value that says nothing, and what would.
-pub(super) type Wrong = (String, String);
 
 /// One line.
 #[derive(Clone, Copy, Debug)]
@@ -102,12 +104,14 @@ impl Draft {
     pub fn read_file(text: &str) -> Result<Self, Unreadable> {
         let mut settings = Vec::new();
         for it in said(text)?.iter().filter(|it| it.key == "rule") {
-            settings.extend(Setting::read(it.value));
-            Setting::agree(&settings).map_err(|NoSetting { what, expected }| Unreadable {
+            let invalid = |NoSetting { what, expected }| Unreadable {
                 line: it.line,
                 what,
                 expected,
-            })?;
+            };
+            let setting = Setting::read(it.value).map_err(invalid)?;
+            setting.agrees_with(&settings).map_err(invalid)?;
+            settings.push(setting);
         }
         Self::read(text)
     }
@@ -152,7 +156,7 @@ impl Draft {
             }
             None => Self {
                 name: "written".to_owned(),
-                says: "A scenario that somebody wrote down.".to_owned(),
+                says: "A user-defined scenario.".to_owned(),
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
                 settings: Vec::new(),
@@ -321,6 +325,15 @@ fn said(text: &str) -> Result<Vec<Said<'_>>, Unreadable> {
     };
     let mut said = Vec::new();
     for (line, text) in lines(text) {
+        if said.len() == MAX_LINES || text.len() > MAX_LINE_BYTES {
+            return Err(Unreadable {
+                line,
+                what: "the scenario is too large".to_owned(),
+                expected: format!(
+                    "at most {MAX_LINES} lines of {MAX_LINE_BYTES} bytes, not counting comments"
+                ),
+            });
+        }
         let (line, key, length) = read((line, text))?;
         said.push(Said {
             line,
@@ -341,7 +354,10 @@ fn one_of<T: Copy>(value: &str, known: &[(&'static str, T)]) -> Result<T, Wrong>
         .find(|(word, _)| word.eq_ignore_ascii_case(&value));
     found.map(|(_, it)| *it).ok_or_else(|| {
         let known: Vec<_> = known.iter().map(|(word, _)| *word).collect();
-        (format!("`{value}` says nothing here"), known.join(" or "))
+        (
+            format!("`{value}` is not a valid value"),
+            known.join(" or "),
+        )
     })
 }
 
@@ -350,7 +366,7 @@ fn name(value: &str) -> Result<String, Wrong> {
     match value.chars().all(plain) && !value.is_empty() {
         true => Ok(value.to_owned()),
         false => Err((
-            format!("`{value}` is no name"),
+            format!("`{value}` is not a valid name"),
             "letters, digits and -, as in two-instances".to_owned(),
         )),
     }

@@ -180,14 +180,13 @@ impl World {
         let step = state.producers[usize::from(producer.0)].handle(&client, message, out);
         let after = state.producers[usize::from(producer.0)].first_identity;
         if before.is_none()
-            && after.is_some()
+            && let Some(issued) = after
             && let Some(id) = self.workload(producer).transactional_id
         {
-            let newest = &mut state.ghost_newest[usize::from(id.0)];
-            let newer =
-                newest.is_none_or(|q| state.producers[usize::from(q.0)].first_identity < after);
-            if newer {
-                *newest = Some(producer);
+            let newest = state.ghost_newest[usize::from(id.0)];
+            let newest = newest.and_then(|q| state.producers[usize::from(q.0)].first_identity);
+            if newest.is_none_or(|newest| self.issued_after(state, id, issued, newest)) {
+                state.ghost_newest[usize::from(id.0)] = Some(producer);
             }
         }
         step

@@ -1,0 +1,56 @@
+//! Conditions on the journal model.
+
+use super::condition::{Fact, Txn};
+use super::observable::Observable;
+use crate::coverage::Cell;
+use crate::fault::Fault;
+use crate::journal::{Action, Node, State};
+use crate::world::World;
+
+impl Observable for Node {
+    fn observes(&self, fact: Fact) -> bool {
+        match fact {
+            Fact::Happened("power-cut" | "kill") => true,
+            // A node runs several protocol steps as one. Only faults are always steps of their own.
+            Fact::Happened(word) => Fault::ALL.iter().any(|fault| fault.name() == word),
+            Fact::Answered(..) => false,
+            _ => self.world.observes(fact),
+        }
+    }
+
+    fn transactions(&self) -> Vec<Txn> {
+        self.world.transactions()
+    }
+
+    fn holds_in(&self, fact: Fact, state: &State) -> bool {
+        match fact {
+            Fact::Broken(id) => {
+                self.violated(state) & id.bit() != 0
+                    || self.violated_terminally(state) & id.bit() != 0
+                        && self.enabled(state).is_empty()
+            }
+            _ => self.world.holds_in(fact, &state.world),
+        }
+    }
+
+    fn happens_in(fact: Fact, action: &Action, cell: Option<Cell>) -> bool {
+        match action {
+            Action::Step(step) => World::happens_in(fact, step, cell),
+            Action::CutPower => fact == Fact::Happened("power-cut"),
+            Action::Kill(_) => fact == Fact::Happened("kill"),
+            Action::Fetch(_) | Action::ReserveProducerIds | Action::Write(_) | Action::Flush(_) => {
+                false
+            }
+        }
+    }
+
+    fn step_into(
+        &self,
+        from: &State,
+        action: &Action,
+        to: &mut State,
+        _: &mut Option<Cell>,
+    ) -> bool {
+        self.take_into(from, action, to)
+    }
+}

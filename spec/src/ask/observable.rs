@@ -1,0 +1,116 @@
+//! Evaluates a condition on any model that can evaluate its atomic facts.
+
+use super::condition::{Condition, Fact, Txn};
+use crate::coverage::Cell;
+use stateright::Model;
+
+/// A model on which conditions can be evaluated.
+pub trait Observable: Model<State: Clone> + Clone {
+    /// Whether the model has everything that `fact` refers to. Only such facts are evaluated.
+    fn observes(&self, fact: Fact) -> bool;
+
+    /// The transactions that `it` ranges over.
+    fn transactions(&self) -> Vec<Txn>;
+
+    /// Evaluates a fact about a state.
+    fn holds_in(&self, fact: Fact, state: &Self::State) -> bool;
+
+    /// Evaluates a fact about a step, which took the decision-table cell `cell`.
+    fn happens_in(fact: Fact, action: &Self::Action, cell: Option<Cell>) -> bool;
+
+    /// Overwrites `to` with the successor and sets `cell` if the step took one. False if the action is not enabled.
+    fn step_into(
+        &self,
+        from: &Self::State,
+        action: &Self::Action,
+        to: &mut Self::State,
+        cell: &mut Option<Cell>,
+    ) -> bool;
+}
+
+/// A condition made ready for a world: what needs a memory has a place in one.
+#[derive(Clone, Debug)]
+pub(super) enum Node {
+    All(Vec<Self>),
+    Any(Vec<Self>),
+    Not(Box<Self>),
+    /// What this watch waits for was seen.
+    Seen(u32),
+    Is(Fact),
+}
+
+/// What is noted while a run goes on.
+#[derive(Clone, Debug)]
+pub(super) enum Watch {
+    /// A state in which this holds.
+    State(Node),
+    /// A step of this kind.
+    Step(Fact),
+}
+
+impl Node {
+    /// Makes a condition ready. `end` becomes true where it speaks of the end.
+    pub fn of(condition: &Condition, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
+        match condition {
+            Condition::Is(fact @ (Fact::Answered(..) | Fact::Happened(_))) => {
+                Self::seen(Watch::Step(*fact), watches)
+            }
+            Condition::Is(fact) => Self::Is(*fact),
+            Condition::All(parts) => {
+                Self::All(parts.iter().map(|it| Self::of(it, watches, end)).collect())
+            }
+            Condition::Any(parts) => {
+                Self::Any(parts.iter().map(|it| Self::of(it, watches, end)).collect())
+            }
+            Condition::Not(part) => Self::Not(Box::new(Self::of(part, watches, end))),
+            Condition::Ever(part) => {
+                let part = Self::of(part, watches, end);
+                Self::seen(Watch::State(part), watches)
+            }
+            // It was never otherwise.
+            Condition::Always(part) => {
+                let part = Self::of(part, watches, end);
+                let otherwise = Watch::State(Self::Not(Box::new(part)));
+                Self::Not(Box::new(Self::seen(otherwise, watches)))
+            }
+            Condition::End(part) => {
+                *end = true;
+                Self::of(part, watches, end)
+            }
+        }
+    }
+
+    fn seen(watch: Watch, watches: &mut Vec<Watch>) -> Self {
+        watches.push(watch);
+        Self::Seen(watches.len() as u32 - 1)
+    }
+
+    /// Whether it holds.
+    pub fn holds<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
+        match self {
+            Self::All(parts) => parts.iter().all(|it| it.holds(world, state, seen)),
+            Self::Any(parts) => parts.iter().any(|it| it.holds(world, state, seen)),
+            Self::Not(part) => !part.holds(world, state, seen),
+            Self::Seen(bit) => seen >> bit & 1 == 1,
+            Self::Is(fact) => world.holds_in(*fact, state),
+        }
+    }
+}
+
+impl Watch {
+    /// Whether a state is what it waits for.
+    pub fn sees<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
+        match self {
+            Self::State(node) => node.holds(world, state, seen),
+            Self::Step(_) => false,
+        }
+    }
+
+    /// Whether a step is what it waits for; `cell` is what it decided.
+    pub fn notes<M: Observable>(&self, action: &M::Action, cell: Option<Cell>) -> bool {
+        match self {
+            Self::State(_) => false,
+            Self::Step(fact) => M::happens_in(*fact, action, cell),
+        }
+    }
+}

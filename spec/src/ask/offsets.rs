@@ -1,0 +1,54 @@
+//! Conditions on the offsets model. `group committed offset` is that of topic 0.
+
+use super::condition::{Fact, Number, Txn};
+use super::observable::Observable;
+use crate::coverage::Cell;
+use crate::offsets::{Action, Group, State, violated};
+use stateright::Model;
+
+impl Observable for Group {
+    fn observes(&self, fact: Fact) -> bool {
+        matches!(
+            fact,
+            Fact::Broken(_)
+                | Fact::Happened("plain-commit" | "refused-partition" | "topic-deletion")
+                | Fact::Compare(Number::CommittedOffset, _, Number::Literal(_))
+        )
+    }
+
+    fn transactions(&self) -> Vec<Txn> {
+        Vec::new()
+    }
+
+    fn holds_in(&self, fact: Fact, state: &State) -> bool {
+        match fact {
+            Fact::Broken(id) => violated(self, state) & id.bit() != 0,
+            Fact::Compare(Number::CommittedOffset, order, Number::Literal(n)) => {
+                let committed = state.offsets.committed[0].map_or(0, |it| it.offset);
+                order.holds(committed.into(), n)
+            }
+            _ => false,
+        }
+    }
+
+    fn happens_in(fact: Fact, action: &Action, _: Option<Cell>) -> bool {
+        match action {
+            Action::CommitPlainly(..) => fact == Fact::Happened("plain-commit"),
+            Action::StageWithout(_) => fact == Fact::Happened("refused-partition"),
+            Action::Delete(_) => fact == Fact::Happened("topic-deletion"),
+            Action::Read | Action::Stage | Action::End(_) | Action::Create(_) => false,
+        }
+    }
+
+    fn step_into(
+        &self,
+        from: &State,
+        action: &Action,
+        to: &mut State,
+        _: &mut Option<Cell>,
+    ) -> bool {
+        self.next_state(from, *action)
+            .map(|next| *to = next)
+            .is_some()
+    }
+}
