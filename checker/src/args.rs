@@ -4,6 +4,7 @@ mod bench;
 mod broker;
 mod check;
 mod conform;
+mod help;
 mod limits;
 mod simulate;
 mod txn;
@@ -27,77 +28,106 @@ use std::time::Duration;
 /// Where `fencepost explore` listens unless it is told otherwise.
 pub const DEFAULT_ADDRESS: &str = "127.0.0.1:3000";
 
-/// Kafka transactions with a proof beside them.
+/// A bounded model checker, conformance suite and broker for Kafka transactions.
 #[derive(Debug, Parser)]
 #[command(name = "fencepost", version, arg_required_else_help = true)]
+#[command(help_template = help::template::<Command>())]
 #[command(
     after_help = "Exit codes: 0 everything as expected, 1 a finding, 2 usage or unreadable input, \
-                  3 no broker answers, 4 internal error.\nResults go to stdout, progress to stderr."
+                  3 no broker responds, 4 internal error.\nResults go to stdout, progress to stderr."
 )]
 pub struct Arguments {
     /// What to do.
     #[command(subcommand)]
-    pub command: Command,
+    pub(crate) command: Command,
     /// Print the result as JSON.
     #[arg(long, global = true)]
-    pub json: bool,
-    /// Show progress on stderr even where it is no terminal.
+    pub(crate) json: bool,
+    /// Show progress on stderr even if it is not a terminal.
     #[arg(long, global = true)]
-    pub progress: bool,
+    pub(crate) progress: bool,
 }
 
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Search the scenarios exhaustively and judge every property.
+    /// Model-check scenarios against every property, within their bounds.
+    #[command(after_help = "Example:\n  fencepost check leaderless --rules tv2")]
     Check(Check),
-    /// List the scenarios, with their bounds, or print some as files.
+    /// List the scenarios and their bounds, or print one as a file.
+    #[command(after_help = "Example:\n  fencepost scenarios timer-once")]
     Scenarios(Scenarios),
-    /// List the rules of the protocol, each with its value, what else it may be, and its source.
+    /// List the protocol's rules, their possible values and their sources.
+    #[command(after_help = "Example:\n  fencepost rules verification")]
     Rules(RulesShown),
-    /// Search the likeliest way to a state that you describe: little goes wrong on it, and it is short.
+    /// Find a short trace with few faults that satisfies a condition.
+    #[command(after_help = "Example:\n  fencepost find \"EndTxn returns PRODUCER_FENCED\" zombie")]
     Find(Find),
-    /// List the properties, with their sources, witnesses and mutants.
+    /// List the invariants and liveness properties.
+    #[command(after_help = "Example:\n  fencepost properties S5")]
     Properties(Properties),
-    /// Judge the ledger of mutants.
+    /// Check that the properties detect each bug injected into the model.
+    #[command(after_help = "Example:\n  fencepost mutants M08")]
     Mutants(Mutants),
-    /// Show how it can have come to what a recording or Kafka's own tools show.
+    /// Find a model trace that explains a recording or Kafka tool output.
+    #[command(after_help = "Example:\n  fencepost explain hanging.txt --rules tv2")]
     Explain(Explain),
-    /// Print a decision table, as the model has it.
+    /// Print the model's decision table for a request.
+    #[command(after_help = "Example:\n  fencepost table EndTxn --rules tv2")]
     Table(Table),
-    /// Print what Apache Kafka 4.4.0 answered, request by request.
+    /// Print the responses observed from Apache Kafka 4.4.0.
+    #[command(after_help = "Example:\n  fencepost answers EndTxn v5")]
     Answers(Answers),
-    /// Say which cells of the decision tables the scenarios reach.
+    /// Report which decision-table cells the scenarios reach.
+    #[command(after_help = "Example:\n  fencepost coverage timer-once")]
     Coverage(Coverage),
-    /// Open scenarios, mutants and traces in stateright's Explorer.
+    /// Browse scenarios, counterexamples and traces in a web browser.
+    #[command(after_help = "Example:\n  fencepost explore leaderless --at S1")]
     Explore(Explore),
     /// Serve one model to `explore`.
     #[command(hide = true)]
     ServeModel(ServeModel),
-    /// Replay a trace.
+    /// Replay a trace on the model, the implementation or a broker.
+    #[command(after_help = "Example:\n  fencepost replay S1_leaderless_tv2.trace")]
     Replay(Replay),
-    /// Record what clients and a broker say to each other, as a proxy between them.
+    /// Record the traffic between clients and a broker, as a proxy.
+    #[command(
+        after_help = "Example:\n  fencepost record --bootstrap localhost:9092 --out run.jsonl"
+    )]
     Record(Record),
-    /// Judge the broker of a recorded run: is what it answered a behaviour of the model?
+    /// Check a broker's recorded responses against the model.
     ///
-    /// Whatever clients ask is taken as it is. Requests that were refused are counted, and a commit without a batch
-    /// that was refused is warned of.
+    /// Client requests are not checked. Rejected requests are counted, and a warning is printed when a transaction
+    /// commits without one of its batches because that batch was rejected.
+    #[command(after_help = "Example:\n  fencepost validate run.jsonl")]
     Validate(Validate),
-    /// Turn a trace into a chart or into another tool's format.
+    /// Convert a trace to an HTML page, a chart or another tool's format.
+    #[command(
+        after_help = "Example:\n  fencepost export S1_leaderless_tv2.trace --format html > trace.html"
+    )]
     Export(Export),
-    /// Run the production cores in lockstep with the model, or judge a broker case by case.
+    /// Test a broker, or our state machines, for conformance to the model.
+    #[command(
+        after_help = "Example:\n  fencepost conform --bootstrap localhost:9092 --junit report.xml"
+    )]
     Conform(Conform),
-    /// Run the broker's own code on a simulated disk, clock and network, and judge what clients see.
+    /// Run the broker in a deterministic simulation with injected faults.
+    #[command(after_help = "Example:\n  fencepost simulate --seeds 100")]
     Simulate(Simulate),
-    /// Run a broker that unmodified Kafka clients use.
+    /// Run a broker for unmodified Kafka clients.
+    #[command(after_help = "Example:\n  fencepost serve --data-dir data --listen 127.0.0.1:9092")]
     Serve(Serve),
-    /// List the transactions of a cluster, describe one, or end it by force.
+    /// List, describe, audit or abort a cluster's transactions.
+    #[command(after_help = "Example:\n  fencepost txn hanging --bootstrap localhost:9092")]
     Txn(Txn),
-    /// Measure.
+    /// Benchmark the broker, the state machines or the model checker.
+    #[command(after_help = "Example:\n  fencepost bench broker --producers 8 --seconds 10")]
     Bench(Bench),
-    /// Print the script with which a shell completes these commands.
+    /// Print a shell completion script.
+    #[command(after_help = "Example:\n  fencepost completions bash")]
     Completions(Completions),
-    /// Print the manual page: `fencepost man | man -l -` shows it.
+    /// Print the manual page.
+    #[command(after_help = "Example:\n  fencepost man | man -l -")]
     Man,
 }
 
@@ -129,7 +159,7 @@ impl RulesArg {
 /// Which scenarios to run where none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum ProfileArg {
-    /// The set of less than a minute.
+    /// The quick set.
     Default,
     /// The large set.
     Nightly,
@@ -138,7 +168,7 @@ pub enum ProfileArg {
 /// `fencepost scenarios`.
 #[derive(Debug, Args)]
 pub struct Scenarios {
-    /// Print these as files, which `--scenario FILE` reads; of those that no file describes, what the list says.
+    /// Print these in the format of `--scenario FILE`. Journal and offsets scenarios have none: their bounds are printed.
     #[arg(value_name = "SCENARIO")]
     pub names: Vec<String>,
 }
@@ -154,16 +184,19 @@ pub struct RulesShown {
 /// `fencepost find`.
 #[derive(Debug, Args)]
 pub struct Find {
-    /// What the state is like, as in "p0 last stable offset < high watermark forever and id 0 CompleteCommit".
+    /// The condition, such as "p0 last stable offset < high watermark forever and id 0 CompleteCommit".
     #[arg(required_unless_present = "list")]
     pub condition: Option<String>,
-    /// Where to look: scenarios by name; by default all of the default profile.
+    /// The scenarios to search; by default those of the default profile.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// List what can be asked, with examples.
+    /// Save the trace in this directory.
+    #[arg(long, value_name = "DIR")]
+    pub traces: Option<PathBuf>,
+    /// List the forms of conditions, with examples.
     #[arg(long)]
     pub list: bool,
-    /// Under which rules.
+    /// The rule set.
     #[arg(long, ignore_case = true, default_value = "tv2")]
     pub rules: RulesArg,
     /// Scenarios and rules of one's own.
@@ -172,7 +205,7 @@ pub struct Find {
     /// The bounds.
     #[command(flatten)]
     pub limits: Limits,
-    /// Tell every step.
+    /// Print every step.
     #[arg(long, short)]
     pub verbose: bool,
 }
@@ -185,7 +218,7 @@ pub struct Explain {
     /// Where to look: scenarios by name; by default all of the default profile, those with the fewest faults first.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// Under which rules.
+    /// The rule set.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
     /// Scenarios and rules of one's own.
@@ -194,7 +227,7 @@ pub struct Explain {
     /// The bounds; without any a run is stopped at 50,000 states.
     #[command(flatten)]
     pub limits: Limits,
-    /// Tell every step.
+    /// Print every step.
     #[arg(long, short)]
     pub verbose: bool,
 }
@@ -219,7 +252,7 @@ pub struct Mutants {
     /// Only list them.
     #[arg(long)]
     pub list: bool,
-    /// In place of the mutants, try every other value of every rule; with names, of the rules that begin so.
+    /// Try every alternative value of every rule instead; IDs then select rules by prefix.
     #[arg(long, conflicts_with_all = ["list", "traces"])]
     pub values: bool,
     /// The bounds.
@@ -236,7 +269,7 @@ pub struct Table {
     /// The request, by Kafka's name or as a trace writes it: EndTxn or end_txn.
     #[arg(value_name = "REQUEST")]
     pub request: String,
-    /// Under which rules.
+    /// The rule set.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
     /// Rules of one's own: those that a scenario changes, and those changed by hand.
@@ -250,7 +283,7 @@ pub struct Answers {
     /// Words that a line must have: a request, its version, a state, an error. Without any, the areas are listed.
     #[arg(value_name = "WORD")]
     pub words: Vec<String>,
-    /// The `transaction.version` of the Kafka that was asked.
+    /// The `transaction.version` at which Kafka was observed.
     #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(i16).range(0..=2))]
     pub transaction_version: i16,
     /// Only where Kafka does not do what the KIPs and its public sources promise.
@@ -267,7 +300,7 @@ pub struct Coverage {
     /// Scenarios and rules of one's own: which cells they reach.
     #[command(flatten)]
     pub own: Own,
-    /// Search nothing: only print the grid of pairs of faults.
+    /// Print the grid of fault pairs without searching.
     #[arg(long, conflicts_with_all = ["scenarios", "files", "changes"])]
     pub pairs: bool,
     /// The bounds.
@@ -286,19 +319,19 @@ impl Coverage {
 #[derive(Debug, Args)]
 pub struct Explore {
     /// A scenario by name, or a trace file, which opens at its last step; without one, the start
-    /// page with all there is.
+    /// page.
     #[arg(value_name = "SCENARIO|TRACE")]
     pub target: Option<String>,
-    /// Under which rules; by default the scenario's last rule set.
+    /// The rule set; by default the scenario's last rule set.
     #[arg(long, ignore_case = true)]
     pub rules: Option<RulesArg>,
     /// A scenario and rules of one's own.
     #[command(flatten)]
     pub own: Own,
-    /// With this mutant on, at the end of its counterexample where the ledger has one.
+    /// Enable this mutant, and open its counterexample if it has one.
     #[arg(long, value_name = "ID")]
     pub mutant: Option<String>,
-    /// Search the shortest counterexample of this property and open it.
+    /// Find the shortest counterexample of this property and open it.
     #[arg(long, value_name = "PROPERTY")]
     pub at: Option<String>,
     /// Where to listen; loopback only. Port 0 takes a free one.
@@ -310,7 +343,7 @@ pub struct Explore {
     /// How many models are open at a time, each in a process of its own.
     #[arg(long, value_name = "N", default_value = "4", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub models: u16,
-    /// Close a model that was not asked for this long, as in 90s, 5m or 1h. It opens again by itself.
+    /// Stop a model's process after this idle time, such as 90s, 5m or 1h. It restarts on demand.
     #[arg(long, value_name = "T", default_value = "5m", value_parser = time)]
     pub idle: Duration,
 }
@@ -341,13 +374,13 @@ pub struct Replay {
     /// The trace: a file, or one of those that --list names.
     #[arg(required_unless_present = "list")]
     pub trace: Option<PathBuf>,
-    /// List the traces that the program has with it.
+    /// List the built-in traces.
     #[arg(long, conflicts_with_all = ["trace", "on", "bootstrap"])]
     pub list: bool,
-    /// On what.
+    /// What to replay it on.
     #[arg(long, ignore_case = true, default_value = "spec")]
     pub on: On,
-    /// Drive its requests over the wire and judge the answers of this broker, where a client can cause every step.
+    /// Send its requests to this broker and check the responses. Clients must be able to cause every step.
     #[arg(long, value_name = "HOST:PORT", conflicts_with = "on")]
     pub bootstrap: Option<String>,
 }
@@ -379,6 +412,8 @@ pub struct Validate {
 /// What to export to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
+    /// A self-contained page to step through in a browser.
+    Html,
     /// A Mermaid sequence diagram.
     Mermaid,
     /// An SVG sequence chart.
@@ -396,7 +431,7 @@ pub enum Format {
 pub struct Export {
     /// The trace: a file, or one of those that `fencepost replay --list` names.
     pub trace: PathBuf,
-    /// To what.
+    /// The output format.
     #[arg(long, ignore_case = true)]
     pub format: Format,
 }
@@ -416,5 +451,26 @@ mod tests {
     fn the_command_line_is_consistent() {
         use clap::CommandFactory;
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn every_command_is_listed_and_has_an_example_that_parses() {
+        let program = <Arguments as clap::CommandFactory>::command();
+        let help = program.clone().render_help().to_string();
+        for command in program.get_subcommands().filter(|it| !it.is_hide_set()) {
+            let name = command.get_name();
+            assert!(help.contains(&format!("\n  {name} ")), "{name}");
+            let example = command.get_after_help().expect(name).to_string();
+            let line = example.split(['\n', '>', '|']).nth(1).expect(name);
+            let words = line
+                .split('"')
+                .enumerate()
+                .flat_map(|(at, part)| match at % 2 {
+                    0 => part.split_whitespace().collect(),
+                    _ => vec![part],
+                });
+            let parsed = program.clone().try_get_matches_from(words).expect(line);
+            assert_eq!(parsed.subcommand_name(), Some(name));
+        }
     }
 }

@@ -72,9 +72,19 @@ impl Bounds {
         }
         match scenario.seed {
             Seed::Fresh => {}
-            Seed::Logged { .. } | Seed::SequenceAt(_) | Seed::TakenOver { .. } => {
-                parts.push(format!("from {:?}", scenario.seed));
-            }
+            Seed::Logged { identity, next } => parts.push(format!(
+                "from id 0 at {identity}, next producer id {}",
+                next.0
+            )),
+            Seed::SequenceAt(sequence) => parts.push(format!("from sequence {}", sequence.0)),
+            Seed::TakenOver {
+                ongoing,
+                client,
+                next,
+            } => parts.push(format!(
+                "from id 0 ongoing at {ongoing}, client {client}, next producer id {}",
+                next.0
+            )),
         }
         if scenario.brokers > 1 && !scenario.stale_routing {
             parts.push("client and leader know the same coordinator".to_owned());

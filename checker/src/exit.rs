@@ -23,15 +23,6 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// The exit of clap's own message: help and version are no error.
-    pub fn of_usage(usage: &clap::Error) -> Self {
-        if usage.use_stderr() {
-            Self::Usage
-        } else {
-            Self::AsExpected
-        }
-    }
-
     /// The exit of a report.
     pub fn of_report(ok: bool) -> Self {
         if ok { Self::AsExpected } else { Self::Finding }
@@ -132,12 +123,12 @@ impl Failure {
         }
     }
 
-    /// Says it on stderr.
+    /// Prints it on stderr, for a command that continues afterwards.
     pub fn tell(&self) {
         Self::told(&self.to_string());
     }
 
-    /// Says something on stderr.
+    /// Prints an error message on stderr.
     pub fn told(message: &str) {
         progress::clear();
         // When stderr is gone, the exit code still tells.
@@ -145,9 +136,22 @@ impl Failure {
     }
 }
 
+/// Cuts the middle out of a message that quotes a huge input.
+pub fn abbreviated(message: &str) -> String {
+    const LONGEST: usize = 6_000;
+    const KEPT: usize = 300;
+    if message.len() <= LONGEST {
+        return message.to_owned();
+    }
+    let head = &message[..message.floor_char_boundary(KEPT)];
+    let tail = &message[message.floor_char_boundary(message.len() - KEPT)..];
+    format!("{head} [...] {tail}")
+}
+
 /// The name that a misspelt one is nearest to, if it is near. Ids of a few letters are all near each other.
 pub fn meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let name = name.to_lowercase();
+    // Edit distance is quadratic, and no known name is nearly this long.
+    let name = name[..name.floor_char_boundary(200)].to_lowercase();
     let slips = |other: &str| strsim::damerau_levenshtein(&name, &other.to_lowercase());
     let nearest = known.iter().min_by_key(|other| slips(other))?;
     let near = name.len() > 3 && slips(nearest) <= name.len().div_ceil(4);

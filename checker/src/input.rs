@@ -32,12 +32,37 @@ pub fn text(path: &Path) -> Result<String, Failure> {
     Ok(text)
 }
 
+/// The text of a scenario or trace file, with CR line ends converted to LF. Reading stops at the size limit.
+///
+/// # Errors
+/// A file that cannot be read, is not text, or is too large.
+pub fn small_text(path: &Path) -> Result<String, Failure> {
+    const LIMIT: u64 = 4 << 20;
+    let read = || {
+        let source: Box<dyn Read> = match path == Path::new("-") {
+            true => Box::new(io::stdin()),
+            false => Box::new(File::open(path)?),
+        };
+        let mut bytes = Vec::new();
+        if source.take(LIMIT + 1).read_to_end(&mut bytes)? as u64 > LIMIT {
+            return Err(io::Error::other("it is too large; expected at most 4 MiB"));
+        }
+        let text = io::read_to_string(decoded(Box::new(Cursor::new(bytes)))?);
+        text.map_err(|_| io::Error::other(NO_TEXT))
+    };
+    let text = read().map_err(|source| failure(path, source))?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
 /// A file as UTF-8 without a mark, to be read piece by piece.
 ///
 /// # Errors
 /// A file that cannot be read, or that begins as something else than text.
 pub fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
-    let mut file = bytes(path)?;
+    decoded(bytes(path)?)
+}
+
+fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     let start = file.fill_buf()?;
     if let Some(why) = no_text(start) {
         return Err(io::Error::new(ErrorKind::InvalidData, why));

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 /// Scenarios and rules that are not built in.
 #[derive(Clone, Debug, Default, Args)]
 pub struct Own {
-    /// A scenario from a file, which `fencepost scenarios NAME` prints one to begin with.
+    /// Read a scenario from a file; `fencepost scenarios NAME` prints a template.
     #[arg(long = "scenario", value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Change a rule, as in end_txn.bump_epoch_at_prepare=off; `fencepost rules` lists them.
@@ -28,7 +28,7 @@ impl Own {
             let setting = Setting::read(text).map_err(|error| Failure::Usage(error.to_string()))?;
             match setting.rule.key {
                 key @ ("transaction_version" | "upgrade") => Err(Failure::Usage(format!(
-                    "{key} goes with the whole run; expected --rules tv1, tv2 or upgrade"
+                    "{key} is determined by the rule set; expected --rules tv1, tv2 or upgrade"
                 ))),
                 _ => Ok(setting),
             }
@@ -66,7 +66,7 @@ pub fn agree(settings: &[Setting]) -> Result<(), Failure> {
 }
 
 fn entry(path: &Path) -> Result<&'static Entry, Failure> {
-    let text = input::text(path)?;
+    let text = input::small_text(path)?;
     // A file of one line is still a file: its lines end where the text does.
     scenario::named(&format!("{text}\n")).map_err(|source| Failure::Trace {
         path: path.display().to_string(),

@@ -18,7 +18,6 @@ const ELSEWHERE: Duration = Duration::from_secs(30);
 static BOARD: Mutex<Board> = Mutex::new(Board {
     done: 0,
     of: 0,
-    more: 0,
     told: None,
     shown: false,
 });
@@ -27,8 +26,6 @@ struct Board {
     /// How many pieces of work are done, of how many; none where there is one only.
     done: usize,
     of: usize,
-    /// How many of the pieces that begin next are counted twice.
-    more: usize,
     told: Option<Instant>,
     /// Whether a line stands on the terminal that is to be written over.
     shown: bool,
@@ -41,13 +38,7 @@ fn board() -> MutexGuard<'static, Board> {
 /// So many pieces of work are ahead.
 pub fn begin(pieces: usize) {
     let mut board = board();
-    let more = std::mem::take(&mut board.more);
-    (board.done, board.of) = (0, pieces + more);
-}
-
-/// So many of the pieces that begin next are two runs each: the first says itself that it is done.
-pub fn expect_more(runs: usize) {
-    board().more = runs;
+    (board.done, board.of) = (0, pieces);
 }
 
 /// One of them is done.

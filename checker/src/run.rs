@@ -5,11 +5,11 @@ use crate::exit::Failure;
 use crate::numbers::count;
 use crate::progress::{self, progress};
 use crate::select::Run;
-use fencepost_search::{Options, Outcome, TooManyProperties};
+use fencepost_search::{Options, TooManyProperties};
 use fencepost_spec::mutants::Mutant;
-use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::Entry;
-use fencepost_spec::world::{State, World};
+use fencepost_spec::world::World;
+use std::time::Duration;
 
 pub use fencepost_runs::Found;
 
@@ -28,15 +28,6 @@ pub fn world((entry, rules): Run, mutant: Option<&Mutant>) -> World {
     World::new(entry.scenario(rules), edited)
 }
 
-/// The run of a walk, from its first state: it may have had a budget for few of the scenario's faults.
-pub fn of_walk((entry, rules): Run, first: Option<&State>) -> Run {
-    let budgets = entry.scenario(rules).budgets;
-    match first.filter(|state| state.budgets != budgets) {
-        Some(state) => (entry.with_faults(state.budgets), rules),
-        None => (entry, rules),
-    }
-}
-
 /// The options of a search, within the limits.
 pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool) -> Options {
     Options {
@@ -49,37 +40,19 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
     }
 }
 
-/// From so many states on somebody waits, and wants to know for what.
-const LONG: f64 = 500_000.0;
-
-/// Says about how many states a scenario has that somebody wrote down, where it is many: those that are built in are known.
-pub fn forewarn(run: Run) {
-    if run.0.is_built_in() {
+/// Warns that a user-defined scenario is large, unless the search has a limit.
+pub fn warn_if_large(run: Run, limits: &Limits) {
+    const LARGE: f64 = 500_000.0;
+    const TIMEOUT: Duration = Duration::from_secs(2);
+    if run.0.is_built_in() || limits.bound_anything() {
         return;
     }
-    let about = fencepost_runs::estimate(&world(run, None));
-    if about.distinct > LONG {
-        let states = count(about.distinct as u64);
-        progress::note(&format!("{}: about {states} states", name(run, None)));
+    let (estimate, finished) = fencepost_runs::estimate_within(&world(run, None), TIMEOUT);
+    if estimate.distinct > LARGE {
+        let about = if finished { "about" } else { "more than" };
+        let states = count(estimate.distinct as u64);
+        progress::note(&format!("{}: {about} {states} states", name(run, None)));
     }
-}
-
-/// Searches a world and judges every property.
-pub fn search(world: &World, options: &Options) -> Result<Found, Failure> {
-    Ok(fencepost_runs::search(
-        world,
-        &fencepost_runs::checks()?,
-        options,
-    ))
-}
-
-/// The properties that a search found violated.
-pub fn violated<S, A>(found: &Outcome<S, A>) -> Vec<Id> {
-    found
-        .violations
-        .iter()
-        .filter_map(|hit| Id::parse(&hit.name))
-        .collect()
 }
 
 /// The name of a run in progress and reports.

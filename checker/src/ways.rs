@@ -1,16 +1,17 @@
-//! Looking for a short way to what a condition describes, on which little goes wrong.
+//! Searches for a short run with few faults that satisfies a condition.
 
-use crate::args::{DEFAULT_ADDRESS, Limits};
+use crate::args::Limits;
 use crate::exit::Failure;
-use crate::explorer::{ModelName, Walk};
+use crate::explorer::address;
+use crate::model::{Model, Target, with_model};
 use crate::run;
 use crate::select::Run;
-use fencepost_runs::Way;
-use fencepost_search::Reason;
-use fencepost_spec::ask::{Asked, Condition};
+use crate::traces::{Replay, Trace, replay};
+use fencepost_search::{Options, Reason};
+use fencepost_spec::ask::{Asked, Condition, turns_in};
 use fencepost_spec::fault::Fault;
-use fencepost_spec::trace::Line;
-use fencepost_spec::world::{Seed, State};
+use fencepost_spec::trace::{Expect, Replayed};
+use fencepost_spec::world::Seed;
 use serde::Serialize;
 
 /// What the search says.
@@ -52,132 +53,152 @@ impl Report {
     }
 }
 
-/// The way that was found.
+/// A run that satisfies the condition.
+pub struct Match {
+    pub trace: Trace,
+    pub replay: Replay,
+}
+
+impl Match {
+    /// Lower is likelier: the number of faults, whether it needs an unusual initial state, the number of steps.
+    fn cost(&self) -> (usize, bool, usize) {
+        let steps = &self.replay.execution.steps;
+        let is_seeded = |(entry, rules): Run| entry.scenario(rules).seed != Seed::Fresh;
+        let is_seeded = self.trace.target.protocol().is_some_and(is_seeded);
+        (
+            steps.iter().filter(|it| it.is_fault).count(),
+            is_seeded,
+            steps.len(),
+        )
+    }
+}
+
+/// Whether a target has everything that the condition refers to.
+pub fn applies(condition: &Condition, target: Target) -> bool {
+    with_model!(target, |model| Asked::of(model, condition).is_some())
+}
+
+/// The states per target in the first pass. Most matches are short, and a short one bounds the long searches.
+const FIRST_PASS: u64 = 5_000;
+
+/// Finds the shortest match in each target, and returns the one with the lowest cost.
+pub fn find(
+    condition: &Condition,
+    targets: &[Target],
+    limits: &Limits,
+    progress: bool,
+) -> Result<(Report, Option<Match>), Failure> {
+    let mut open = targets.to_vec();
+    open.retain(|target| applies(condition, *target));
+    let mut report = Report {
+        searched: open.len(),
+        ..Report::empty(condition)
+    };
+    let most = limits.max_states.unwrap_or(u64::MAX);
+    let mut best: Option<Match> = None;
+    for (pass, states) in [FIRST_PASS.min(most), most].into_iter().enumerate() {
+        for target in std::mem::take(&mut open) {
+            if let Some(run) = target.protocol().filter(|_| states == most) {
+                run::warn_if_large(run, limits);
+            }
+            let cost = best.as_ref().map(Match::cost);
+            // A match with fewer faults may be longer. Only the cheap first pass looks for one.
+            let bound = cost.filter(|(faults, seeded, _)| pass > 0 || *faults == 0 && !seeded);
+            let mut options =
+                run::options(&target.title(), limits, limits.thread_count(), progress);
+            options.max_states = (states < u64::MAX).then_some(states);
+            options.stop_at_first = true;
+            // A state is known to be terminal only one level later.
+            options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
+            let (found, distinct, stopped) =
+                with_model!(target, |model| shortest(model, target, condition, &options))?;
+            match (found, stopped) {
+                (Some(found), _) if cost.is_none_or(|cost| found.cost() < cost) => {
+                    best = Some(found)
+                }
+                (Some(_), _) | (None, None | Some(Reason::MaxDepth)) => {}
+                (None, Some(_)) if states < most => {
+                    open.push(target);
+                    continue;
+                }
+                (None, Some(why)) => report.incomplete.push(format!("{}: {why}", target.title())),
+            }
+            report.distinct += distinct;
+        }
+    }
+    if let Some(Match { trace, replay }) = &best {
+        report.scenario = Some(trace.target.scenario.name);
+        report.rules = Some(trace.target.rules.name());
+        report.changed_rules = trace.target.changed_rules();
+        report.steps = Some(trace.lines.len());
+        report.trace = trace.actions();
+        report.url = Some(address::url(&address::end_of(
+            trace.target,
+            &replay.choices,
+        )));
+    }
+    Ok((report, best))
+}
+
+/// The shortest match, the number of states visited, and why the search stopped early.
+fn shortest<M: Model>(
+    model: M,
+    target: Target,
+    condition: &Condition,
+    options: &Options,
+) -> Result<(Option<Match>, u64, Option<Reason>), Failure> {
+    let Some(query) = Asked::of(model, condition) else {
+        return Ok((None, 0, None));
+    };
+    let answer = M::find(&query, options)?;
+    let Some(path) = answer.way else {
+        return Ok((None, answer.distinct, answer.incomplete));
+    };
+    let mut trace = Trace::new::<M>(target, Expect::Holds, &path.actions);
+    trace.description = format!("A run in which {condition}.");
+    let mut replay = replay(&trace)?;
+    if !replay.execution.violated.is_empty() {
+        trace.expect = Expect::Violates(replay.execution.violated.clone());
+    }
+    for turn in turns_in(query.world(), condition, &path.actions) {
+        replay.execution.steps[turn.step]
+            .satisfies
+            .push(turn.part.to_string());
+    }
+    Ok((Some(Match { trace, replay }), answer.distinct, None))
+}
+
+/// A match in the protocol model with its actions and states, which incident analysis inspects.
 pub struct Found {
-    /// In which run.
     pub run: Run,
-    /// The steps.
-    pub way: Way,
+    pub way: Replayed,
+    pub matched: Match,
 }
 
 impl Found {
-    /// Each fault that strikes on the way, and how often.
+    /// Each injected fault, with its count.
     pub fn strikes(&self) -> impl Iterator<Item = (Fault, u8)> {
-        let budgets = |state: Option<&State>| state.map(|it| it.budgets).unwrap_or_default();
-        let (before, after) = (
-            budgets(self.way.states.first()),
-            budgets(self.way.states.last()),
-        );
-        let struck = move |fault: &Fault| before.left(*fault).saturating_sub(after.left(*fault));
-        let all = Fault::ALL.iter().map(move |fault| (*fault, struck(fault)));
-        all.filter(|(_, times)| *times > 0)
-    }
-
-    /// How far-fetched it is: how much goes wrong, whether it needs an unusual start, then how many steps it takes.
-    fn odds(&self) -> (u32, bool, usize) {
-        let strikes = self.strikes().map(|(_, times)| u32::from(times)).sum();
-        let (entry, rules) = self.run;
-        let is_unusual = entry.scenario(rules).seed != Seed::Fresh;
-        (strikes, is_unusual, self.way.actions.len())
+        let (before, after) = (self.way.states[0].budgets, self.way.last().budgets);
+        let spent = move |it: &Fault| (*it, before.left(*it).saturating_sub(after.left(*it)));
+        Fault::ALL.iter().map(spent).filter(|(_, times)| *times > 0)
     }
 }
 
-/// The runs that have everybody whom the condition speaks of.
-pub fn able(condition: &Condition, runs: &[Run]) -> Vec<Run> {
-    let is_able = |at: &&Run| Asked::of(run::world(**at, None), condition).is_some();
-    runs.iter().filter(is_able).copied().collect()
-}
-
-/// So many states of each run are searched first: most ways are short, and a short one spares the long searches.
-const FIRST: u64 = 5_000;
-
-/// Looks for the shortest way in each run: a little in all, then to the end where none as short can be ruled out. Of those that
-/// are found, the one counts on which the least goes wrong.
+/// [`find`] in the protocol model.
 pub fn search(
     condition: &Condition,
     runs: &[Run],
     limits: &Limits,
     progress: bool,
 ) -> Result<(Report, Option<Found>), Failure> {
-    let asked = |at: &Run| Some((*at, Asked::of(run::world(*at, None), condition)?));
-    let mut open: Vec<_> = runs.iter().filter_map(asked).collect();
-    let searched = open.len();
-    let most = limits.max_states.unwrap_or(u64::MAX);
-    let (mut found, mut distinct, mut incomplete): (Option<Found>, _, _) = (None, 0, Vec::new());
-    for (round, states) in [FIRST.min(most), most].into_iter().enumerate() {
-        for (at, asked) in std::mem::take(&mut open) {
-            let name = run::name(at, None);
-            if states == most {
-                run::forewarn(at);
-            }
-            let best = found.as_ref().map(Found::odds);
-            // One on which less goes wrong may be longer: it is looked for among the first states, where it costs little.
-            let bound =
-                best.filter(|(strikes, is_unusual, _)| round > 0 || *strikes == 0 && !is_unusual);
-            let mut options = run::options(&name, limits, limits.thread_count(), progress);
-            options.max_states = (states < u64::MAX).then_some(states);
-            options.stop_at_first = true;
-            // A way of as many steps as the best one is no better; that nothing follows shows one level later.
-            options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
-            let answer = fencepost_runs::find(&asked, &options)?;
-            let ruled_out = answer.incomplete == Some(Reason::MaxDepth);
-            match (answer.way, answer.incomplete.filter(|_| !ruled_out)) {
-                (None, Some(_)) if states < most => {
-                    open.push((at, asked));
-                    continue;
-                }
-                (None, Some(why)) => incomplete.push(format!("{name}: {why}")),
-                (Some(way), _) => {
-                    let new = Found { run: at, way };
-                    if best.is_none_or(|best| new.odds() < best) {
-                        found = Some(new);
-                    }
-                }
-                (None, None) => {}
-            }
-            distinct += answer.distinct;
-        }
+    let targets: Vec<_> = runs.iter().copied().map(Target::from).collect();
+    let (report, matched) = find(condition, &targets, limits, progress)?;
+    let Some(matched) = matched else {
+        return Ok((report, None));
+    };
+    let way = matched.trace.protocol().and_then(|file| file.replay().ok());
+    match matched.trace.target.protocol().zip(way) {
+        Some((run, way)) => Ok((report, Some(Found { run, way, matched }))),
+        None => Err(Failure::Internal("a match does not replay".to_owned())),
     }
-    let report = report(condition, found.as_ref(), (searched, distinct, incomplete))?;
-    Ok((report, found))
-}
-
-fn report(
-    condition: &Condition,
-    found: Option<&Found>,
-    (searched, distinct, incomplete): (usize, u64, Vec<String>),
-) -> Result<Report, Failure> {
-    let url = |found: &Found| {
-        let model = ModelName::of(found.run, None);
-        let walk = Walk::of(found.way.actions.clone(), found.way.states.clone());
-        let fragment = walk.fragment(model, walk.len())?;
-        Ok::<_, Failure>(format!(
-            "http://{DEFAULT_ADDRESS}{}{fragment}",
-            model.page()
-        ))
-    };
-    let lines = |found: &Found| {
-        let lines = found
-            .way
-            .actions
-            .iter()
-            .map(|action| Line::from(action).to_string());
-        lines.collect()
-    };
-    let changed = |found: &Found| {
-        let settings = found.run.0.settings().iter();
-        settings.map(ToString::to_string).collect()
-    };
-    Ok(Report {
-        condition: condition.to_string(),
-        scenario: found.map(|found| found.run.0.name),
-        rules: found.map(|found| found.run.1.name()),
-        changed_rules: found.map(changed).unwrap_or_default(),
-        steps: found.map(|found| found.way.actions.len()),
-        trace: found.map(lines).unwrap_or_default(),
-        url: found.map(url).transpose()?,
-        searched,
-        distinct,
-        incomplete,
-    })
 }

@@ -1,5 +1,5 @@
 //! Mutants: named edits of the rules, one for each way in which a real broker or client has been
-//! wrong. [`ledger`] lists them all; code that runs the rules never asks which one is on.
+//! wrong. [`MUTANTS`] lists them all; code that runs the rules never asks which one is on.
 
 use crate::rules::Rules;
 

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, afterEach, before, beforeEach, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -43,11 +44,17 @@ async function stop() {
 /** Goes to an address and waits for the steps. */
 async function open(address) {
     await page.goto(new URL(address, server.url).href);
-    await drawn();
+    await fullTrace();
 }
 
 async function drawn() {
     await page.waitForSelector('main:not(.waiting) .steps [aria-current]');
+}
+
+/** Leaves the cause of a counterexample for its steps. */
+async function fullTrace() {
+    await drawn();
+    await page.click('#show-trace');
 }
 
 async function picture(name) {
@@ -141,11 +148,10 @@ test('the tour leads from stop to stop to the last one', async () => {
         await drawn();
         assert.match(page.url(), new RegExp(`\\?tour=${stop}#/steps/0/`));
         assert.match(await text('.guide'), new RegExp(`^${stop}\\. `));
-        const last = Number((await step()).match(/^Step 0 of (\d+)$/)[1]);
-        assert.match(await text('.change'), /“Forth →” takes its steps/);
+        assert.match(await step(), /^Step (\d+) of \1$/);
+        assert.ok(await count('[data-step]:visible') > 0);
         await picture(`tour-${stop}`);
-        await page.click('#last');
-        await isAt(`Step ${last} of ${last}`);
+        await fullTrace();
         await wordsAreReadable();
         await picture(`tour-${stop}-end`);
         if (stop === stops) {
@@ -187,17 +193,42 @@ test('the filter finds what people call things, and says when it finds nothing',
     assert.ok(!await page.locator('#none').isVisible());
     await page.fill('#filter', 'no such words');
     assert.deepEqual(await shown(), []);
-    assert.match(await text('#none'), /^Nothing here has all of these words/);
+    assert.match(await text('#none'), /^No row matches all of these words/);
     assert.ok(await page.locator('.tour').isVisible());
 });
 
-test('a trace of a node is described, and says what tells it', async () => {
-    await page.goto(server.url);
-    await page.fill('#filter', 'S1_j01_power_cut_tv2');
-    const row = page.locator('#traces tbody tr:visible');
-    assert.match(await row.innerText(), /power-cut TV2 J01/);
-    assert.match(await row.innerText(), /fencepost replay \S*S1_j01_power_cut_tv2\.trace/);
-    assert.equal(await row.locator('a.open').count(), 0);
+test('a trace of the journal model opens', async () => {
+    await open('/trace/journal/S1_j01_power_cut_tv2.trace');
+    assert.match(await text('nav.steps ol'), /loses power/);
+    assert.match(await text('.change'), /S1 is violated/);
+});
+
+test('a counterexample opens on its cause, one click from the full trace', async () => {
+    await page.goto(new URL('/at/leaderless/tv2/none/S1', server.url).href);
+    await drawn();
+    assert.ok(await page.locator('#cause').isVisible());
+    assert.match(await text('#cause'), /Cause: A marker is dropped.*KAFKA-20734/);
+    await picture('cause');
+    await page.click('#cause text.fault');
+    await page.waitForSelector('nav.steps [aria-current]:has-text("no leader")');
+    assert.ok(await page.locator('#chart').isVisible());
+});
+
+test('a downloaded page steps through the trace on its own', async () => {
+    await open('/at/leaderless/tv2/none/S1');
+    const [download] = await Promise.all([page.waitForEvent('download'), page.click('#download-html')]);
+    assert.equal(download.suggestedFilename(), 'S1_leaderless_tv2.html');
+    const html = await readFile(await download.path(), 'utf8');
+    await page.goto('about:blank');
+    await page.context().setOffline(true);
+    await page.setContent(html);
+    assert.match(await text('#cause'), /KAFKA-20734/);
+    await page.click('#full summary');
+    await page.click('#next');
+    assert.match(await text('article:visible'), /^Step 2 of \d+\s+coordinator\/0: handles InitProducerId/);
+    await page.click('#cause text.fault');
+    assert.match(await text('article:visible'), /no leader/);
+    await picture('download');
 });
 
 test('a small screen shows the whole width', async () => {
@@ -229,7 +260,7 @@ test('the keys go to either end, and are told', async () => {
     assert.ok(!await page.locator('#keys').isVisible());
     await page.keyboard.press('?');
     assert.match(await text('#keys'), /Home End/);
-    assert.match(await text('#keys'), /1\/0\s+an identity: producer id 1 at epoch 0/);
+    assert.match(await text('#keys'), /1\/0\s+producer id 1 at epoch 0/);
     await page.keyboard.press('Escape');
     assert.ok(!await page.locator('#keys').isVisible());
 });
@@ -300,7 +331,7 @@ test('a saved trace opens from the start page', async () => {
     await page.goto(server.url);
     await page.fill('#filter', 'S9_m10_smoke_tv2');
     await page.click('#traces tbody tr:visible a.open');
-    await drawn();
+    await fullTrace();
     const [, at, last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(at, last);
     assert.match(await text('.about'), /S9_m10_smoke_tv2\.trace/);

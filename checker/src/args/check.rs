@@ -8,13 +8,13 @@ use std::path::PathBuf;
 /// Which scenarios `fencepost check` runs where none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum CheckProfile {
-    /// The set of less than a minute.
+    /// The quick set.
     Default,
     /// The large set.
     Nightly,
     /// Every pair of faults.
     Pairs,
-    /// Every three faults, in random walks: the more, the longer the three have not met.
+    /// Simulate every fault triple, adding walks, up to a limit, until one injects all three.
     Triples,
 }
 
@@ -25,7 +25,7 @@ pub enum Mode {
     Bfs,
     /// Depth first: every state, in less memory; counterexamples are minimised, not the shortest.
     Dfs,
-    /// Random walks: nothing is ever shown to hold; counterexamples are minimised.
+    /// Random walks: can find violations but not rule them out; counterexamples are minimised.
     Simulate,
 }
 
@@ -43,9 +43,9 @@ impl Mode {
 /// Whether to do something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Switch {
-    /// Do it.
+    /// Enabled.
     On,
-    /// Do not.
+    /// Disabled.
     Off,
 }
 
@@ -55,10 +55,10 @@ pub struct Check {
     /// Scenarios by name; by default those of the profile.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// Under which rules.
+    /// The rule set.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
-    /// With this mutant on.
+    /// Enable this mutant; `fencepost mutants --list` lists them.
     #[arg(long, value_name = "ID")]
     pub mutant: Option<String>,
     /// Scenarios and rules of one's own.
@@ -76,23 +76,23 @@ pub struct Check {
     /// With --mode simulate: how many walks each run takes; 2000 if it is not given.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub walks: Option<u64>,
-    /// Take states that differ only in who is who for one.
+    /// Enable symmetry reduction.
     #[arg(long, ignore_case = true, default_value = "off")]
     pub symmetry: Switch,
     /// The bounds.
     #[command(flatten)]
     pub limits: Limits,
-    /// With --mode bfs: keep what was searched here, level by level, so that a run that is killed can be resumed.
+    /// With --mode bfs: write a checkpoint to this directory after each level.
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
     pub checkpoint: Option<PathBuf>,
-    /// With --mode bfs: go on from the checkpoints in this folder, and keep them up.
+    /// With --mode bfs: resume from the checkpoints in this directory, and keep updating them.
     #[arg(long, value_name = "DIR")]
     pub resume: Option<PathBuf>,
-    /// With --mode bfs: keep at most N states of each of two levels in memory; the others wait on disk, in the folder of
+    /// With --mode bfs: keep at most N states of each of two levels in memory; the rest spill to disk, in the folder of
     /// the checkpoint or a temporary one.
     #[arg(long, value_name = "N")]
     pub spill: Option<usize>,
-    /// Tell each run with its bounds, every step of the counterexamples, and what never happened.
+    /// Print each run's bounds, full counterexamples, and uncovered actions.
     #[arg(long, short)]
     pub verbose: bool,
     /// Write a JUnit report.

@@ -2,11 +2,12 @@
 
 use crate::args::{Explore, RulesArg};
 use crate::exit::{Exit, Failure};
-use crate::explorer::{ModelName, Settings, Walk, listen, model_of, serve};
+use crate::explorer::{Settings, address, counterexample, listen, serve};
+use crate::model::{self, Target};
 use crate::output::{say, say_json};
-use crate::own::Own;
-use crate::{select, shipped, traces};
-use fencepost_spec::scenario;
+use crate::traces::{Trace, replay};
+use crate::{select, shipped};
+use fencepost_spec::trace::Expect;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
@@ -25,44 +26,34 @@ struct OpenedModel {
     steps: usize,
 }
 
-/// What is to be opened.
-struct Target {
-    model: ModelName,
-    walk: Walk,
-}
-
 /// Runs it, until the process is ended.
 pub fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     let listener = listen(&args.address)?;
     let address = listener
         .local_addr()
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    let target = match (&args.target, &args.mutant) {
-        (None, None) if args.own.files.is_empty() && needs_scenario(args) => {
-            return Err(Failure::Usage(
-                "--rules, --rule and --at need a scenario or a mutant beside them".to_owned(),
-            ));
+    let trace = trace(args)?;
+    let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
+        None => "/".to_owned(),
+        Some((target, Ok(run))) => address::end_of(target, &run.choices),
+        Some((_, Err(error))) => {
+            Failure::told(&error.to_string());
+            return Ok(Exit::Finding);
         }
-        (None, None) if args.own.files.is_empty() => None,
-        (name, _) => match target(args, name.as_deref())? {
-            None => return Ok(Exit::Finding),
-            target => target,
-        },
     };
-    let path = target.as_ref().map_or_else(|| Ok("/".to_owned()), path)?;
     let opened = Opened {
         url: format!("http://{address}{path}"),
-        model: target.map(|target| OpenedModel {
-            scenario: target.model.run.0.name,
-            rules: target.model.run.1.name(),
-            mutant: target.model.mutant.map(|mutant| mutant.id),
-            steps: target.walk.len(),
+        model: trace.map(|it| OpenedModel {
+            scenario: it.target.scenario.name,
+            rules: it.target.rules.name(),
+            mutant: it.target.mutant_id(),
+            steps: it.lines.len(),
         }),
     };
     if json {
         say_json(true, &opened)?;
     } else {
-        say(&format!("Open {}\nEnd it with Ctrl-C.\n", opened.url))?;
+        say(&format!("Open {}\nPress Ctrl-C to stop.\n", opened.url))?;
     }
     let traces = args.traces.clone();
     serve(
@@ -76,88 +67,63 @@ pub fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-fn needs_scenario(args: &Explore) -> bool {
-    args.rules.is_some() || args.at.is_some() || !args.own.changes.is_empty()
-}
-
-fn path(target: &Target) -> Result<String, Failure> {
-    let fragment = target.walk.fragment(target.model, target.walk.len())?;
-    Ok(target.model.page() + &fragment)
-}
-
-/// The named scenario, or the named trace; `None` where a step of the trace is not enabled.
-fn target(args: &Explore, name: Option<&str>) -> Result<Option<Target>, Failure> {
-    let is_trace = |path: &&Path| path.is_file() || shipped::find(path).is_some();
-    let path = name.map(Path::new).filter(is_trace);
-    let own = !args.own.files.is_empty() || !args.own.changes.is_empty();
-    let Some(path) = path.filter(|_| name.and_then(scenario::find).is_none()) else {
-        return of_model(args, name).map(Some);
+/// The trace to open, which is empty for a scenario alone; `None` for the start page.
+fn trace(args: &Explore) -> Result<Option<Trace>, Failure> {
+    let usage = |message: &str| Err(Failure::Usage(message.to_owned()));
+    let has_options = args.rules.is_some() || args.at.is_some() || !args.own.changes.is_empty();
+    let is_trace = |name: &str| {
+        let is_scenario = model::built_in(name).is_some() || select::is_known(name);
+        !is_scenario && (Path::new(name).is_file() || shipped::find(Path::new(name)).is_some())
     };
-    if own || args.rules.is_some() || args.mutant.is_some() || args.at.is_some() {
-        return Err(Failure::Usage(
-            "a trace has its own rules; expected no --rules, --rule, --mutant or --at beside one"
-                .to_owned(),
-        ));
-    }
-    let file = traces::read(path)?;
-    Ok(match Walk::of_trace(&file) {
-        Ok(walk) => Some(Target {
-            model: model_of(&file),
-            walk,
-        }),
-        Err(refused) => {
-            Failure::told(&refused.to_string());
-            None
+    let scenario = match (args.target.as_deref(), args.own.entries()?.as_slice()) {
+        (Some(name), []) if is_trace(name) => {
+            if has_options || args.mutant.is_some() {
+                return usage(
+                    "a trace has its own rules; expected no --rules, --rule, --mutant or --at",
+                );
+            }
+            return Trace::read(Path::new(name)).map(Some);
         }
-    })
-}
-
-/// A model at its start; at the end of a counterexample where one was asked for, or the mutant is
-/// judged there by one.
-fn of_model(args: &Explore, name: Option<&str>) -> Result<Target, Failure> {
-    let word = match (name, args.own.entries()?.as_slice()) {
-        (name, []) => name,
+        (None, []) if args.mutant.is_some() => None,
+        (None, []) if has_options => {
+            return usage("--rules, --rule and --at need a scenario or a mutant");
+        }
+        (None, []) => return Ok(None),
+        (Some(name), []) => Some(name),
         (None, [entry]) => Some(entry.word()),
-        (_, _) => {
-            return Err(Failure::Usage(
-                "more than one scenario; expected one".to_owned(),
-            ));
-        }
+        (_, _) => return usage("more than one scenario; expected one"),
     };
-    let mut model = model(args, word)?;
-    model.run = Own::changed(model.run, &args.own.settings()?);
-    let walk = match &args.at {
-        Some(property) => Walk::to_violation(model, select::property(property)?)?,
-        None if model.mutant.is_some() => match model.known_broken().first() {
-            Some(property) => Walk::to_violation(model, *property)?,
-            None => Walk::default(),
+    let target = target(args, scenario)?.with_settings(&args.own.settings()?)?;
+    let of_mutant = target
+        .mutant
+        .and(target.expected_violations().first().copied());
+    let property = args.at.as_deref().map(select::property).transpose()?;
+    Ok(Some(match property.or(of_mutant) {
+        Some(property) => counterexample(target, property)?,
+        None => Trace {
+            description: String::new(),
+            target,
+            expect: Expect::Holds,
+            lines: Vec::new(),
         },
-        None => Walk::default(),
-    };
-    Ok(Target { model, walk })
+    }))
 }
 
-/// The model that the arguments name: a mutant alone stands where it is first judged.
-fn model(args: &Explore, name: Option<&str>) -> Result<ModelName, Failure> {
-    let mutant = args.mutant.as_deref().map(select::mutant).transpose()?;
-    let plan = mutant.and_then(|mutant| {
-        let asked = args.rules.unwrap_or(RulesArg::All).sets();
-        let here = |scenario| name.is_none_or(|name| name == scenario);
-        mutant
-            .plans
-            .iter()
-            .find(|plan| here(plan.scenario) && asked.contains(&plan.rules))
-    });
-    if let Some(plan) = plan {
-        let run = (select::scenario(plan.scenario)?, plan.rules);
-        return Ok(ModelName::of(run, mutant));
-    }
-    let name = name.ok_or_else(|| {
-        Failure::Usage("the mutant is not judged under these rules; expected a scenario".to_owned())
-    })?;
+/// The first matching plan of the mutant, or else the scenario under its last rule set.
+fn target(args: &Explore, scenario: Option<&str>) -> Result<Target, Failure> {
+    let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
     let rules = args.rules.unwrap_or(RulesArg::All);
-    let runs = select::runs(&[name.to_owned()], rules)?;
-    let run = runs.last().copied();
-    let run = run.ok_or_else(|| Failure::Internal("a scenario without rules".to_owned()))?;
-    Ok(ModelName::of(run, mutant))
+    let plan = mutant.iter().flat_map(|it| &it.plans).find(|plan| {
+        let is_selected = scenario.is_none_or(|name| name == plan.scenario && !plan.fair);
+        is_selected && rules.sets().contains(&plan.rules)
+    });
+    if let Some((plan, mutant)) = plan.zip(mutant) {
+        return plan.target(mutant);
+    }
+    match model::named_targets(scenario.map(str::to_owned).as_slice(), &[], rules)?.pop() {
+        Some(target) => target.with_mutant(mutant),
+        None => Err(Failure::Usage(
+            "the mutant has no plan under these rules; expected a scenario".to_owned(),
+        )),
+    }
 }

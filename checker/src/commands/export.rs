@@ -2,28 +2,28 @@
 
 use crate::args::{Export, Format};
 use crate::exit::{Exit, Failure};
-use crate::export::{Chart, dot, itf, json, mermaid, svg};
+use crate::export::{Chart, dot, html, itf, json, mermaid, svg};
 use crate::output::say;
-use crate::traces;
+use crate::traces::{Trace, replay};
 
 /// Runs it. A step that is not enabled is a finding, told on stderr.
 pub fn run(args: &Export) -> Result<Exit, Failure> {
-    let file = traces::read(&args.trace)?;
-    let run = match file.replay() {
+    let trace = Trace::read(&args.trace)?;
+    let replay = match replay(&trace) {
         Ok(run) => run,
         Err(refused) => {
             Failure::told(&refused.to_string());
             return Ok(Exit::Finding);
         }
     };
-    let (actions, states) = (&run.actions, &run.states);
-    let chart = || Chart::of(&file.world(), actions, states);
+    let (run, title) = (&replay.execution, &trace.description);
     let text = match args.format {
-        Format::Mermaid => mermaid(&chart(), &file.story),
-        Format::Svg => svg(&chart(), &file.story),
-        Format::Dot => dot(actions, states, &file.story),
-        Format::Itf => pretty(&itf(&file, actions, states))?,
-        Format::Json => pretty(&json(&file, actions, states))?,
+        Format::Html => html::page(&trace, &replay),
+        Format::Mermaid => mermaid(&Chart::of(run), title),
+        Format::Svg => svg(&Chart::of(run), title, "chart"),
+        Format::Dot => dot(run, title),
+        Format::Itf => pretty(&itf(&trace, run))?,
+        Format::Json => pretty(&json(&trace, run))?,
     };
     say(&text)?;
     Ok(Exit::AsExpected)

@@ -1,15 +1,15 @@
-//! `fencepost find`: the likeliest way from a start to a state that somebody describes.
+//! `fencepost find`: the likeliest run that satisfies a condition.
 
 use crate::args::{Find, RulesArg};
 use crate::exit::{Exit, Failure};
+use crate::model::{self, SCENARIOS, Target};
 use crate::numbers::{count, several};
 use crate::output::{bold, say, say_json};
-use crate::own::{self, Own};
+use crate::own::Own;
 use crate::select::{self, Run};
-use crate::story::NAMES;
-use crate::ways::{Found, Report, able, search};
-use crate::{highlights, run, story};
-use fencepost_spec::ask::{Condition, EXAMPLES, turns};
+use crate::traces::text::{self, NAMES};
+use crate::ways::{Found, Match, Report, applies, find};
+use fencepost_spec::ask::{Condition, EXAMPLES};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use serde::Serialize;
 use std::fmt::Write;
@@ -22,25 +22,57 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let condition: Condition = text
         .parse()
         .map_err(|error: fencepost_spec::ask::NotUnderstood| Failure::Usage(error.to_string()))?;
-    let runs = runs(&args.scenarios, args.rules, &args.own)?;
-    if able(&condition, &runs).is_empty() {
-        return Err(Failure::Usage(format!(
-            "none of {} has everybody that `{condition}` speaks of; expected names that `fencepost scenarios` shows",
-            several(runs.len(), "run")
-        )));
-    }
-    let (report, found) = search(&condition, &runs, &args.limits, progress)?;
+    let (report, found) = find(
+        &condition,
+        &targets(args, &condition)?,
+        &args.limits,
+        progress,
+    )?;
+    let saved = found
+        .as_ref()
+        .map(|it| it.trace.save(args.traces.as_deref()));
+    let saved = saved.transpose()?.flatten();
     if json {
-        say_json(found.is_some(), &report)?;
+        say_json(found.is_some(), &Output { report, saved })?;
     } else {
-        let names = found.as_ref().map_or("", |_| NAMES);
-        let told = told(&report, found.as_ref(), args.verbose);
-        say(&format!("{told}{names}"))?;
+        let mut out = describe(&report, found.as_ref(), args.verbose);
+        out.extend(saved.map(|path| format!("Saved:      {path}\n")));
+        say(&(out + found.as_ref().map_or("", |_| NAMES)))?;
     }
     Ok(Exit::of_report(found.is_some()))
 }
 
-/// The runs to look in: those that are named, or all of the default profile.
+#[derive(Serialize)]
+struct Output {
+    #[serde(flatten)]
+    report: Report,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    saved: Option<String>,
+}
+
+/// The named targets, or the default profile of the first model that can evaluate the condition.
+fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
+    let mut targets = model::named_targets(&args.scenarios, &args.own.entries()?, args.rules)?;
+    let is_default = targets.is_empty();
+    if is_default {
+        let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
+        targets.extend(scenarios.flat_map(|it| Target::all(*it, args.rules)));
+    }
+    targets.retain(|target| applies(condition, *target));
+    let Some(kind) = targets.first().map(|it| it.scenario.kind) else {
+        return Err(Failure::Usage(format!(
+            "no selected scenario has everything that `{condition}` refers to; see `fencepost scenarios` and `fencepost find --list`"
+        )));
+    };
+    targets.retain(|it| !is_default || it.scenario.kind == kind);
+    let settings = args.own.settings()?;
+    targets
+        .iter()
+        .map(|it| it.with_settings(&settings))
+        .collect()
+}
+
+/// The named runs of the protocol model, or its default profile.
 pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>, Failure> {
     let files = own.entries()?;
     let mut runs = select::runs(scenarios, rules)?;
@@ -63,21 +95,25 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>
 /// So many of the runs that were not searched to the end are named.
 const SHOWN: usize = 5;
 
-/// The answer in words.
+/// The result of a search of the protocol model, as text.
 pub fn told(report: &Report, found: Option<&Found>, verbose: bool) -> String {
+    describe(report, found.map(|it| &it.matched), verbose)
+}
+
+fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
     let mut text = format!("{}\n", bold(&report.condition));
     let within = format!(
         "{} and {} states",
         several(report.searched, "run"),
         count(report.distinct)
     );
-    let Some(Found { run: at, way }) = found else {
+    let Some(Match { trace, replay }) = found else {
         let never = match report.incomplete.as_slice() {
             [] if report.searched == 0 => {
-                "No scenario has everybody that this speaks of.".to_owned()
+                "No scenario has everything that this refers to.".to_owned()
             }
-            [] => format!("Never, within these bounds: {within}, each searched to its end."),
-            _ => format!("Not found in {within}, of which not all were searched to the end."),
+            [] => format!("Never, within these bounds: {within}, searched exhaustively."),
+            _ => format!("Inconclusive: not found in {within}, but the search is incomplete."),
         };
         let _ = writeln!(text, "  {never}");
         for run in report.incomplete.iter().take(SHOWN) {
@@ -94,43 +130,26 @@ pub fn told(report: &Report, found: Option<&Found>, verbose: bool) -> String {
         let _ = writeln!(text, "  `fencepost scenarios` has the bounds.");
         return text;
     };
-    let world = run::world(*at, None);
+    let (target, run) = (trace.target, &replay.execution);
     let _ = writeln!(
         text,
         "  {} steps in {} under {}: {}\n",
-        way.actions.len(),
-        at.0.name,
-        at.1.name(),
-        at.0.says
+        run.steps.len(),
+        target.scenario.name,
+        target.rules.name(),
+        target.description()
     );
-    // A condition's text reads back to it.
-    let condition = report.condition.parse::<Condition>().ok();
-    let turns = condition.map_or_else(Vec::new, |it| turns(&world, &it, &way.actions));
     text += &match verbose {
-        true => story::steps_to(&world, &way.actions, &way.states, &turns),
-        false => {
-            let short = highlights::Run {
-                world: &world,
-                right: None,
-                actions: &way.actions,
-                states: &way.states,
-                breaks: None,
-                turns,
-            };
-            short.told()
-        }
-    };
-    if !verbose {
-        let _ = writeln!(
-            text,
-            "\nAll steps:  fencepost find \"{}\" {} --rules {} --verbose",
+        true => text::full(run, None),
+        false => format!(
+            "{}\nAll steps:  fencepost find \"{}\" {} --verbose\n",
+            text::brief(run, None),
             report.condition,
-            own::argument(at.0),
-            at.1.name()
-        );
-    }
+            target.arguments()
+        ),
+    };
     if let Some(url) = &report.url {
-        let _ = writeln!(text, "Walk them:  fencepost explore, then {url}");
+        let _ = writeln!(text, "Explorer:   fencepost explore, then {url}");
     }
     text
 }
@@ -161,7 +180,7 @@ fn list(json: bool) -> Result<Exit, Failure> {
         say_json(true, &Listed { examples })?;
         return Ok(Exit::AsExpected);
     }
-    let mut text = format!("{}\n", bold("What can be asked, each with where it is so"));
+    let mut text = format!("{}\n", bold("Example conditions, each with a scenario"));
     for it in EXAMPLES {
         let answer = if it.found { "found in" } else { "never in" };
         let _ = writeln!(
@@ -179,11 +198,15 @@ const FORMS: &str = "
 Conditions are joined by and, or, not and ( ).
   always X      X holds, and held in every state before
   ever X        X holds, or held before
-  in the end X  X holds where nothing can follow any more; X forever says the same
+  in the end X  X holds in a terminal state; also written X forever
+  never X       the run ends, and X did not hold at any point
 
 Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P epoch, reader/0 position,
            group committed offset, group generation; with < <= = != >= >
 Faults     election happened, timer happened: any that `fencepost scenarios` and `fencepost explain` name
 Names      P to S are producers, P0 to P2 the transactions of P, p0 and on the partitions, id 0 and on the
-           transactional ids; it is one transaction, the same wherever the condition says so
+           transactional ids; it is one transaction, the same throughout the condition
+Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED
+Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
+           offsets scenarios have only properties (S6 violated), their faults, and group committed offset
 ";

@@ -31,6 +31,9 @@ fn page() -> io::Result<String> {
         man.render_synopsis_section(&mut section)?;
         man.render_description_section(&mut section)?;
         man.render_options_section(&mut section)?;
+        if command.get_after_help().is_some() {
+            man.render_extra_section(&mut section)?;
+        }
         // Below the command's own heading these are parts of it.
         let section = String::from_utf8_lossy(&section).replace(".SH ", ".SS ");
         roff.extend(section.into_bytes());

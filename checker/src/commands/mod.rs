@@ -18,7 +18,6 @@ mod record;
 mod replay;
 mod replay_impl;
 mod replay_list;
-mod replay_node;
 mod rules;
 mod scenarios;
 mod serve;

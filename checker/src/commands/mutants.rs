@@ -1,17 +1,13 @@
-//! `fencepost mutants`: judges each mutant where its plans say, or lists them.
+//! `fencepost mutants`: checks each mutant against its plans, or lists them.
 
 use super::values;
 use crate::args::Mutants;
 use crate::exit::{Exit, Failure};
 use crate::ledger::guards::{self, GuardRow, Shown};
-use crate::ledger::node::{self, NodeTask};
-use crate::ledger::{self, Judgement, Row, Status, Task, judge, tasks};
+use crate::ledger::mutants::{Row, Status, Subject, check};
+use crate::model::{self, MUTANTS, Mutant, MutantPlan};
 use crate::output::{bold, say, say_json};
 use crate::parallel::in_order;
-use crate::select::{self, AnyMutant};
-use fencepost_spec::journal;
-use fencepost_spec::mutants::{Expect, MUTANTS, Mutant};
-use fencepost_spec::offsets;
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -29,12 +25,8 @@ struct Listing {
 
 #[derive(Serialize)]
 struct Listed {
-    id: &'static str,
-    bug: &'static str,
-    says: &'static str,
-    scenario: &'static str,
-    rules: &'static str,
-    judged: &'static str,
+    #[serde(flatten)]
+    subject: Subject,
     expect: &'static str,
     property: Option<&'static str>,
 }
@@ -44,28 +36,24 @@ pub fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Failure> 
     if args.values {
         return values::run(args, json);
     }
-    let Selected {
-        mutants,
-        of_journal,
-        of_group,
-    } = Selected::of(&args.ids)?;
-    let (tasks, node_tasks) = (tasks(&mutants)?, node::tasks(&of_journal)?);
+    let mut mutants: Vec<_> = match args.ids.as_slice() {
+        [] => MUTANTS.iter().collect(),
+        ids => ids
+            .iter()
+            .map(|id| model::mutant(id))
+            .collect::<Result<_, _>>()?,
+    };
+    mutants.sort_by_key(|mutant| mutant.kind);
+    let plans = |mutant: &'static Mutant| mutant.plans.iter().map(move |plan| (mutant, plan));
+    let tasks: Vec<_> = mutants.into_iter().flat_map(plans).collect();
     if args.list {
-        return list(&tasks, &node_tasks, &of_group, json);
+        return list(&tasks, json);
     }
     let started = std::time::Instant::now();
     let rows = in_order(
         args.limits.thread_count(),
-        tasks.len() + node_tasks.len() + of_group.len(),
-        |at| {
-            let save = args.traces.as_deref();
-            let of_others = at.checked_sub(tasks.len());
-            match of_others.map(|at| at.checked_sub(node_tasks.len()).ok_or(at)) {
-                None => judge(&tasks[at], &args.limits, save, progress),
-                Some(Err(at)) => node_tasks[at].judge(&args.limits, save, progress),
-                Some(Ok(at)) => ledger::group::judge(of_group[at], &args.limits, progress),
-            }
-        },
+        tasks.len(),
+        |at| check(tasks[at], &args.limits, args.traces.as_deref(), progress),
         |row| if json { Ok(()) } else { say(&line(row)) },
     )?;
     let guards = match args.ids.as_slice() {
@@ -90,35 +78,6 @@ pub fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Failure> 
     Ok(Exit::of_report(ok))
 }
 
-/// Mutants by the model that they edit.
-#[derive(Default)]
-struct Selected {
-    mutants: Vec<&'static Mutant>,
-    of_journal: Vec<&'static journal::mutants::Mutant>,
-    of_group: Vec<&'static offsets::mutants::Mutant>,
-}
-
-impl Selected {
-    fn of(ids: &[String]) -> Result<Self, Failure> {
-        if ids.is_empty() {
-            return Ok(Self {
-                mutants: MUTANTS.iter().collect(),
-                of_journal: journal::mutants::MUTANTS.iter().collect(),
-                of_group: offsets::mutants::MUTANTS.iter().collect(),
-            });
-        }
-        let mut selected = Self::default();
-        for id in ids {
-            match select::any_mutant(id)? {
-                AnyMutant::Protocol(mutant) => selected.mutants.push(mutant),
-                AnyMutant::Journal(mutant) => selected.of_journal.push(mutant),
-                AnyMutant::Group(mutant) => selected.of_group.push(mutant),
-            }
-        }
-        Ok(selected)
-    }
-}
-
 /// Searches for what the guards' rows say there is not.
 fn show_guards(args: &Mutants, progress: bool) -> Result<Vec<(&'static str, Shown)>, Failure> {
     let searches = guards::searches();
@@ -130,104 +89,34 @@ fn show_guards(args: &Mutants, progress: bool) -> Result<Vec<(&'static str, Show
     in_order(args.limits.thread_count(), searches.len(), show, |_| Ok(()))
 }
 
-fn list(
-    tasks: &[Task],
-    node_tasks: &[NodeTask],
-    of_group: &[&'static offsets::mutants::Mutant],
-    json: bool,
-) -> Result<Exit, Failure> {
-    let others = node_tasks.iter().map(listed_of_node);
-    let others = others.chain(of_group.iter().map(|mutant| listed_of_group(mutant)));
-    let mutants: Vec<_> = tasks.iter().map(listed).chain(others).collect();
+fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
+    let mutants = tasks.iter().map(|(mutant, plan)| Listed {
+        subject: Subject::of(mutant, plan),
+        expect: Status::from(plan.expected).name(),
+        property: plan.expected.property().map(|id| id.name()),
+    });
+    let mutants: Vec<_> = mutants.collect();
     if json {
         say_json(true, &Listing { mutants })?;
     } else {
-        for m in &mutants {
+        for it in &mutants {
+            let (columns, property) = (it.subject.columns(), it.property.unwrap_or("-"));
             say(&format!(
-                "{:<7} {:<4} {:<8} {:<18} {:<11} {} {}: {}\n",
-                m.id,
-                m.bug,
-                m.rules,
-                m.scenario,
-                m.judged,
-                m.expect,
-                m.property.unwrap_or("-"),
-                m.says
+                "{columns} {} {property}: {}\n",
+                it.expect, it.subject.says
             ))?;
         }
     }
     Ok(Exit::AsExpected)
 }
 
-fn listed(task: &Task) -> Listed {
-    let (scenario, rules, judged, (expect, property)) = match task.judgement {
-        Judgement::States(plan) => (
-            plan.scenario,
-            plan.rules,
-            "states",
-            expectation(&plan.expect),
-        ),
-        Judgement::FairCycles(plan) => {
-            let expect = ("killed", Some(plan.breaks.name()));
-            (plan.scenario, plan.rules, "fair cycles", expect)
-        }
-    };
-    Listed {
-        id: task.mutant.id,
-        bug: task.mutant.bug,
-        says: task.mutant.says,
-        scenario,
-        rules: rules.name(),
-        judged,
-        expect,
-        property,
-    }
-}
-
-fn listed_of_node(task: &NodeTask) -> Listed {
-    let (expect, property) = match &task.plan.expect {
-        journal::mutants::Expect::Killed(id) => ("killed", id),
-        journal::mutants::Expect::Equivalent { pair_breaks, .. } => ("equivalent", pair_breaks),
-    };
-    Listed {
-        id: task.mutant.id,
-        bug: "-",
-        says: task.mutant.says,
-        scenario: task.plan.scenario,
-        rules: task.plan.rules.name(),
-        judged: "states",
-        expect,
-        property: Some(property.name()),
-    }
-}
-
-fn listed_of_group(mutant: &offsets::mutants::Mutant) -> Listed {
-    Listed {
-        id: mutant.id,
-        bug: "-",
-        says: mutant.says,
-        scenario: mutant.scenario,
-        rules: mutant.rules.name(),
-        judged: "states",
-        expect: "killed",
-        property: Some(mutant.breaks.name()),
-    }
-}
-
-fn expectation(expect: &Expect) -> (&'static str, Option<&'static str>) {
-    match expect {
-        Expect::Killed(id) => ("killed", Some(id.name())),
-        Expect::Equivalent { pair_breaks, .. } => ("equivalent", Some(pair_breaks.name())),
-        Expect::Expected { breaks, .. } => ("expected", Some(breaks.name())),
-        Expect::Pending { .. } => ("pending", None),
-    }
-}
-
 fn line(row: &Row) -> String {
     let property = row.property.unwrap_or("-");
     let steps = match (row.steps, row.loop_start) {
-        (Some(steps), Some(from)) if steps == from => format!(" after {from} steps, for ever"),
-        (Some(steps), Some(from)) => format!(" after {from} steps, {} over and over", steps - from),
+        (Some(steps), Some(from)) if steps == from => {
+            format!(" after {from} steps, then stuttering")
+        }
+        (Some(steps), Some(from)) => format!(" after {from} steps, in a cycle of {}", steps - from),
         (Some(steps), None) => format!(" in {steps} steps"),
         (None, _) => String::new(),
     };
@@ -236,12 +125,8 @@ fn line(row: &Row) -> String {
         .as_ref()
         .map_or_else(String::new, |r| format!("  {r}"));
     format!(
-        "{:<7} {:<4} {:<8} {:<18} {:<11} {:<10} {property}{steps}, {} states, {:.2} s{reason}\n",
-        row.id,
-        row.bug,
-        row.rules,
-        row.scenario,
-        row.judged,
+        "{} {:<10} {property}{steps}, {} states, {:.2} s{reason}\n",
+        row.subject.columns(),
         row.status.name(),
         row.distinct,
         row.seconds
@@ -277,9 +162,9 @@ fn guards_text(guards: &[GuardRow]) -> String {
     for guard in guards {
         for shown in &guard.cannot {
             let verdict = match (shown.complete, shown.breaks.as_slice()) {
-                (false, _) => "NOT SEEN TO THE END".to_owned(),
+                (false, _) => "INCONCLUSIVE".to_owned(),
                 (true, []) => "holds".to_owned(),
-                (true, broken) => format!("BREAKS {}", broken.join(", ")),
+                (true, broken) => format!("VIOLATES {}", broken.join(", ")),
             };
             text += &format!(
                 "{:<36} {:<8} cannot: {} ({} in {} under {} {verdict}, {} states, {:.2} s)\n",

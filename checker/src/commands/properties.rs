@@ -3,11 +3,13 @@
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, say, say_json};
-use crate::{run, select, traces};
+use crate::traces::Trace;
+use crate::{run, select};
 use fencepost_search::{Checks, Options};
 use fencepost_spec::mutants::{Expect, FAIR_PLANS, FairPlan, MUTANTS};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
 use fencepost_spec::properties::{self, Id, Kind, PROPERTIES, Row};
+use fencepost_spec::trace;
 use fencepost_spec::world::{State, World};
 use serde::Serialize;
 use std::path::Path;
@@ -116,12 +118,14 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     let run = (select::scenario(witness.scenario)?, witness.rules);
     let found = fencepost_runs::search(&run::world(run, None), &checks, &options);
     let hit = found.violation(witness.id.name());
-    let saved = match (hit, save) {
-        (Some(hit), Some(directory)) => {
-            let trace = traces::of_witness(run, witness, &hit.trace.actions);
-            Some(traces::save(directory, &trace)?.display().to_string())
+    let saved = match hit {
+        Some(hit) => {
+            let claim = trace::Expect::Witness(witness.id);
+            let mut trace = Trace::new::<World>(run.into(), claim, &hit.trace.actions);
+            witness.says.clone_into(&mut trace.description);
+            trace.save(save)?
         }
-        (_, None) | (None, Some(_)) => None,
+        None => None,
     };
     Ok(Reached {
         scenario: witness.scenario,

@@ -91,14 +91,14 @@ fn sentence(file: &TraceFile, happened: &Happened) -> String {
         (Happened::Diverged(_), None) => "Model and production differ.".to_owned(),
         (Happened::Diverged(_), Some(mutant)) => {
             format!(
-                "Here the rule of {} matters: production does otherwise.",
+                "Production differs here because it does not have mutant {}.",
                 mutant.id
             )
         }
         (Happened::LeftOut { step, why }, _) => {
-            format!("Step {step} is none that production takes: {why}.")
+            format!("Step {step} has no production counterpart: {why}.")
         }
-        (Happened::NotEnabled { why, .. }, _) => format!("The model refuses: {why}."),
+        (Happened::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
     }
 }
 
@@ -125,7 +125,7 @@ fn text(file: &TraceFile, happened: &Happened, ok: bool) -> String {
         .mutant
         .map_or_else(String::new, |m| format!(" with {}", m.id));
     let mut text = format!(
-        "{}\n  {} under {}{mutant}, on the production cores\n",
+        "{}\n  {} under {}{mutant}, on the production state machines\n",
         bold(&file.story),
         file.scenario.name,
         file.rules.name(),
@@ -135,7 +135,7 @@ fn text(file: &TraceFile, happened: &Happened, ok: bool) -> String {
         text.push_str(&format!("  {number:>3}. {}\n", line.sentence()));
     }
     text.push_str(&format!(
-        "  {agreed} of {} steps alike. {}\n",
+        "  {agreed} of {} steps agree. {}\n",
         file.lines.len(),
         sentence(file, happened)
     ));

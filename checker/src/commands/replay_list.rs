@@ -2,7 +2,8 @@
 
 use crate::exit::{Exit, Failure};
 use crate::output::{say, say_json};
-use crate::{shipped, traces};
+use crate::shipped;
+use crate::traces::Trace;
 use fencepost_conformance::cases;
 use serde::Serialize;
 use std::path::Path;
@@ -40,19 +41,11 @@ fn own_name(path: &'static str) -> Option<&'static str> {
 }
 
 fn row(trace: &'static str) -> Result<Row, Failure> {
-    let path = Path::new(trace);
-    let (story, drivable) = match traces::read_of_node(path)? {
-        Some(node) => (node.story, false),
-        None => {
-            let file = traces::read(path)?;
-            let drivable = cases::plan(&file).is_ok();
-            (file.story, drivable)
-        }
-    };
+    let file = Trace::read(Path::new(trace))?;
     Ok(Row {
         trace,
-        story,
-        drivable,
+        drivable: file.protocol().is_some_and(|it| cases::plan(&it).is_ok()),
+        story: file.description,
     })
 }
 

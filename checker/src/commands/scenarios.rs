@@ -3,12 +3,9 @@
 use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
+use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::output::{bold, say, say_json};
-use crate::select;
-use fencepost_spec::journal;
-use fencepost_spec::offsets;
-use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
+use fencepost_spec::scenario::Profile;
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -38,12 +35,7 @@ pub fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
         return files(&args.names, json);
     }
     let report = Report {
-        scenarios: CATALOGUE
-            .iter()
-            .map(scenario)
-            .chain(journal::catalogue::CATALOGUE.iter().map(of_node))
-            .chain(offsets::catalogue::CATALOGUE.iter().map(of_group))
-            .collect(),
+        scenarios: SCENARIOS.iter().copied().map(listed).collect(),
     };
     if json {
         say_json(true, &report)?;
@@ -88,60 +80,27 @@ fn files(names: &[String], json: bool) -> Result<Exit, Failure> {
 }
 
 fn named(name: &str) -> Result<Named, Failure> {
-    let node = journal::catalogue::find(name).map(of_node);
-    let listed = node.or_else(|| offsets::catalogue::find(name).map(of_group));
-    if let Some(scenario) = listed {
-        return Ok(Named::Listed(scenario));
-    }
-    let entry = select::scenario(name)?;
-    Ok(Named::File {
-        name: entry.name,
-        file: entry.file(),
+    let scenario = model::scenario(name)?;
+    Ok(match scenario.protocol() {
+        Some(entry) => Named::File {
+            name: entry.name,
+            file: entry.file(),
+        },
+        None => Named::Listed(listed(scenario)),
     })
 }
 
-fn scenario(entry: &Entry) -> Scenario {
-    Scenario {
-        name: entry.name,
-        says: entry.says,
-        profile: word(entry.profile),
-        runs: entry
-            .runs
-            .iter()
-            .map(|(rules, broken)| Run {
-                rules: rules.name(),
-                expected_violations: broken.iter().map(|id| id.name()).collect(),
-                bounds: Bounds::of(&entry.scenario(*rules)),
-            })
-            .collect(),
-    }
-}
-
-fn of_node(entry: &journal::catalogue::Entry) -> Scenario {
-    let run = |(rules, broken): &(RuleSet, &[Id])| Run {
+fn listed(scenario: model::Scenario) -> Scenario {
+    let runs = scenario.runs.iter().map(|(rules, violated)| Run {
         rules: rules.name(),
-        expected_violations: broken.iter().map(|id| id.name()).collect(),
-        bounds: Bounds::of_node(&entry.scenario()),
-    };
+        expected_violations: violated.iter().map(|id| id.name()).collect(),
+        bounds: with_model!(Target::new(scenario, *rules), |model| model.bounds()),
+    });
     Scenario {
-        name: entry.name,
-        says: entry.says,
-        profile: word(entry.profile),
-        runs: entry.runs.iter().map(run).collect(),
-    }
-}
-
-fn of_group(entry: &offsets::catalogue::Entry) -> Scenario {
-    let run = |(rules, broken): &(RuleSet, &[Id])| Run {
-        rules: rules.name(),
-        expected_violations: broken.iter().map(|id| id.name()).collect(),
-        bounds: Bounds::of_group(&entry.scenario),
-    };
-    Scenario {
-        name: entry.name,
-        says: entry.says,
-        profile: word(Profile::Default),
-        runs: entry.runs.iter().map(run).collect(),
+        name: scenario.name,
+        says: scenario.description,
+        profile: word(scenario.profile),
+        runs: runs.collect(),
     }
 }
 
@@ -163,7 +122,7 @@ fn text(scenario: &Scenario) -> String {
     for run in &scenario.runs {
         let broken = match run.expected_violations.as_slice() {
             [] => "holds".to_owned(),
-            ids => format!("breaks {}", ids.join(", ")),
+            ids => format!("violates {}", ids.join(", ")),
         };
         let _ = writeln!(text, "  {}: {broken}. {}.", run.rules, run.bounds.text);
     }

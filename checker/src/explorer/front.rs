@@ -1,18 +1,21 @@
 //! The front: our pages on one loopback address, and behind them a server for each opened model.
 
+use super::counterexample::counterexample;
 use super::guard::guard;
 use super::models::Models;
 use super::pages::{self, Problem};
 use super::saved::Saved;
-use super::walk::{Told, Walk, model_of, walk_file};
-use super::{ModelName, assets, tour};
+use super::{address, assets, tour};
 use crate::exit::Failure;
+use crate::export::html;
+use crate::model::Target;
 use crate::select;
+use crate::traces::{Trace, from_choices, replay};
 use axum::Router;
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::middleware::from_fn;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::get;
 use fencepost_spec::properties::Id;
 use serde::Deserialize;
@@ -22,9 +25,6 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Semaphore;
-
-/// An address of the Explorer has no more steps than this: no scenario is as deep.
-const MOST_STEPS: usize = 2_000;
 
 /// What the front is told.
 pub struct Settings {
@@ -39,8 +39,8 @@ pub struct Settings {
 struct Front {
     models: Models,
     saved: Saved,
-    /// The fragment at the end of each counterexample that was searched.
-    found: Mutex<HashMap<([&'static str; 3], Id), String>>,
+    /// The redirect target of each counterexample that was found, by its address.
+    found: Mutex<HashMap<String, String>>,
     /// One search at a time.
     searching: Semaphore,
 }
@@ -114,15 +114,17 @@ fn routes(front: Arc<Front>) -> Router {
         .route("/tour/{number}", get(tour_stop))
         .fallback(async || Problem::nothing("There is no such page."))
         .method_not_allowed_fallback(async || {
-            Problem::new(StatusCode::METHOD_NOT_ALLOWED, "Pages here are only read.")
+            Problem::new(
+                StatusCode::METHOD_NOT_ALLOWED,
+                "Only GET requests are supported.",
+            )
         })
         .layer(from_fn(guard))
         .with_state(front)
 }
 
 async fn start(State(front): Shared) -> Result<Response, Problem> {
-    let listed = tokio::task::spawn_blocking(move || front.saved.list());
-    let listed = listed.await.map_err(Problem::internal)?;
+    let listed = blocking(move || Ok(front.saved.list())).await?;
     Ok(pages::start(&listed).into_response())
 }
 
@@ -132,7 +134,7 @@ async fn asset(Path(name): Path<String>) -> Result<Response, Problem> {
 
 /// The page of a model is a folder: what stateright's script asks lies below it.
 async fn to_folder(Path(words): Path<Words>) -> Result<Redirect, Problem> {
-    Ok(Redirect::permanent(&named(&words)?.page()))
+    Ok(Redirect::permanent(&address::page(named(&words)?)))
 }
 
 /// What a page of a model says of where it was opened.
@@ -150,30 +152,38 @@ async fn model(
 ) -> Result<Response, Problem> {
     let model = named(&words)?;
     let property = opened.at.as_deref().map(select::property).transpose()?;
-    let told = opened.trace.and_then(|name| {
-        let path = front.saved.path(&name)?;
-        Some((name, path))
-    });
-    let told = match told {
-        None => None,
-        Some((name, path)) => {
-            let told = tokio::task::spawn_blocking(move || Told::of(model, name, &path));
-            told.await.map_err(Problem::internal)?
-        }
-    };
-    let page = match opened.tour.filter(|number| tour::stop(*number).is_some()) {
-        Some(number) => pages::stop(model, number),
-        None => pages::model(model, property, told.as_ref()),
-    };
+    let page = blocking(move || {
+        let read = |name| Some((name, Trace::read(&front.saved.path(name)?).ok()?));
+        Ok(
+            match opened.tour.filter(|number| tour::stop(*number).is_some()) {
+                Some(number) => pages::stop(model, number),
+                None => pages::model(model, property, opened.trace.as_deref().and_then(read)),
+            },
+        )
+    })
+    .await?;
     Ok(page.into_response())
 }
 
-/// stateright's script and steps, from the process of the model.
+/// Views of a run, or stateright's script and steps from the model's process.
 async fn behind(
     State(front): Shared,
     Path((scenario, rules, mutant, asked)): Path<(String, String, String, String)>,
+    Query(opened): Query<Opened>,
 ) -> Result<Response, Problem> {
     let model = named(&(scenario, rules, mutant))?;
+    if let Some((run, view)) = asked.strip_prefix("run").and_then(|it| it.rsplit_once('/')) {
+        let (choices, view) = (address::choices(run), view.to_owned());
+        let property = opened.at.as_deref().and_then(Id::parse);
+        return blocking(move || {
+            let trace = choices.and_then(|choices| from_choices(model, &choices, property));
+            view_of(
+                &trace.ok_or_else(|| Failure::Usage("There is no such run.".to_owned()))?,
+                &view,
+            )
+        })
+        .await;
+    }
     let kind = match asked.as_str() {
         "app.js" | "knockout-3.5.0.js" => "text/javascript; charset=utf-8",
         steps if is_steps(steps) => "application/json",
@@ -189,6 +199,23 @@ async fn behind(
     Ok(([(header::CONTENT_TYPE, kind)], answer.body).into_response())
 }
 
+/// The explanation of a run, which is empty if it violates nothing, or the run as a download.
+fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
+    let attachment = format!("attachment; filename=\"{}.{view}\"", trace.file_stem());
+    let attachment = [(header::CONTENT_DISPOSITION, attachment)];
+    Ok(match view {
+        "cause" => Html(
+            html::cause(trace, &replay(trace)?)
+                .unwrap_or_default()
+                .into_string(),
+        )
+        .into_response(),
+        "html" => (attachment, Html(html::page(trace, &replay(trace)?))).into_response(),
+        "trace" => (attachment, trace.to_string()).into_response(),
+        _ => return Err(Failure::unknown("view", view, ["cause", "html", "trace"])),
+    })
+}
+
 /// Whether it asks for what follows a run, which is a list of numbers.
 fn is_steps(asked: &str) -> bool {
     let Some(places) = asked.strip_prefix(".states") else {
@@ -198,7 +225,7 @@ fn is_steps(asked: &str) -> bool {
     places.is_empty()
         || places.starts_with('/') && {
             let mut places = places[1..].split('/');
-            places.by_ref().take(MOST_STEPS).all(digits) && places.next().is_none()
+            places.by_ref().take(address::MAX_STEPS).all(digits) && places.next().is_none()
         }
 }
 
@@ -209,17 +236,25 @@ async fn at(
 ) -> Result<Redirect, Problem> {
     let model = named(&(scenario, rules, mutant))?;
     let property = select::property(&property)?;
-    let fragment = front.counterexample(model, property).await?;
-    let query = format!("?at={}", property.name());
-    Ok(Redirect::to(&format!("{}{query}{fragment}", model.page())))
+    let key = address::counterexample(model, property);
+    let _permit = front.searching.acquire().await.map_err(Problem::internal)?;
+    let found = || front.found.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(location) = found().get(&key) {
+        return Ok(Redirect::to(location));
+    }
+    let query = format!("at={}", property.name());
+    let location =
+        blocking(move || location(&counterexample(model, property)?, &query, None)).await?;
+    found().insert(key, location.clone());
+    Ok(Redirect::to(&location))
 }
 
 /// A stop of the tour, by its number.
 async fn tour_stop(Path(number): Path<String>) -> Result<Redirect, Problem> {
     let number = number.parse().unwrap_or(0);
     let stop = tour::stop(number).ok_or_else(|| Problem::nothing("The tour has no such stop."))?;
-    let address = tokio::task::spawn_blocking(move || stop.address(number));
-    Ok(Redirect::to(&address.await.map_err(Problem::internal)??))
+    let location = blocking(move || location(&stop.trace()?, &format!("tour={number}"), None));
+    Ok(Redirect::to(&location.await?))
 }
 
 /// Which step of a trace.
@@ -236,35 +271,25 @@ async fn trace(
 ) -> Result<Redirect, Problem> {
     let path = front.saved.path(&name);
     let path = path.ok_or_else(|| Problem::nothing(format!("There is no trace `{name}`.")))?;
-    let address = tokio::task::spawn_blocking(move || {
-        let (file, walk) = walk_file(&path)?;
-        let model = model_of(&file);
-        let fragment = walk.fragment(model, step.unwrap_or(walk.len()))?;
-        let query = format!("?trace={}", pages::encode(&name));
-        Ok::<_, Failure>(format!("{}{query}{fragment}", model.page()))
-    });
-    Ok(Redirect::to(&address.await.map_err(Problem::internal)??))
+    let query = format!("trace={}", address::encode(&name));
+    let location = blocking(move || location(&Trace::read(&path)?, &query, step));
+    Ok(Redirect::to(&location.await?))
 }
 
-impl Front {
-    async fn counterexample(&self, model: ModelName, property: Id) -> Result<String, Problem> {
-        let searched = (model.words(), property);
-        let one = self.searching.acquire().await;
-        let _one = one.map_err(Problem::internal)?;
-        let found = || self.found.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(fragment) = found().get(&searched) {
-            return Ok(fragment.clone());
-        }
-        let search = tokio::task::spawn_blocking(move || {
-            let walk = Walk::to_violation(model, property)?;
-            walk.fragment(model, walk.len())
-        });
-        let fragment = search.await.map_err(Problem::internal)??;
-        found().insert(searched, fragment.clone());
-        Ok(fragment)
-    }
+/// The address of a step of a trace; by default its last.
+fn location(trace: &Trace, query: &str, step: Option<usize>) -> Result<String, Failure> {
+    let run = replay(trace).map_err(|error| Failure::Usage(error.to_string()))?;
+    let fragment = address::fragment(&run.choices, step);
+    Ok(format!("{}?{query}{fragment}", address::page(trace.target)))
 }
 
-fn named((scenario, rules, mutant): &Words) -> Result<ModelName, Problem> {
-    Ok(ModelName::find(scenario, rules, mutant)?)
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Problem> {
+    let result = tokio::task::spawn_blocking(work).await;
+    Ok(result.map_err(Problem::internal)??)
+}
+
+fn named((scenario, rules, mutant): &Words) -> Result<Target, Problem> {
+    Ok(address::target(scenario, rules, mutant)?)
 }

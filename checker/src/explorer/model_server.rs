@@ -1,14 +1,14 @@
 //! One model behind stateright's own server, in a process of its own: the server is one model for
 //! ever, it unwraps its bind, and one client that goes away at the wrong time ends it.
 
-use super::{ModelName, Shown};
+use super::shown::Shown;
 use crate::exit::{Exit, Failure};
+use crate::model::{Model, Target, with_model};
 use crate::output::say;
-use stateright::{Checker, Model};
+use stateright::Model as _;
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::panic;
-use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -18,14 +18,17 @@ const TRIES: usize = 8;
 const ASKED: usize = 500;
 const PAUSE: Duration = Duration::from_millis(10);
 /// An answer takes no longer than this.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Serves a model, says on stdout where, and ends when stdin ends: its other end is held by the
 /// front, so this process does not outlive it, however it ended.
-pub fn run(model: ModelName) -> Result<Exit, Failure> {
+pub fn run(target: Target) -> Result<Exit, Failure> {
     // The server tells of a taken port by a panic, which is no news.
     panic::set_hook(Box::new(|_| {}));
-    let started = start(&Shown::new(model), free_address);
+    let started = with_model!(target, |model| start(
+        &Shown::new(model, target.title()),
+        free_address
+    ));
     drop(panic::take_hook());
     let (address, server) = started?;
     say(&format!("{address}\n"))?;
@@ -46,13 +49,13 @@ fn free_address() -> io::Result<SocketAddr> {
 /// Starts stateright's server on an address that `pick` gives, on the next one where it is taken,
 /// and returns when it listens.
 fn start(
-    shown: &Shown,
+    shown: &Shown<impl Model>,
     mut pick: impl FnMut() -> io::Result<SocketAddr>,
 ) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
     for _ in 0..TRIES {
         let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
         let served = shown.clone();
-        let server = thread::spawn(move || served.checker().threads(1).serve(address).forget());
+        let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
         if listens(address, &server, shown) {
             return Ok((address, server));
         }
@@ -63,7 +66,7 @@ fn start(
 }
 
 /// Whether it comes to answer, and not somebody else on its port: a chart is drawn for the answer.
-fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown) -> bool {
+fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown<impl Model>) -> bool {
     for _ in 0..ASKED {
         thread::sleep(PAUSE);
         if server.is_finished() {
@@ -81,37 +84,29 @@ fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown) -> bool 
 /// Asks for the initial states, and waits for the answer.
 fn ask(address: SocketAddr) -> io::Result<()> {
     let mut server = TcpStream::connect(address)?;
-    server.set_read_timeout(Some(PATIENCE))?;
+    server.set_read_timeout(Some(TIMEOUT))?;
     server.write_all(b"GET /.states/ HTTP/1.0\r\n\r\n")?;
     io::copy(&mut server, &mut io::sink())?;
     Ok(())
 }
 
-/// The server never returns; this gives its result a name.
-trait Forget {
-    fn forget(self);
-}
-
-impl<C: Checker<Shown>> Forget for Arc<C> {
-    fn forget(self) {}
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{run, select};
+    use fencepost_spec::scenario::RuleSet;
 
     #[test]
     fn a_port_that_is_taken_after_it_was_chosen_is_given_up_for_another() {
-        let Ok(model) = ModelName::find("smoke", "tv2", "none") else {
-            panic!("no scenario smoke");
-        };
+        let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
+        let shown = || Shown::new(run::world(run, None), String::new());
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let taken_at = taken.local_addr().expect("a bound socket has an address");
         let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];
         let pick = || choices.pop().map_or_else(free_address, Ok);
-        let (address, server) = start(&Shown::new(model), pick).expect("the third is free");
+        let (address, server) = start(&shown(), pick).expect("the third is free");
         assert_ne!(address, taken_at);
         assert!(!server.is_finished());
-        assert!(start(&Shown::new(model), || Ok(taken_at)).is_err());
+        assert!(start(&shown(), || Ok(taken_at)).is_err());
     }
 }

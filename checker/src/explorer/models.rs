@@ -1,7 +1,8 @@
 //! The opened models: a process for each, few at a time, ended when nobody asks.
 
-use super::ModelName;
+use super::address::segments;
 use crate::exit::Failure;
+use crate::model::Target;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Request, StatusCode, header};
 use hyper_util::client::legacy::Client;
@@ -32,7 +33,7 @@ pub struct Models {
 }
 
 struct Opened {
-    name: [&'static str; 3],
+    name: [String; 3],
     process: Arc<OnceCell<Process>>,
     asked: Instant,
 }
@@ -74,14 +75,14 @@ impl Models {
     ///
     /// # Errors
     /// [`Failure::Internal`] where a server does not start or does not answer.
-    pub async fn ask(&self, model: ModelName, path: &str) -> Result<Answer, Failure> {
+    pub async fn ask(&self, model: Target, path: &str) -> Result<Answer, Failure> {
         match self.ask_opened(model, path).await {
             Err(_) => self.ask_opened(model, path).await,
             answer => answer,
         }
     }
 
-    async fn ask_opened(&self, model: ModelName, path: &str) -> Result<Answer, Failure> {
+    async fn ask_opened(&self, model: Target, path: &str) -> Result<Answer, Failure> {
         let cell = self.cell(model);
         let start = || Process::start(&self.program, model);
         let answer = match cell.get_or_try_init(start).await {
@@ -97,8 +98,8 @@ impl Models {
 
     /// The place of a model's process, which is the last asked now; the one that was not asked
     /// for the longest time is ended where there are too many.
-    fn cell(&self, model: ModelName) -> Arc<OnceCell<Process>> {
-        let name = model.words();
+    fn cell(&self, model: Target) -> Arc<OnceCell<Process>> {
+        let name = segments(model);
         let mut opened = self.lock();
         let at = opened.iter().position(|open| open.name == name);
         let process = at.map_or_else(Arc::default, |at| opened.remove(at).process);
@@ -128,9 +129,9 @@ impl Models {
 }
 
 impl Process {
-    async fn start(program: &PathBuf, model: ModelName) -> Result<Self, Failure> {
+    async fn start(program: &PathBuf, model: Target) -> Result<Self, Failure> {
         let mut command = Command::new(program);
-        command.arg("serve-model").args(model.words());
+        command.arg("serve-model").args(segments(model));
         if let Some(folder) = program.parent() {
             // stateright's server takes pages from a folder `ui` where it runs, if there is one.
             command.current_dir(folder);

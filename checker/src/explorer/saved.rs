@@ -2,9 +2,7 @@
 
 use crate::exit::Failure;
 use crate::shipped;
-use crate::traces;
-use fencepost_spec::journal::trace::TraceFile as NodeTrace;
-use fencepost_spec::trace::TraceFile;
+use crate::traces::Trace;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
@@ -24,28 +22,14 @@ pub struct Saved {
 pub struct Listed {
     /// Its path below the folder, with `/`.
     pub name: String,
-    /// What `fencepost replay` calls it.
-    pub path: PathBuf,
     /// What it is, or why it cannot be read.
-    pub file: Result<Kind, Failure>,
-}
-
-/// What a trace is of.
-pub enum Kind {
-    /// The protocol: the Explorer walks it.
-    Protocol(TraceFile),
-    /// A node with a disk: `fencepost replay` tells it.
-    Node(NodeTrace),
+    pub file: Result<Trace, Failure>,
 }
 
 impl Listed {
     fn new(name: String, path: PathBuf) -> Self {
-        let file = match traces::read_of_node(&path) {
-            Ok(Some(node)) => Ok(Kind::Node(node)),
-            Ok(None) => traces::read(&path).map(Kind::Protocol),
-            Err(why) => Err(why),
-        };
-        Self { name, path, file }
+        let file = Trace::read(&path);
+        Self { name, file }
     }
 }
 
@@ -140,7 +124,11 @@ mod tests {
         let shipped = Saved::new(empty.path().to_owned()).list();
         assert_eq!(shipped.len(), shipped::names().len());
         for list in [list, shipped] {
-            let of_node = |it: &&Listed| matches!(it.file, Ok(Kind::Node(_)));
+            let of_node = |it: &&Listed| {
+                it.file
+                    .as_ref()
+                    .is_ok_and(|it| it.target.protocol().is_none())
+            };
             assert!(list.iter().filter(of_node).count() > 20);
             let unread = list.iter().find(|it| it.file.is_err());
             assert!(unread.is_none(), "{:?}", unread.map(|it| &it.name));

@@ -1,128 +1,168 @@
-//! A run as a sequence chart: a lane for each actor, an arrow for each message from where it was
-//! sent to where it was taken, and what each step changed in the logs and stable offsets.
+//! A run as a sequence chart: a lane per actor, an arrow per message, and notes on what each step changed.
 
-use crate::story::worth_telling;
-use fencepost_spec::partition::Partition;
-use fencepost_spec::properties::{self, Id};
-use fencepost_spec::trace::{Change, Line, actors, violated_at_end};
-use fencepost_spec::world::{Action, State, World};
+use crate::traces::{self, Execution};
+use fencepost_spec::trace::Line;
+use fencepost_spec::trace::vocabulary::ActorKind;
 
-/// A chart.
 pub struct Chart {
     /// The actors, from left to right.
     pub lanes: Vec<String>,
-    /// What stands at the end of each lane, line by line: of a partition, its offsets.
+    /// The final offsets of each lane that is a partition.
     pub at_end: Vec<Vec<String>>,
-    /// The steps, from top to bottom.
     pub steps: Vec<Step>,
 }
 
-/// A step of a chart.
 pub struct Step {
-    /// The lane where it happens.
+    /// Its number in the whole run, from 1.
+    pub number: usize,
     pub lane: usize,
-    /// What happens: the verb, with the values that tell most.
     pub label: String,
-    /// The step and the lane that sent the message that is taken here.
-    pub sent: Option<(usize, usize)>,
-    /// Changes to logs, stable offsets and decisions.
-    pub notes: Vec<String>,
-    /// Whether a marker is written or sent here.
-    pub marker: bool,
-    /// The properties that this step breaks.
-    pub breaks: Vec<Id>,
+    /// The lane that sent the message received here.
+    pub sender: Option<usize>,
+    /// The index of the step that sent it, if that is drawn.
+    pub sent_at: Option<usize>,
+    /// Responses sent here whose delivery is not a step of the chart.
+    pub responses: Vec<Response>,
+    pub notes: Vec<(Note, String)>,
+    pub is_marker: bool,
+    pub is_error: bool,
 }
 
-/// The values that a label shows.
-const SHOWN: [&str; 6] = [
-    "identity",
-    "result",
-    "error",
-    "partition",
-    "sequence",
-    "state",
-];
+pub struct Response {
+    pub lane: usize,
+    pub label: String,
+    pub is_error: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Note {
+    Change,
+    StableOffset,
+    /// An injected fault, or the effect of a mutant.
+    Fault,
+    Violation,
+}
 
 impl Chart {
-    /// The chart of a run. `states` is one longer than `actions`.
-    pub fn of(world: &World, actions: &[Action], states: &[State]) -> Self {
-        let mut lanes: Vec<String> = actors(&world.scenario)
-            .into_iter()
-            .map(|(name, _)| name)
+    /// Every step of a run.
+    pub fn of(run: &Execution) -> Self {
+        Self::excerpt(run, &Vec::from_iter(0..run.steps.len()))
+    }
+
+    /// The steps with these indexes.
+    pub fn excerpt(run: &Execution, shown: &[usize]) -> Self {
+        let sent: Vec<_> = (0..run.steps.len())
+            .map(|at| run.sending_step(at))
             .collect();
-        let sent = Sent::of(actions, states);
-        let Sent { lines, changes } = &sent;
-        if !lines.is_empty() {
-            lanes.retain(|lane| lines.iter().any(|line| line.actor == *lane));
+        let line = |at: usize| &run.steps[at].line;
+        let sender = |at: usize| {
+            sent[at].map(|from| named_sender(line(at)).unwrap_or(line(from).actor.clone()))
+        };
+        let responses = |at: usize| {
+            let is_drawn = |it: &Line| {
+                shown
+                    .iter()
+                    .any(|to| sent[*to] == Some(at) && line(*to) == it)
+            };
+            Vec::from_iter(run.steps[at].responses.iter().filter(|it| !is_drawn(it)))
+        };
+        let mut lanes = Vec::new();
+        for at in shown {
+            lanes.push(line(*at).actor.clone());
+            lanes.extend(sender(*at));
+            lanes.extend(responses(*at).iter().map(|it| it.actor.clone()));
         }
-        let steps = lines
-            .iter()
-            .enumerate()
-            .map(|(i, line)| Step {
-                lane: lane_of(&lanes, &line.actor),
-                label: label(line),
-                sent: sent.step(i).map(|at| {
-                    let sender = sender(line).filter(|it| lanes.contains(it));
-                    let sender = sender.as_ref().unwrap_or(&lines[at].actor);
-                    (at, lane_of(&lanes, sender))
-                }),
-                notes: changes.get(i).map_or_else(Vec::new, |list| notes(list)),
-                marker: line.verb.contains("marker"),
-                breaks: states
-                    .get(i..i + 2)
-                    .map_or_else(Vec::new, |pair| breaks(world, pair)),
-            })
-            .collect();
-        let at_end = states.last().map_or_else(Vec::new, |last| {
-            lanes.iter().map(|lane| offsets(last, lane)).collect()
+        if lanes.is_empty() {
+            lanes.extend(run.last_state().iter().map(|it| it.actor.clone()));
+        }
+        lanes.sort_by_key(|it| (ActorKind::of(it).unwrap_or(ActorKind::Network), it.clone()));
+        lanes.dedup();
+        let lane = |actor: &str| lanes.iter().position(|it| it == actor).unwrap_or(0);
+        let response = |it: &Line| Response {
+            lane: lane(&it.actor),
+            label: label(it),
+            is_error: is_error(it),
+        };
+        let steps = shown.iter().map(|&at| Step {
+            number: at + 1,
+            lane: lane(&line(at).actor),
+            label: label(line(at)),
+            sender: sender(at).as_deref().map(lane),
+            sent_at: shown.iter().position(|it| Some(*it) == sent[at]),
+            responses: responses(at).into_iter().map(response).collect(),
+            notes: notes(&run.steps[at]),
+            is_marker: line(at).verb.contains("marker"),
+            is_error: is_error(line(at)),
         });
         Self {
+            steps: steps.collect(),
+            at_end: lanes.iter().map(|it| offsets(run, it)).collect(),
             lanes,
-            at_end,
-            steps,
         }
     }
 }
 
-/// The properties that hold in the first of two states and are violated in the second.
-fn breaks(world: &World, pair: &[State]) -> Vec<Id> {
-    let before = properties::violated(world, &pair[0]);
-    let after = violated_at_end(world, &pair[1]);
-    Id::in_mask(after & !before).collect()
-}
-
-fn offsets(state: &State, lane: &str) -> Vec<String> {
-    let named = |partition: &&Partition| format!("p{}", partition.index.0) == lane;
-    let mut partitions = state.partitions.iter().map(|it| &**it);
-    let Some(partition) = partitions.find(named) else {
-        return Vec::new();
+fn offsets(run: &Execution, lane: &str) -> Vec<String> {
+    let offset = |(name, field)| {
+        // A recovering partition has no last stable offset.
+        let offset: u8 = run.final_value(lane, field)?.parse().ok()?;
+        Some(format!("{name} {offset}"))
     };
-    let stable = match partition.recovering {
-        // Its producer state says nothing yet, and nobody is served.
-        true => "recovering".to_owned(),
-        false => format!("last stable {}", partition.last_stable_offset().0),
-    };
-    let high = format!("high watermark {}", partition.high_watermark.0);
-    vec![stable, high]
+    let fields = [
+        ("last stable", "last_stable_offset"),
+        ("high watermark", "high_watermark"),
+    ];
+    fields.into_iter().filter_map(offset).collect()
 }
 
-fn lane_of(lanes: &[String], actor: &str) -> usize {
-    lanes.iter().position(|lane| lane == actor).unwrap_or(0)
+fn is_error(line: &Line) -> bool {
+    line.field("error").is_some_and(|error| error != "NONE")
 }
 
+/// Kafka's name for the request, with the main fields.
 fn label(line: &Line) -> String {
-    let values = SHOWN.iter().filter_map(|key| line.field(key));
-    let mut label = line.verb.clone();
-    for value in values {
-        label.push(' ');
-        label.push_str(value);
+    const FIELDS: [&str; 5] = ["error", "identity", "result", "partition", "state"];
+    let verb = line
+        .field("request")
+        .unwrap_or(line.verb.trim_end_matches("_answer"));
+    let name = match verb {
+        "init_producer_id" => "InitProducerId",
+        "add_partitions_to_txn" | "add_partition_by_broker" | "verify" => "AddPartitionsToTxn",
+        "verify_partition" => "AddPartitionsToTxn (verify only)",
+        "add_offsets_to_txn" => "AddOffsetsToTxn",
+        "end_txn" => "EndTxn",
+        "produce" => "Produce",
+        "fetch" => "Fetch",
+        "write_txn_markers" => "WriteTxnMarkers",
+        "txn_offset_commit" => "TxnOffsetCommit",
+        "offset_commit" => "OffsetCommit",
+        "offset_fetch" => "OffsetFetch",
+        "append_txn_record" => "log append",
+        "commit_record" => "record replicated",
+        other => other,
+    };
+    let mut label = name.replace('_', " ");
+    if line.verb.ends_with("_answer") {
+        label += " response";
     }
+    label.extend(
+        FIELDS
+            .iter()
+            .filter_map(|key| line.field(key))
+            .map(|it| format!(" {it}")),
+    );
+    label.extend(
+        line.field("sequence")
+            .filter(|_| line.verb == "produce")
+            .map(|it| format!(" sequence {it}")),
+    );
+    label.extend(line.field("txn").map(|it| format!(" ({it})")));
     label
 }
 
-/// Who sent the message that a step takes, where the line says it. It need not be the actor of the step after which the message
-/// was in flight: a client that is answered at once asks again within the same step.
-fn sender(line: &Line) -> Option<String> {
+/// The sender, if the line names it. It can differ from the actor of the sending step: a client whose response is
+/// delivered immediately sends its next request within that step.
+fn named_sender(line: &Line) -> Option<String> {
     match line.verb.as_str() {
         "write_txn_markers" | "append_txn_record" => {
             Some(format!("coordinator/{}", line.field("broker")?))
@@ -134,56 +174,24 @@ fn sender(line: &Line) -> Option<String> {
     }
 }
 
-/// Which step sent the message that a step takes.
-pub struct Sent {
-    lines: Vec<Line>,
-    changes: Vec<Vec<Change>>,
-}
-
-impl Sent {
-    /// Of a run; `states` is one longer than `actions`.
-    pub fn of(actions: &[Action], states: &[State]) -> Self {
-        let pairs = states.windows(2);
-        Self {
-            lines: actions.iter().map(Line::from).collect(),
-            changes: pairs
-                .map(|pair| worth_telling(&pair[0], &pair[1]))
-                .collect(),
-        }
-    }
-
-    /// The step that sent what the step `at` takes.
-    pub fn step(&self, at: usize) -> Option<usize> {
-        sending_step(&self.lines, &self.changes, at)
-    }
-}
-
-/// The last step before `at` after which the message that `at` takes was in flight anew. A request
-/// to the coordinator role is in flight to no broker in particular.
-fn sending_step(lines: &[Line], changes: &[Vec<Change>], at: usize) -> Option<usize> {
-    let text = lines[at].to_string();
-    let to_role = lines[at]
-        .actor
-        .starts_with("coordinator/")
-        .then(|| text.replacen(&lines[at].actor, "coordinator", 1));
-    let is_it = |change: &Change| {
-        change.is_message() && (change.field == text || to_role.as_ref() == Some(&change.field))
-    };
-    (0..at).rev().find(|i| changes[*i].iter().any(is_it))
-}
-
-/// What a chart shows of a step's changes.
-fn notes(changes: &[Change]) -> Vec<String> {
-    const TELLING: [&str; 5] = [
-        "offset ",
-        "last_stable_offset",
-        "high_watermark",
-        "state",
-        "transaction ",
-    ];
-    changes
-        .iter()
-        .filter(|c| !c.is_message() && TELLING.iter().any(|t| c.field.contains(t)))
-        .map(Change::to_string)
+fn notes(step: &traces::Step) -> Vec<(Note, String)> {
+    let event = step.summary.split_once(": ").map_or("", |(_, it)| it);
+    let event = event.split(['(', ';']).next().unwrap_or(event).trim_end();
+    let fault = step.is_fault.then(|| format!("Fault: {event}"));
+    let faults = fault.into_iter().chain(step.divergence.clone());
+    let changes = step.major_changes().map(|it| match it.field.as_str() {
+        "last_stable_offset" => (Note::StableOffset, it.to_string()),
+        _ => (Note::Change, it.to_string()),
+    });
+    let violations = step.violates.iter().map(|id| {
+        (
+            Note::Violation,
+            format!("{} is violated: {}", id.name(), id.row().name),
+        )
+    });
+    faults
+        .map(|it| (Note::Fault, it))
+        .chain(changes)
+        .chain(violations)
         .collect()
 }

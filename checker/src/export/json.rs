@@ -1,54 +1,51 @@
 //! Steps, what each changed, and the state after it, as JSON.
 
-use crate::story::worth_telling;
-use fencepost_spec::trace::{Line, TraceFile, facts};
-use fencepost_spec::world::{Action, State};
+use crate::traces::{Execution, Trace};
+use fencepost_spec::trace::Fact;
 use serde_json::{Map, Value, json};
 
 /// The trace.
-pub fn json(file: &TraceFile, actions: &[Action], states: &[State]) -> Value {
-    let steps: Vec<_> = actions
+pub fn json(trace: &Trace, run: &Execution) -> Value {
+    let steps: Vec<_> = run
+        .steps
         .iter()
-        .zip(states.windows(2))
+        .zip(&run.states[1..])
         .enumerate()
-        .map(|(i, (action, pair))| {
-            let line = Line::from(action);
-            let changes: Vec<_> = worth_telling(&pair[0], &pair[1])
-                .iter()
-                .map(ToString::to_string)
-                .collect();
+        .map(|(i, (step, after))| {
+            let line = &step.line;
+            let changes: Vec<_> = step.changes.iter().map(ToString::to_string).collect();
             json!({
                 "step": i + 1,
                 "action": line.to_string(),
                 "actor": line.actor,
                 "verb": line.verb,
-                "sentence": line.sentence(),
+                "sentence": step.sentence,
                 "changes": changes,
-                "state": state(&pair[1]),
+                "state": state(after),
             })
         })
         .collect();
     json!({
         "schema_version": crate::output::SCHEMA_VERSION,
         "ok": true,
-        "story": file.story,
-        "scenario": file.scenario.name,
-        "rules": file.rules.name(),
-        "mutant": file.mutant.map(|m| m.id),
-        "expect": file.expect.to_string(),
-        "initial": states.first().map(state),
+        "story": trace.description,
+        "scenario": trace.target.scenario.name,
+        "rules": trace.target.rules.name(),
+        "mutant": trace.target.mutant_id(),
+        "expect": trace.expect.to_string(),
+        "initial": state(&run.states[0]),
         "steps": steps,
     })
 }
 
-fn state(state: &State) -> Value {
+fn state(state: &[Fact]) -> Value {
     let mut actors = Map::new();
-    for fact in facts(state) {
+    for fact in state {
         let actor = actors
-            .entry(fact.actor)
+            .entry(&fact.actor)
             .or_insert_with(|| Value::Object(Map::new()));
         if let Some(actor) = actor.as_object_mut() {
-            actor.insert(fact.field, Value::String(fact.value));
+            actor.insert(fact.field.clone(), Value::String(fact.value.clone()));
         }
     }
     Value::Object(actors)

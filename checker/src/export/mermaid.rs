@@ -10,21 +10,20 @@ pub fn mermaid(chart: &Chart, story: &str) -> String {
     for (i, lane) in chart.lanes.iter().enumerate() {
         let _ = writeln!(text, "    participant L{i} as {lane}");
     }
-    for (i, step) in chart.steps.iter().enumerate() {
-        let from = step.sent.map_or(step.lane, |(_, lane)| lane);
-        let arrow = if step.marker { "-->>" } else { "->>" };
-        let label = clean(&step.label);
-        let _ = writeln!(text, "    L{from}{arrow}L{}: {}. {label}", step.lane, i + 1);
-        for note in &step.notes {
-            let _ = writeln!(text, "    Note over L{}: {}", step.lane, clean(note));
+    for step in &chart.steps {
+        let (from, to) = (step.sender.unwrap_or(step.lane), step.lane);
+        let arrow = if step.is_marker { "-->>" } else { "->>" };
+        let _ = writeln!(
+            text,
+            "    L{from}{arrow}L{to}: {}. {}",
+            step.number,
+            clean(&step.label)
+        );
+        for it in &step.responses {
+            let _ = writeln!(text, "    L{to}-->>L{}: {}", it.lane, clean(&it.label));
         }
-        for id in &step.breaks {
-            let (id, name) = (id.name(), id.row().name);
-            let _ = writeln!(
-                text,
-                "    Note over L{}: {id} is violated: {name}",
-                step.lane
-            );
+        for (_, note) in &step.notes {
+            let _ = writeln!(text, "    Note over L{to}: {}", clean(note));
         }
     }
     text

@@ -2,12 +2,13 @@
 
 mod chart;
 mod dot;
+pub mod html;
 mod itf;
 mod json;
 mod mermaid;
 mod svg;
 
-pub use chart::{Chart, Sent};
+pub use chart::Chart;
 pub use dot::dot;
 pub use itf::itf;
 pub use json::json;

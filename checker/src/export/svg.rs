@@ -2,8 +2,7 @@
 //!
 //! It stands alone; a page that shows it may give its classes other colours.
 
-use super::Chart;
-use super::chart::Step;
+use super::chart::{Chart, Note, Step};
 use crate::junit::escape;
 use std::fmt::Write;
 
@@ -18,11 +17,13 @@ const ROW: usize = 18;
 const NUMBERS: usize = 36;
 /// Between a dot and its words.
 const GAP: usize = 9;
+const BLUE: &str = "#1a4b8c";
+const RED: &str = "#b3261e";
 /// Keeps words readable where an arrow passes below them.
 const HALO: &str = "stroke=\"#fff\" stroke-width=\"3\" paint-order=\"stroke\"";
 
-/// The chart.
-pub fn svg(chart: &Chart, story: &str) -> String {
+/// The chart. `id` must be unique among the charts of a page.
+pub fn svg(chart: &Chart, story: &str, id: &str) -> String {
     let rows = rows(chart);
     let last = rows.last().map_or(TOP, |(y, lines)| y + lines * ROW);
     let height = last + ROW;
@@ -31,12 +32,22 @@ pub fn svg(chart: &Chart, story: &str) -> String {
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" \
          viewBox=\"0 0 {width} {height}\" font-family=\"sans-serif\" font-size=\"11\">\n\
          <title>{}</title>\n\
-         <defs><marker id=\"head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" \
+         <defs><marker id=\"{id}-head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" \
          markerHeight=\"8\" orient=\"auto\" fill=\"context-stroke\">\
          <path d=\"M0,0 L8,4 L0,8 z\"/></marker></defs>\n\
          <rect class=\"ground\" width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n",
         escape(story)
     );
+    for (step, (y, lines)) in chart.steps.iter().zip(&rows) {
+        if step.notes.iter().any(|(note, _)| *note == Note::Fault) {
+            let _ = writeln!(
+                text,
+                "<rect class=\"fault-band\" y=\"{}\" width=\"100%\" height=\"{}\" fill=\"#fff3cf\"/>",
+                y - ROW / 2 - 2,
+                lines * ROW + 4
+            );
+        }
+    }
     for i in 0..chart.lanes.len() {
         let x = lane_x(i);
         let _ = writeln!(
@@ -45,9 +56,14 @@ pub fn svg(chart: &Chart, story: &str) -> String {
         );
     }
     // All arrows lie below the words, of later steps too.
+    let _ = writeln!(
+        text,
+        "<g marker-end=\"url(#{id}-head)\" stroke-opacity=\"0.7\">"
+    );
     for i in 0..rows.len() {
-        draw_arrow(&mut text, chart, i, &rows);
+        draw_arrows(&mut text, chart, i, &rows);
     }
+    text.push_str("</g>\n");
     for (i, (y, _)) in rows.iter().enumerate() {
         draw_step(&mut text, chart, i, *y);
     }
@@ -103,7 +119,11 @@ fn rows(chart: &Chart) -> Vec<(usize, usize)> {
         .steps
         .iter()
         .map(|step| {
-            let lines = 1 + step.notes.len() + step.breaks.len();
+            // An arrow from an omitted step starts a line higher.
+            if step.sender.is_some() && step.sent_at.is_none() {
+                y += ROW / 2;
+            }
+            let lines = 1 + notes(step).len();
             let at = y;
             y += lines * ROW + 6;
             (at, lines)
@@ -117,38 +137,54 @@ fn lane_x(lane: usize) -> usize {
 
 /// The class of a step, and its colour.
 fn look(step: &Step) -> (&'static str, &'static str) {
-    match step.marker {
-        true => (" marker", "#8a3ffc"),
-        false => ("", "#1a4b8c"),
+    match (step.is_error, step.is_marker) {
+        (true, _) => (" error", RED),
+        (false, true) => (" marker", "#8a3ffc"),
+        (false, false) => ("", BLUE),
     }
 }
 
-fn draw_arrow(text: &mut String, chart: &Chart, i: usize, rows: &[(usize, usize)]) {
-    let step = &chart.steps[i];
-    let Some((sent, lane)) = step.sent else {
-        return;
+/// The message that a step receives, and its responses, which are dashed.
+fn draw_arrows(text: &mut String, chart: &Chart, i: usize, rows: &[(usize, usize)]) {
+    let (step, y) = (&chart.steps[i], rows[i].0);
+    let mut arrow = |(from, y1), (to, y2), (class, colour), dashes| {
+        let (x1, x2) = (lane_x(from), lane_x(to));
+        let _ = writeln!(
+            text,
+            "<line class=\"arrow{class}\" x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" \
+             stroke=\"{colour}\" stroke-dasharray=\"{dashes}\"/>"
+        );
     };
-    let (class, colour) = look(step);
-    let _ = writeln!(
-        text,
-        "<line class=\"arrow{class}\" x1=\"{}\" y1=\"{}\" x2=\"{}\" y2=\"{}\" \
-         stroke=\"{colour}\" stroke-opacity=\"0.7\" marker-end=\"url(#head)\"/>",
-        lane_x(lane),
-        rows[sent].0,
-        lane_x(step.lane),
-        rows[i].0
-    );
+    if let Some(sender) = step.sender {
+        let sent = step.sent_at.map_or(y - ROW, |at| rows[at].0);
+        arrow((sender, sent), (step.lane, y), look(step), "none");
+    }
+    for (n, response) in (1..).zip(&step.responses) {
+        let look = if response.is_error {
+            (" error", RED)
+        } else {
+            ("", BLUE)
+        };
+        // Below its label, which may be on the same side.
+        let y = y + n * ROW + 8;
+        arrow((step.lane, y), (response.lane, y), look, "4 3");
+    }
 }
 
-/// Whether arrows come and go on the right alone: then the words have the left to themselves.
+/// Whether arrows come and go on the right alone: then the words have the left to themselves. A step without
+/// arrows uses the left if it is far enough to the right, which keeps the chart narrow.
 fn is_free_on_the_left(chart: &Chart, i: usize) -> bool {
     let lane = chart.steps[i].lane;
-    let from = chart.steps[i].sent.map(|(_, from)| from);
-    let sent_here = |step: &&Step| step.sent.is_some_and(|(at, _)| at == i);
+    let from = chart.steps[i].sender;
+    let sent_here = |step: &&Step| step.sent_at == Some(i);
     let to = chart.steps.iter().filter(sent_here).map(|step| step.lane);
-    let others = from.into_iter().chain(to).filter(|other| *other != lane);
+    let others = from
+        .into_iter()
+        .chain(to)
+        .chain(chart.steps[i].responses.iter().map(|it| it.lane))
+        .filter(|other| *other != lane);
     let others: Vec<_> = others.collect();
-    !others.is_empty() && others.iter().all(|other| *other > lane)
+    (!others.is_empty() || lane > 2) && others.iter().all(|other| *other > lane)
 }
 
 /// How wide words are at the most: which font a reader has is not known.
@@ -174,18 +210,17 @@ fn beside(x: usize, words: &str, left: bool) -> (usize, &'static str) {
 
 /// What stands below a step: the class, the colour and the words of each line.
 fn notes(step: &Step) -> Vec<(&'static str, &'static str, String)> {
-    let notes = step
-        .notes
-        .iter()
-        .map(|note| match note.contains("last_stable_offset") {
-            true => ("stable", "#1b6e2c", note.clone()),
-            false => ("note", "#666", note.clone()),
-        });
-    let breaks = step.breaks.iter().map(|id| {
-        let says = format!("{} is violated: {}", id.name(), id.row().name);
-        ("broken", "#b3261e", says)
+    let responses = step.responses.iter().map(|it| match it.is_error {
+        true => ("broken", RED, it.label.clone()),
+        false => ("response", BLUE, it.label.clone()),
     });
-    notes.chain(breaks).collect()
+    let notes = step.notes.iter().cloned().map(|(note, text)| match note {
+        Note::Change => ("note", "#666", text),
+        Note::StableOffset => ("stable", "#1b6e2c", text),
+        Note::Fault => ("fault", "#7a4b00", text),
+        Note::Violation => ("broken", RED, text),
+    });
+    responses.chain(notes).collect()
 }
 
 fn draw_step(text: &mut String, chart: &Chart, i: usize, y: usize) {
@@ -194,14 +229,18 @@ fn draw_step(text: &mut String, chart: &Chart, i: usize, y: usize) {
     let (class, colour) = look(step);
     let left = is_free_on_the_left(chart, i);
     let (label_x, anchor) = beside(x, &step.label, left);
-    let _ = writeln!(text, "<g class=\"step{class}\" data-step=\"{}\">", i + 1);
+    let _ = writeln!(
+        text,
+        "<g class=\"step{class}\" data-step=\"{}\">",
+        step.number
+    );
     let _ = writeln!(
         text,
         "<circle class=\"dot\" cx=\"{x}\" cy=\"{y}\" r=\"4\" fill=\"{colour}\"/>\
          <text class=\"number\" x=\"8\" y=\"{}\" fill=\"#777\">{}</text>\
          <text x=\"{label_x}\" y=\"{}\"{anchor} {HALO}>{}</text>",
         y + 4,
-        i + 1,
+        step.number,
         y + 4,
         escape(&step.label)
     );

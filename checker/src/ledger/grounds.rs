@@ -1,6 +1,6 @@
 //! The runs in which values are tried, and which of them can tell a value from Kafka's.
 
-use super::values::Value;
+use super::value::Value;
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::run;

@@ -2,9 +2,10 @@
 
 use crate::args::Limits;
 use crate::exit::Failure;
-use crate::select::{self, Run};
-use crate::{fair, run};
-use fencepost_spec::mutants::{Cannot, GUARDS, Guard, Mutant, Side};
+use crate::model::{self, Target};
+use crate::run;
+use crate::search::search;
+use fencepost_spec::mutants::{Cannot, GUARDS, Guard, Side};
 use fencepost_spec::properties::{Id, Kind};
 use serde::Serialize;
 
@@ -74,11 +75,19 @@ pub fn show(
     limits: &Limits,
     progress: bool,
 ) -> Result<Shown, Failure> {
-    let mutant = select::mutant(cannot.mutant)?;
-    let at: Run = (select::scenario(cannot.scenario)?, cannot.rules);
-    let (broken, complete, distinct, seconds) = searched(kind, mutant, at, limits, progress)?;
-    let known = select::known_broken(at);
-    let news = broken
+    let target = Target {
+        mutant: Some(model::mutant(cannot.mutant)?),
+        fair: kind == Kind::Liveness,
+        ..Target::new(model::scenario(cannot.scenario)?, cannot.rules)
+    };
+    let found = search(
+        target,
+        None,
+        &run::options(&target.title(), limits, 1, progress),
+    )?;
+    let known = target.known_violations();
+    let news = found
+        .violated()
         .into_iter()
         .filter(|id| id.row().kind == kind && !known.contains(id));
     Ok(Shown {
@@ -88,42 +97,9 @@ pub fn show(
         rules: cannot.rules.name(),
         why: cannot.why,
         breaks: news.map(Id::name).collect(),
-        complete,
-        distinct,
-        seconds,
-    })
-}
-
-fn searched(
-    kind: Kind,
-    mutant: &'static Mutant,
-    at: Run,
-    limits: &Limits,
-    progress: bool,
-) -> Result<(Vec<Id>, bool, u64, f64), Failure> {
-    let options = run::options(&run::name(at, Some(mutant)), limits, 1, progress);
-    Ok(match kind {
-        Kind::Safety => {
-            let found = run::search(&run::world(at, Some(mutant)), &options)?;
-            let complete = found.incomplete.is_none();
-            (
-                run::violated(&found),
-                complete,
-                found.distinct,
-                found.seconds,
-            )
-        }
-        Kind::Liveness => {
-            let judged = fair::judge(at, Some(mutant), &options)?;
-            let found = &judged.found;
-            let complete = found.incomplete.is_none();
-            (
-                fair::violated(&judged),
-                complete,
-                found.distinct,
-                found.seconds,
-            )
-        }
+        complete: found.stats.incomplete.is_none(),
+        distinct: found.stats.distinct,
+        seconds: found.stats.seconds,
     })
 }
 

@@ -8,7 +8,8 @@
 //!   jq -r '.values[] | select(.killed) | [.rule, (.killed | .property, .scenario, .rules)] | join(" ")' > killed.txt
 //! ```
 
-use super::values::{self, Tried, Value};
+use super::value::Value;
+use super::values::{self, Tried};
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::select::Run;

@@ -1,6 +1,7 @@
 //! Every other value of every rule, tried one at a time: what does it break, and where?
 
 use super::grounds::Grounds;
+use super::value::Value;
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::run::{self, Found};
@@ -8,47 +9,18 @@ use crate::select::{self, Run};
 use fencepost_runs::watched::Watched;
 use fencepost_search::Options;
 use fencepost_spec::mutants::{SURVIVORS, Survivor};
-use fencepost_spec::precedence::{Precedence, Swap};
+use fencepost_spec::precedence::Precedence;
 use fencepost_spec::properties::Id;
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::World;
 use serde::Serialize;
-use std::fmt;
 
 /// So many states of each run are looked at first: most values break something within them.
 const FIRST: u64 = 20_000;
 
 /// Why an order of guards survives that no run can tell from Kafka's.
 const NOT_HEARD: &str = "no request that the searched runs meet gets another answer";
-
-/// What is tried: another value of a rule, or two guards in each other's place where their order is no rule.
-#[derive(Clone, Debug)]
-pub enum Value {
-    /// A rule.
-    Rule(Setting),
-    /// An order of guards.
-    Order(Swap),
-}
-
-impl Value {
-    /// The order of the guards that it stands for.
-    pub(super) fn order(&self) -> Option<Precedence> {
-        match self {
-            Self::Rule(_) => None,
-            Self::Order(swap) => Some(swap.precedence),
-        }
-    }
-}
-
-impl fmt::Display for Value {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Rule(setting) => setting.fmt(f),
-            Self::Order(swap) => swap.fmt(f),
-        }
-    }
-}
 
 /// A value that was tried.
 #[derive(Clone, Debug, Serialize)]

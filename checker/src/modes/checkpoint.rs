@@ -1,9 +1,8 @@
 //! What a search keeps on disk, and where.
 
-use super::plan::{How, Plan, Store};
+use super::plan::{How, Plan};
 use crate::exit::Failure;
 use fencepost_search::{Spill, Storage, StorageError};
-use std::path::PathBuf;
 use tempfile::TempDir;
 
 /// How a state becomes bytes, and a state again.
@@ -28,7 +27,7 @@ impl<S> Kept<S> {
     ) -> Result<Option<Self>, Failure> {
         let (directory, resume, temporary) = match &plan.how {
             How::Bfs(Some(store)) => {
-                let directory = folder(store, name);
+                let directory = store.folder(name);
                 let resume = store.resume && directory.is_dir();
                 (directory, resume, None)
             }
@@ -72,13 +71,4 @@ impl<S> Kept<S> {
             },
         }
     }
-}
-
-/// Whether any of the runs has a checkpoint.
-pub fn any(store: &Store, names: &[String]) -> bool {
-    names.iter().any(|name| folder(store, name).is_dir())
-}
-
-fn folder(store: &Store, name: &str) -> PathBuf {
-    store.directory.join(name.replace(' ', "-").to_lowercase())
 }

@@ -6,30 +6,35 @@ mod never;
 mod orbits;
 mod plan;
 
-pub use checkpoint::Kept;
+pub use checkpoint::{Codec, Kept};
 pub use fencepost_runs::watched::Seen;
-pub use never::{Never, never};
+pub use never::Never;
 pub use orbits::Symmetry;
 pub use plan::{How, Plan};
 
 use crate::exit::Failure;
-use crate::run::{self, Found};
+use crate::run::Found;
 use crate::select::Run;
 use fencepost_runs::watched::{self, Watched};
 use fencepost_runs::{Met, Together};
-use fencepost_search::{Hit, Options};
-use fencepost_spec::mutants::Mutant;
+use fencepost_search::Options;
+use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::reasons;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::{State, World};
 use orbits::Orbits;
 
-/// What a search of a run found.
-pub struct Searched {
-    /// The engine's outcome. Counterexamples of a depth-first search or a simulation are minimised.
-    pub found: Found,
-    /// The actions and cells that it met; `None` for a resumed search, which meets the rest only.
+/// What an instrumented search of the protocol model records besides its verdict.
+#[derive(Default)]
+pub struct Observed {
+    /// Whether the search resumed from a checkpoint, and so covered only the remaining states.
+    pub resumed: bool,
+    /// The actions and decision-table cells that were covered.
     pub seen: Option<Seen>,
+    /// Actions that the scenario allows but that were never taken.
+    pub never: Option<Vec<String>>,
+    /// Where each walk sampled a few faults: the fault budgets of each counterexample.
+    pub sampled_faults: Vec<Budgets>,
     /// What symmetry did, where it was asked for.
     pub symmetry: Option<Symmetry>,
     /// How far the faults of a pair met; `None` for other runs, and where not every state was seen as it is.
@@ -45,10 +50,10 @@ pub struct Searched {
 pub fn search(
     plan: &Plan,
     run: Run,
-    mutant: Option<&Mutant>,
+    name: &str,
     world: World,
     options: &Options,
-) -> Result<Searched, Failure> {
+) -> Result<(Found, Observed), Failure> {
     let orbits = plan.symmetry.then(|| Orbits::of(&world));
     let mut checks = watched::checks()?;
     if let Some(orbits) = &orbits {
@@ -56,9 +61,8 @@ pub fn search(
     }
     let watched = Watched::new(world);
     let (mut resumed, mut met, mut together) = (false, None, None);
-    let name = run::name(run, mutant);
     let codec = (State::encode as _, State::decode as _);
-    let kept = Kept::of(plan, &name, label(plan, run, &name), codec)?;
+    let kept = Kept::of(plan, name, label(plan, run, name), codec)?;
     let found = match (&plan.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;
@@ -90,15 +94,23 @@ pub fn search(
             None => watched.simulate(&checks, options, *walks),
         },
     };
-    let seen = watched.seen();
+    let seen = (!resumed).then(|| watched.seen());
+    let sampled_hits = found.violations.iter().filter(|_| together.is_some());
     let sampled = matches!(plan.how, How::Simulate(_));
-    Ok(Searched {
-        seen: (!resumed).then_some(seen),
+    let observed = Observed {
+        resumed,
+        never: seen
+            .as_ref()
+            .map(|seen| never::never(&watched.world.scenario, seen)),
+        seen,
+        sampled_faults: sampled_hits
+            .map(|hit| hit.trace.states[0].budgets)
+            .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
         together,
         symmetry: orbits.map(|orbits| orbits.report(found.distinct, !sampled && !resumed)),
-        found,
-    })
+    };
+    Ok((found, observed))
 }
 
 fn mask(ids: &[Id]) -> u32 {
@@ -112,10 +124,4 @@ fn label(plan: &Plan, run: Run, name: &str) -> String {
         true => format!("{name}{symmetry}"),
         false => format!("{name}: {}{symmetry}", run.0.word()),
     }
-}
-
-/// The verb of a hit's last action, as in `coordinator end_txn`; `None` for an initial state.
-pub fn last_action(hit: &Hit<State, Action>) -> Option<String> {
-    let last = hit.trace.actions.last();
-    last.map(|action| action.verb().name())
 }

@@ -1,6 +1,5 @@
 //! What the flags of `fencepost check` ask for, and whether they fit together.
 
-use super::checkpoint;
 use crate::args::{Check, CheckProfile, Mode, Switch};
 use crate::exit::Failure;
 use fencepost_search::Simulation;
@@ -46,6 +45,13 @@ pub struct Store {
     pub resume: bool,
 }
 
+impl Store {
+    /// The checkpoint directory of the run with this name.
+    pub fn folder(&self, name: &str) -> PathBuf {
+        self.directory.join(name.replace(' ', "-").to_lowercase())
+    }
+}
+
 impl Plan {
     /// The plan that the flags ask for, for runs with these names.
     ///
@@ -68,7 +74,7 @@ impl Plan {
         };
         if let How::Bfs(Some(store)) = &how
             && store.resume
-            && !checkpoint::any(store, names)
+            && !names.iter().any(|name| store.folder(name).is_dir())
         {
             return Err(Failure::Usage(format!(
                 "{} has no checkpoint of these runs; expected a folder that --checkpoint has filled",
@@ -82,9 +88,7 @@ impl Plan {
             tells: !args.is_of_all(),
         })
     }
-}
 
-impl Plan {
     /// Whether liveness is judged too: on the whole graph, so only where the whole is searched level by level.
     pub fn judges_liveness(&self) -> bool {
         matches!(self.how, How::Bfs(_))

@@ -1,11 +1,11 @@
 //! Tables of the group coordinator.
 
-use super::partition::{appended, asked, coordinators};
+use super::partition::{answered, appended, asked, coordinators};
 use super::prepared::*;
 use super::{Row, row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::group::{GroupState, Staged};
-use fencepost_spec::message::{GroupMember, Message, TxnOffsetCommit, VerifyPartition};
+use fencepost_spec::message::{GroupMember, Message, TxnOffsetCommit};
 use fencepost_spec::partition::ProducerEntry;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
@@ -163,15 +163,4 @@ pub fn offset_fetch(rules: &Rules) -> Vec<Row> {
         }
     }
     rows
-}
-
-/// The answer to a partition leader's question.
-pub fn answered(asked: &VerifyPartition, error: ErrorCode) -> Message {
-    Message::VerifyAnswer {
-        partition: asked.partition,
-        identity: asked.identity,
-        sequence: asked.sequence,
-        error,
-        coordinator_epoch: CoordinatorEpoch(0),
-    }
 }

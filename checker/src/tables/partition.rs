@@ -3,7 +3,7 @@
 use super::prepared::*;
 use super::{Row, row};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{Message, Produce, WriteTxnMarkers};
+use fencepost_spec::message::{Message, Produce, VerifyPartition, WriteTxnMarkers};
 use fencepost_spec::partition::{Batch, ProducerEntry};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
@@ -153,7 +153,7 @@ pub fn coordinators(identity: Identity) -> ErrorCode {
 fn verdict_on(state: &State, request: Produce, error: ErrorCode) -> Option<Message> {
     state.network.iter().find_map(|message| match message {
         Message::VerifyPartition(asked) if asked.identity == request.identity => {
-            Some(super::group::answered(asked, error))
+            Some(answered(asked, error))
         }
         _ => None,
     })
@@ -220,4 +220,15 @@ pub fn write_txn_markers(rules: &Rules) -> Vec<Row> {
         }
     }
     rows
+}
+
+/// The answer to a partition leader's question.
+pub fn answered(asked: &VerifyPartition, error: ErrorCode) -> Message {
+    Message::VerifyAnswer {
+        partition: asked.partition,
+        identity: asked.identity,
+        sequence: asked.sequence,
+        error,
+        coordinator_epoch: CoordinatorEpoch(0),
+    }
 }

@@ -29,7 +29,8 @@ impl Producer {
     /// Notes a new request, to be sent by [`Self::emit_request`].
     pub(super) fn ask(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
         self.request = Some(kind);
-        self.number += 1;
+        // A correlation ID wraps: under some mutants a client retries without bound.
+        self.number = self.number.wrapping_add(1);
         self.attempt = u8::from(ctx.tagged);
         self.resent = false;
     }

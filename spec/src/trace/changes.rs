@@ -62,6 +62,15 @@ impl fmt::Display for Change {
             before,
             after,
         } = self;
+        let batch = field.strip_prefix("waits for the coordinator: ");
+        if let Some((identity, sequence)) = batch.and_then(|it| it.rsplit_once('/')) {
+            let event = match after.as_deref() {
+                None => "verification finished",
+                Some(guard) if guard.contains("gone") => "verification guard cleared",
+                Some(_) => "awaits verification",
+            };
+            return write!(f, "{actor} batch {identity} sequence {sequence}: {event}");
+        }
         match (before, after) {
             (None, Some(_)) if self.is_message() => write!(f, "in flight: {field}"),
             (Some(_), None) if self.is_message() => write!(f, "no longer in flight: {field}"),

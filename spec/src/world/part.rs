@@ -28,7 +28,7 @@ impl Digest {
     }
 }
 
-/// A part of the state. To borrow it mutably makes its digest unknown, until [`Part::seal`].
+/// A part of the state. To borrow it mutably makes its digest unknown, until it is sealed.
 ///
 /// Parts are taken for equal by [`Clone::clone_from`] where their digests are, as states are by a search; `==` compares
 /// the values themselves.

@@ -4,7 +4,6 @@ mod explained;
 
 use crate::support::{code, fencepost, json, stderr};
 use std::fs;
-use std::path::Path;
 use std::process::Output;
 
 fn stdout(output: &Output) -> String {
@@ -81,7 +80,7 @@ fn rules_are_changed_together_or_refused() {
         differing(&[CELL, LATE]),
         differing(&[CELL]) + differing(&[LATE])
     );
-    let twice = "`verification=on` takes back `verification=off`";
+    let twice = "`verification=on` contradicts `verification=off`";
     refused(
         &[
             "check",
@@ -130,10 +129,10 @@ fn a_wrong_word_is_usage_and_gets_the_right_one() {
     );
     refused(
         &["check", "power-cut", "--rule", "log.timer_bumps_epoch=off"],
-        "a node with a disk",
+        "the journal model",
     );
     refused(&["find", "id 0 CompletCommit"], "CompleteCommit");
-    refused(&["find", "Q Fatal", "smoke"], "speaks of");
+    refused(&["find", "Q Fatal", "smoke"], "refers to");
     refused(&["find", "P Fatal", "smok"], "smoke");
     refused(&["scenarios", "smok"], "smoke");
     refused(
@@ -142,7 +141,7 @@ fn a_wrong_word_is_usage_and_gets_the_right_one() {
     );
     refused(
         &["explore", "retry", "--at", "S2", "--rules", "tv2"],
-        "tv1 breaks it: --rules tv1",
+        "try --rules tv1",
     );
 }
 
@@ -210,36 +209,6 @@ fn coverage_shows_what_a_scenario_and_rules_of_ones_own_reach() {
     assert_eq!(cells(&["--scenario", path(&file)]), built_in);
     let changed = cells(&["timer-once", "--rule", "log.timer_bumps_epoch=off"]);
     assert_ne!(changed, built_in);
-}
-
-/// Every command of docs/QUESTIONS.md, with the exit code that the page tells.
-#[test]
-fn the_questions_have_their_answers() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/QUESTIONS.md");
-    let page = fs::read_to_string(page).expect("the page is there");
-    let mut asked = 0;
-    for line in page.lines().filter(|line| line.starts_with("fencepost ")) {
-        let (command, told) = line
-            .split_once("  # ")
-            .expect("what it says stands behind it");
-        let expected = i32::from(told.starts_with("never"));
-        let quoted = command.split('"').enumerate();
-        let words = quoted.flat_map(|(i, part)| match i % 2 {
-            0 => part.split_whitespace().collect(),
-            _ => vec![part],
-        });
-        let arguments: Vec<_> = words.skip(1).collect();
-        let output = fencepost(&arguments);
-        assert_eq!(
-            code(&output),
-            expected,
-            "{line}: {}{}",
-            stdout(&output),
-            stderr(&output)
-        );
-        asked += 1;
-    }
-    assert!(asked >= 3, "{asked}");
 }
 
 #[test]

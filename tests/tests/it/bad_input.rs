@@ -62,8 +62,8 @@ fn what_a_node_does_not_take_is_usage() {
     refused(&["check", "power-cut", "--rules", "upgrade"], "tv2");
     let trace = "tests/traces/journal/S1_j11_kill_tv2.trace";
     refused(&["replay", trace, "--on", "impl"], "--on impl");
-    refused(&["explore", "kill"], "a node with a disk");
-    refused(&["explore", "--mutant", "J01"], "a node with a disk");
+    refused(&["coverage", "kill"], "protocol model");
+    refused(&["find", "P gets PRODUCER_FENCED", "kill"], "refers to");
 }
 
 #[test]
@@ -87,20 +87,6 @@ fn a_table_has_kafkas_name_and_a_traces() {
     let table = printed("EndTxn");
     for name in ["end_txn", "endtxn", "END_TXN", "end-txn"] {
         assert_eq!(printed(name), table, "{name}");
-    }
-}
-
-#[test]
-fn a_trace_of_a_node_is_sent_to_what_tells_it() {
-    let name = "S1_j01_power_cut_tv2.trace";
-    for arguments in [
-        vec!["explore", name],
-        vec!["export", name, "--format", "dot"],
-    ] {
-        let output = fencepost(&arguments);
-        assert_eq!(code(&output), 2, "{arguments:?}");
-        let expected = format!("`fencepost replay {name}` tells it");
-        assert!(stderr(&output).contains(&expected), "{}", stderr(&output));
     }
 }
 
@@ -156,4 +142,27 @@ fn a_broker_that_does_not_answer_has_an_exit_code_of_its_own() {
     refused(&["conform", "--bootstrap", "nonsense"], "HOST:PORT");
     refused(&["conform", "--level", "nope"], "core");
     refused(&["conform", "--list", "--probe", "127.0.0.1:1"], "--probe");
+}
+
+#[test]
+fn a_scenario_beyond_a_limit_is_rejected_with_that_limit() {
+    for (lines, limit) in [
+        ("rule: verification=off\n".repeat(40_000), "300 lines"),
+        (format!("scenario: {}", "!".repeat(600_000)), "8192 bytes"),
+        ("k".repeat(5 << 20), "4 MiB"),
+        (
+            "start: id 0 at 3546/32764, next producer id 3".to_owned(),
+            "at most 255",
+        ),
+        (
+            "start: id 0 at 3/32764, next producer id 3".to_owned(),
+            "already in use",
+        ),
+    ] {
+        let file = trace(&[]);
+        fs::write(file.path(), format!("like: smoke\r{lines}")).expect("it is written");
+        refused(&["check", "--scenario", path(&file)], limit);
+    }
+    let message = stderr(&fencepost(&["check", &"x".repeat(100_000)]));
+    assert!(message.len() < 1_000 && message.contains("no scenario"));
 }

@@ -119,7 +119,7 @@ fn a_lasso_is_told_and_its_trace_replays() {
     let mutant = ["check", "smoke", "--rules", "tv2", "--mutant", "M04"];
     let story = fencepost(&[&mutant[..], &["--verbose", "--traces", folder]].concat());
     let text = String::from_utf8_lossy(&story.stdout).into_owned();
-    assert!(text.contains("Then, again and again:"), "{text}");
+    assert!(text.contains("Then these steps repeat forever:"), "{text}");
     let report = json(&fencepost(&[&mutant[..], &["--json"]].concat()));
     let mut runs = report["runs"].as_array().expect("a list").iter();
     let lasso = runs

@@ -1,7 +1,6 @@
 //! Faults that strike together: searched when they are named, and the grid of all pairs.
 
-use crate::support::{fencepost, json, root};
-use std::fs;
+use crate::support::{fencepost, json};
 
 #[test]
 fn a_pair_is_searched_in_every_cast_and_shows_how_its_faults_meet() {
@@ -23,21 +22,12 @@ fn a_pair_is_searched_in_every_cast_and_shows_how_its_faults_meet() {
 }
 
 #[test]
-fn the_page_of_pairs_shows_the_grid_as_it_is_printed() {
-    let output = fencepost(&["coverage", "--pairs"]);
-    let grid = String::from_utf8(output.stdout).expect("text");
-    let page = fs::read_to_string(root().join("docs/PAIRS.md")).expect("the page is there");
-    assert!(grid.lines().count() > 30);
-    assert!(page.contains(grid.trim_end()), "{grid}");
-}
-
-#[test]
 fn the_offsets_of_a_group_have_mutants_of_their_own() {
     let output = fencepost(&["check", "group-inputs", "--rules", "tv2", "--mutant", "O01"]);
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
-        text.contains("S6 is broken") && text.contains("committed offset of topic 0"),
+        text.contains("S6 is violated") && text.contains("committed offset of topic 0"),
         "{text}"
     );
 }

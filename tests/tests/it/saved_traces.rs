@@ -153,10 +153,10 @@ fn a_chart_draws_each_message_from_its_sender_and_says_what_breaks() {
         let line = |line: &&str| line.trim().starts_with(&arrow) && line.contains(verb);
         chart.lines().filter(line).count()
     };
-    let all = chart.matches(". produce ").count();
+    let all = chart.matches(". Produce 1/").count();
     assert!(all > 0, "{chart}");
     assert_eq!(
-        sent(lane("P"), ". produce ") + sent(lane("Q"), ". produce "),
+        sent(lane("P"), ". Produce 1/") + sent(lane("Q"), ". Produce 1/"),
         all,
         "{chart}"
     );

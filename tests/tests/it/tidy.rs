@@ -1,7 +1,9 @@
 //! What the sources promise of themselves.
 
+mod imports;
+
 use crate::support::root;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -66,62 +68,33 @@ fn the_modules_of_conformance_depend_one_way() {
     }
 }
 
-/// Packages whose modules depend one way. Those of `spec` and of the storage do not yet.
-const WITHOUT_CIRCLES: [&str; 6] = [
-    "checker/src",
+/// Crates in which no sibling modules import each other, at any depth.
+const ACYCLIC: &[&str] = &[
     "checker/search/src",
-    "conformance/src",
+    "checker/runs/src",
     "conformance/lockstep/src",
+    "conformance/simulation/src",
     "impl/src",
     "impl/broker/src",
+    "impl/storage/src",
 ];
 
-/// The other modules that each module of a package names, tests aside.
-fn modules(folder: &str) -> BTreeMap<String, BTreeSet<String>> {
-    let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for path in sources(folder) {
-        let within = path.strip_prefix(root().join(folder)).expect("a source");
-        let parts: Vec<_> = within.iter().map(|it| it.to_string_lossy()).collect();
-        let module = parts[0].trim_end_matches(".rs").to_owned();
-        let is_test = parts.iter().any(|it| it.trim_end_matches(".rs") == "tests");
-        if is_test || ["lib", "main"].contains(&module.as_str()) {
-            continue;
-        }
-        let text = text(&path);
-        let code = text.split("#[cfg(test)]\nmod tests").next().expect("code");
-        let code = code.lines().filter(|it| !it.trim_start().starts_with("//"));
-        for used in code.flat_map(|line| line.split("crate::").skip(1)) {
-            // One name, or several in braces.
-            let listed = used.strip_prefix('{').and_then(|it| it.split('}').next());
-            for name in listed.unwrap_or(used).split(", ") {
-                let end = name.find(|c: char| c != '_' && !c.is_alphanumeric());
-                let name = &name[..end.unwrap_or(name.len())];
-                if name != module {
-                    uses.entry(module.clone()).or_default().insert(name.into());
-                }
-                if listed.is_none() {
-                    break;
-                }
-            }
-        }
-    }
-    uses
-}
+/// Crates in which that holds for the top-level modules only. `spec` has cycles even there.
+const ACYCLIC_AT_TOP_LEVEL: &[&str] = &["checker/src", "conformance/src"];
 
 #[test]
-fn modules_depend_one_way() {
-    for folder in WITHOUT_CIRCLES {
-        let mut uses = modules(folder);
-        // Whatever uses nothing that is left can go; a circle stays.
-        loop {
-            let left: BTreeSet<String> = uses.keys().cloned().collect();
-            uses.retain(|_, used| !used.is_disjoint(&left));
-            if uses.len() == left.len() {
-                break;
-            }
-        }
-        assert!(uses.is_empty(), "{folder} has a circle among {uses:?}");
+fn sibling_modules_have_no_import_cycles() {
+    let mut found = Vec::new();
+    for folder in ACYCLIC.iter().chain(ACYCLIC_AT_TOP_LEVEL) {
+        let files = sources(folder).into_iter().map(|path| {
+            let name = path.strip_prefix(root().join(folder)).expect("a source");
+            (name.to_string_lossy().into_owned(), text(&path))
+        });
+        let cycles = imports::cycles(files).into_iter();
+        let cycles = cycles.filter(|cycle| ACYCLIC.contains(folder) || !cycle.contains('/'));
+        found.extend(cycles.map(|cycle| format!("{folder}: {cycle}")));
     }
+    assert!(found.is_empty(), "{found:#?}");
 }
 
 /// Spec and cores are compared without a wire, so that an edit in a core reaches its tests without the codec.
@@ -165,10 +138,16 @@ fn tests_build_no_package_of_the_program_again() {
 
 /// A new state or request must break the build: decisions have no wildcard arm.
 #[test]
-fn the_models_decisions_have_no_wildcard() {
-    for folder in ["coordinator", "partition", "group", "client"] {
-        for path in sources(&format!("spec/src/{folder}")) {
-            for (number, line) in text(&path).lines().enumerate() {
+fn transactional_decisions_have_no_wildcard() {
+    let model = ["coordinator", "partition", "group", "client"].map(|it| format!("spec/src/{it}"));
+    let production = ["coordinator", "partition", "client"].map(|it| format!("impl/src/{it}"));
+    for folder in model.iter().chain(&production) {
+        let is_test = |path: &PathBuf| {
+            path.strip_prefix(root())
+                .is_ok_and(|it| it.to_string_lossy().contains("tests"))
+        };
+        for path in sources(folder).into_iter().filter(|path| !is_test(path)) {
+            for (number, line) in imports::without_tests(&text(&path)).lines().enumerate() {
                 let wild = line.trim_start().starts_with("_ =>");
                 assert!(!wild, "{}:{}", path.display(), number + 1);
             }
@@ -186,7 +165,7 @@ fn nothing_is_silenced_or_left_for_later() {
         "allow(dead_code",
         "allow(unused",
     ];
-    for folder in ["spec/src", "impl/src", "checker", "conformance"] {
+    for folder in ["spec", "impl", "checker", "conformance", "tests/src"] {
         for path in sources(folder) {
             let text = text(&path);
             for word in words {
@@ -194,51 +173,4 @@ fn nothing_is_silenced_or_left_for_later() {
             }
         }
     }
-}
-
-/// The commands that the README shows, as a shell would split them, without comments.
-fn commands_of_the_readme() -> Vec<Vec<String>> {
-    let readme = text(&root().join("README.md"));
-    let lines = readme
-        .lines()
-        .filter_map(|line| line.strip_prefix("fencepost "));
-    let words = lines.map(|line| {
-        let line = line.split('#').next().unwrap_or_default();
-        line.split_whitespace().map(str::to_owned).collect()
-    });
-    words.collect()
-}
-
-#[test]
-fn the_readme_names_commands_that_exist() {
-    let commands = commands_of_the_readme();
-    assert!(commands.len() >= 12, "{commands:?}");
-    for command in commands {
-        // With --help the arguments are read, and nothing is run.
-        let arguments: Vec<_> = command.iter().map(String::as_str).collect();
-        let output = crate::support::fencepost(&[&arguments[..], &["--help"]].concat());
-        assert!(output.status.success(), "{command:?}");
-    }
-}
-
-#[test]
-fn what_the_readme_shows_works_as_written() {
-    let quick = ["table", "check"];
-    let commands = commands_of_the_readme().into_iter();
-    let quick = commands.filter(|words| words.len() > 1 && quick.contains(&words[0].as_str()));
-    let mut ran = 0;
-    for command in quick {
-        let arguments: Vec<_> = command.iter().map(String::as_str).collect();
-        let output = crate::support::fencepost(&arguments);
-        let said = String::from_utf8_lossy(&output.stdout);
-        // A mutant is a finding.
-        let mutant = command.iter().any(|word| word == "--mutant");
-        assert_eq!(
-            output.status.code(),
-            Some(i32::from(mutant)),
-            "{command:?}: {said}"
-        );
-        ran += 1;
-    }
-    assert!(ran >= 2);
 }

@@ -32,7 +32,7 @@ fn a_finding_says_what_the_mutant_changes_and_the_steps_that_matter() {
         first.starts_with("M41c: ") && first.ends_with(')'),
         "{first}"
     );
-    assert!(text.contains("as the list of mutants says"), "{text}");
+    assert!(text.contains("as expected of this mutant"), "{text}");
     assert!(text.lines().count() < 45, "{text}");
     let steps = text.lines().filter(|line| {
         let number = line.trim_start().split_once(". ").map(|(number, _)| number);
@@ -44,8 +44,8 @@ fn a_finding_says_what_the_mutant_changes_and_the_steps_that_matter() {
 #[test]
 fn a_known_break_is_no_finding_and_is_told() {
     let text = told(&["check", "upgrade-retry"], 0);
-    assert!(text.contains("S7 is broken: honest answers"), "{text}");
-    assert!(text.contains("OK: only what is known to break."), "{text}");
+    assert!(text.contains("S7 is violated: honest answers"), "{text}");
+    assert!(text.contains("OK: only known violations."), "{text}");
 }
 
 #[test]
@@ -67,19 +67,22 @@ fn what_a_changed_rule_repairs_is_good_news() {
     std::fs::write(&path, own).expect("it is written");
     let path = path.to_str().expect("a path of ASCII");
     let text = told(&["check", "--scenario", path], 1);
-    assert!(text.contains("is known to break L1, and did not"), "{text}");
+    assert!(
+        text.contains("the known violation of L1 was not found"),
+        "{text}"
+    );
 }
 
 #[test]
 fn the_marker_that_decides_is_among_the_steps_that_matter() {
     let text = told(&["check", "hanging"], 0);
-    assert!(text.contains("p0: takes a marker"), "{text}");
+    assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");
     let unfenced = "init.fence_bumps_epoch=off";
     let text = told(
         &["check", "zombie", "--rules", "tv1", "--rule", unfenced],
         1,
     );
-    assert!(text.contains("p0: takes a marker"), "{text}");
+    assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");
 }
 
 #[test]
@@ -167,7 +170,7 @@ fn what_a_stranger_is_answered_is_told() {
     std::fs::write(&path, trace).expect("it is written");
     let text = told(&["replay", path.to_str().expect("a path of ASCII")], 0);
     assert!(
-        text.contains("answered TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
+        text.contains("rejected with TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
         "{text}"
     );
 }
@@ -181,4 +184,14 @@ fn a_partition_that_restarts_does_not_seem_to_pass_an_open_transaction() {
         text.contains("-> not known before it has recovered"),
         "{text}"
     );
+}
+
+#[test]
+fn an_incomplete_search_does_not_claim_every_state() {
+    let text = told(&["check", "zombie", "--max-states", "100"], 1);
+    assert!(
+        text.contains("stopped early") && text.contains("INCONCLUSIVE"),
+        "{text}"
+    );
+    assert!(!text.contains("every reachable state"), "{text}");
 }

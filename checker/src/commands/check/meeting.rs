@@ -1,9 +1,9 @@
 //! Whether the faults of a run met, and whether they were to.
 
-use super::report::lines;
 use crate::select::Run;
 use fencepost_runs::Met;
 use fencepost_spec::scenario::pairs::found;
+use fencepost_spec::trace::Line;
 use serde::Serialize;
 
 /// Whether the faults of a pair met.
@@ -27,10 +27,8 @@ impl Meeting {
             Some(known) => known.meet,
             None => states > 0,
         };
-        let way = met
-            .way
-            .as_ref()
-            .map_or(Vec::new(), |way| lines(&way.actions));
+        let actions = met.way.iter().flat_map(|way| &way.actions);
+        let way = actions.map(|it| Line::from(it).to_string()).collect();
         Some(Self {
             states,
             expected,

@@ -2,17 +2,19 @@
 
 use super::report::RunReport;
 use crate::args::Check;
-use crate::select::Run;
 use fencepost_spec::properties::Id;
 use std::fmt::Write;
 
 /// The report of a run whose rules were changed: what is known to break need not break with others, and is repaired where it
 /// holds. A scenario that says what it breaks itself says so of its own rules.
-pub fn judged(args: &Check, (entry, _): Run, mut report: RunReport) -> RunReport {
+pub fn judged(args: &Check, mut report: RunReport) -> RunReport {
+    let Some(entry) = report.target.scenario.protocol() else {
+        return report;
+    };
     let mut lines = entry.word().split(';').map(str::trim_start);
     let says = !entry.is_built_in() && lines.any(|line| line.starts_with("breaks"));
     let changed = !args.own.changes.is_empty() || !entry.settings().is_empty() && !says;
-    if !changed || report.mutant.is_some() || report.incomplete.is_some() {
+    if !changed || report.mutant.is_some() || report.stats.incomplete.is_some() {
         return report;
     }
     report.repaired = std::mem::take(&mut report.missing);
@@ -32,7 +34,7 @@ pub fn told(text: &mut String, runs: &[RunReport]) {
         }
     }
     if !rows.is_empty() {
-        text.push_str("\nBroken by Kafka's rules, and repaired:\n");
+        text.push_str("\nKnown violations that the change repairs:\n");
     }
     for ((scenario, rules), ids) in rows {
         let _ = writeln!(text, "  {scenario:<18} {rules:<8} {}", once(ids).join(" "));

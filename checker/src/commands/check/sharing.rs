@@ -1,7 +1,7 @@
 //! How the threads of a command are shared between its runs.
 
 use crate::args::Check;
-use crate::select::Run;
+use crate::model::Target;
 use fencepost_spec::scenario::Profile;
 
 /// Runs for each of those searched at a time: so many that little is lost while the last ones wait for each other.
@@ -19,11 +19,11 @@ pub struct Sharing {
 impl Sharing {
     /// How the runs of this command share its threads. One run has them all where it may need all of the memory or of
     /// the time.
-    pub fn of(args: &Check, runs: &[Run]) -> Self {
+    pub fn of(args: &Check, runs: &[Target]) -> Self {
         let threads = args.limits.thread_count();
         let nightly = runs
             .iter()
-            .any(|(entry, _)| entry.profile == Profile::Nightly);
+            .any(|target| target.scenario.profile == Profile::Nightly);
         let large = nightly || args.spill.is_some();
         let at_once = if large || args.limits.bound_anything() {
             1
@@ -52,7 +52,7 @@ mod tests {
         };
         let entry = CATALOGUE.iter().find(|entry| entry.profile == profile);
         let run = (entry.expect("each profile has a scenario"), RuleSet::Tv2);
-        let sharing = Sharing::of(&args, &vec![run; runs]);
+        let sharing = Sharing::of(&args, &vec![run.into(); runs]);
         (sharing.at_once, sharing.threads_each)
     }
 

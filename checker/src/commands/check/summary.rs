@@ -1,316 +1,217 @@
-//! What `fencepost check` says in a dozen lines: how many runs hold, what is known to break, what is new.
+//! The summary that ends `fencepost check`: counts, known violations, one counterexample, the verdict.
 
-use super::few;
-use super::finding::Finding;
-use super::repair;
-use super::report::{Report, RunReport};
-use super::struck;
+use super::report::{Report, RunReport, Violation};
+use super::{few, repair, struck, text};
 use crate::args::{Check, CheckProfile, Mode};
+use crate::exit::Failure;
+use crate::model::Mutant;
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
-use crate::select::AnyMutant;
-use fencepost_spec::journal;
-use fencepost_spec::mutants::{Expect, FAIR_PLANS};
-use fencepost_spec::offsets;
-use fencepost_spec::scenario::{KnownBreak, RuleSet};
-use std::collections::BTreeSet;
-use std::fmt::Write;
+use crate::traces::Cause;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::RuleSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// So many findings are named one by one beside the one that is told.
-const NAMED: usize = 6;
+/// How many further violations are listed after the one that is shown.
+const LISTED: usize = 6;
 
-/// The end of the report.
-pub fn of(
-    args: &Check,
-    mutant: Option<AnyMutant>,
-    report: &Report,
-    findings: &[Finding],
-) -> String {
-    let mut text = format!("{}\n\n", bold(&title(args, mutant, report)));
-    tallies(&mut text, report, mutant);
-    text += &struck::met(report);
-    for run in &report.runs {
-        text += &few::told(&run.together);
-    }
-    let whole = args.is_of_all();
-    let mut shown: Vec<_> = findings.iter().filter(|it| !it.known || !whole).collect();
-    // News first, of these what the list of mutants names, and the shortest.
-    let is_unlisted = |it: &Finding| mutant.is_some_and(|mutant| !is_listed(mutant, it));
-    shown.sort_by_key(|it| (it.known, is_unlisted(it), it.steps));
-    let mut named = BTreeSet::new();
-    shown.retain(|it| named.insert((it.property, it.scenario, it.rules)));
-    if whole && mutant.is_none() {
-        match args.profile {
-            CheckProfile::Default | CheckProfile::Nightly => known_breaks(&mut text, findings),
-            CheckProfile::Pairs | CheckProfile::Triples => text += &struck::known(findings),
-        }
-    }
-    if let Some((first, others)) = shown.split_first() {
-        let _ = write!(text, "\n{}", first.told(mutant.map(AnyMutant::id)));
-        also(&mut text, others);
-    }
-    repair::told(&mut text, &report.runs);
-    for run in &report.runs {
-        unfinished_or_missing(&mut text, run);
-    }
-    let changes = args.own.title();
-    let said = verdict(mutant, changes.as_deref(), report, &shown);
-    let _ = writeln!(text, "\n{}", bold(&said));
-    let see = findings.iter().find(|it| it.known && it.rules != "tv1");
-    if let Some(first) = see.filter(|_| shown.is_empty()) {
-        let _ = writeln!(text, "See one:  {}", first.explore);
-    }
-    text
-}
-
-fn title(args: &Check, mutant: Option<AnyMutant>, report: &Report) -> String {
-    let what = match args.mode() {
-        Mode::Bfs | Mode::Dfs => "every reachable state",
-        Mode::Simulate => "random walks",
-    };
-    let runs = several(report.runs.len(), "run");
-    match (mutant, args.scenarios.as_slice()) {
-        (Some(mutant), _) => {
-            let reports: &[&str] = match mutant {
-                AnyMutant::Protocol(mutant) => mutant.reports(),
-                AnyMutant::Journal(_) | AnyMutant::Group(_) => &[],
-            };
-            let reports = match reports {
-                [] => String::new(),
-                reports => format!(" ({})", reports.join(", ")),
-            };
-            let (id, says) = (mutant.id(), mutant.says());
-            format!("{id}: {says}{reports}\nWith this fault in the rules, {what} of {runs}")
-        }
-        (None, names) => {
-            let files = args.own.files.iter().map(|file| file.display().to_string());
-            let names: Vec<_> = names.iter().cloned().chain(files).collect();
-            let where_ = match names.is_empty() {
-                true => "Kafka 4.4.0 transactions".to_owned(),
-                false => names.join(", "),
-            };
-            let with = args
-                .own
-                .title()
-                .map_or_else(String::new, |it| format!(" with {it}"));
-            format!("{where_}{with}: {what} of {runs}")
-        }
-    }
-}
-
-/// A line for each set of rules, in the order in which the runs have them.
-fn tallies(text: &mut String, report: &Report, mutant: Option<AnyMutant>) {
-    for set in rule_sets(report) {
-        let of_it = report.runs.iter().filter(|run| run.rules == set);
-        let number = |of: &dyn Fn(&RunReport) -> bool| of_it.clone().filter(|run| of(run)).count();
-        let unfinished = number(&|run| run.incomplete.is_some());
-        let hold = number(&|run| run.verdict == "holds");
-        let known = number(&|run| run.verdict == "violated" && run.unexpected.is_empty());
-        let new = number(&|run| !run.unexpected.is_empty());
-        let mut parts = Vec::new();
-        if hold > 0 {
-            parts.push(format!(
-                "{hold:>3} {}",
-                if hold == 1 { "holds" } else { "hold " }
-            ));
-        }
-        match known {
-            0 => {}
-            1 => parts.push("  1 breaks, known".to_owned()),
-            _ => parts.push(format!("{known:>3} break, all known")),
-        }
-        if new > 0 {
-            parts.push(match mutant {
-                Some(mutant) => format!("{new:>3} broken by {}", mutant.id()),
-                None => format!("{new:>3} broken, and should hold"),
-            });
-        }
-        if unfinished > 0 {
-            parts.push(format!("{unfinished:>3} not searched to the end"));
-        }
-        let _ = writeln!(text, "  {:<22}{}", rules_in_words(set), parts.join("  "));
-    }
-}
-
-fn rule_sets(report: &Report) -> Vec<&'static str> {
-    let mut sets: Vec<&str> = Vec::new();
-    for run in &report.runs {
-        if !sets.contains(&run.rules) {
-            sets.push(run.rules);
-        }
-    }
-    sets.sort_unstable();
-    sets
-}
-
-/// Rules as Kafka's operators know them.
-fn rules_in_words(name: &str) -> &str {
-    match RuleSet::parse(name) {
-        Some(RuleSet::Tv1) => "transaction.version 1",
-        Some(RuleSet::Tv2) => "transaction.version 2",
-        Some(RuleSet::Upgrade) => "upgrade from 1 to 2",
-        None => name,
-    }
-}
-
-/// What the newest rules are known to break; those of before are many, and are asked for.
-fn known_breaks(text: &mut String, findings: &[Finding]) {
-    let newest = ["tv2", "upgrade", "tv1"];
-    let of_rules = |set: &&str| findings.iter().any(|it| it.known && it.rules == *set);
-    let Some(set) = newest.into_iter().find(of_rules) else {
-        return;
-    };
-    let _ = writeln!(text, "\nKnown breaks under {}:", rules_in_words(set));
-    let mut rows: Vec<(&str, Vec<&str>)> = Vec::new();
-    for finding in findings.iter().filter(|it| it.known && it.rules == set) {
-        match rows.iter_mut().find(|(name, _)| *name == finding.scenario) {
-            Some((_, ids)) if ids.contains(&finding.property) => {}
-            Some((_, ids)) => ids.push(finding.property),
-            None => rows.push((finding.scenario, vec![finding.property])),
-        }
-    }
-    let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0) + 1;
-    for (scenario, ids) in rows {
-        let known = RuleSet::parse(set).and_then(|rules| KnownBreak::of(scenario, rules));
-        let of_node = journal::catalogue::find(scenario).map(|it| it.says);
-        let of_group = offsets::catalogue::find(scenario).map(|it| it.says);
-        let others = of_node.or(of_group).unwrap_or_default();
-        let says = known.map_or(others, |known| known.says);
-        let issue = known.and_then(|known| known.reported);
-        let issue = issue.map_or_else(String::new, |issue| format!(" ({issue})"));
-        let _ = writeln!(
-            text,
-            "  {scenario:<width$}{:<15}{says}{issue}",
-            ids.join(" ")
-        );
-    }
-}
-
-/// The findings beside the one that is told, a line each.
-fn also(text: &mut String, others: &[&Finding]) {
-    if others.is_empty() {
-        return;
-    }
-    text.push_str("\nAlso broken:\n");
-    for it in others.iter().take(NAMED) {
-        let _ = writeln!(
-            text,
-            "  {:<4} {:<18} {:<8} {:>3} steps",
-            it.property, it.scenario, it.rules, it.steps
-        );
-    }
-    if others.len() > NAMED {
-        let _ = writeln!(text, "  and {} more (--verbose)", others.len() - NAMED);
-    }
-}
-
-fn unfinished_or_missing(text: &mut String, run: &RunReport) {
-    let (scenario, rules) = (run.scenario, run.rules);
-    if let Some(reason) = run.incomplete.as_ref().filter(|_| !run.ok) {
-        let _ = writeln!(
-            text,
-            "\n{scenario} {rules} was not searched to the end: {reason}"
-        );
-    }
-    if let Some(met) = run.met.as_ref().filter(|met| !met.is_ok()) {
-        let said = if met.expected { "never met" } else { "met" };
-        let _ = writeln!(
-            text,
-            "\nThe faults of {scenario} {rules} {said}, against what is expected"
-        );
-    }
-    for id in &run.missing {
-        let _ = writeln!(
-            text,
-            "\n{scenario} {rules} is known to break {id}, and did not"
-        );
-    }
-}
-
-fn verdict(
-    mutant: Option<AnyMutant>,
-    changes: Option<&str>,
-    report: &Report,
-    shown: &[&Finding],
-) -> String {
-    let sums = format!(
-        "{} states in {}",
-        count(report.distinct),
-        seconds(report.seconds)
+pub fn of(args: &Check, report: &Report) -> Result<String, Failure> {
+    let mutant = report.runs.first().and_then(|run| run.target.mutant);
+    let mut out = format!("{}\n\n", bold(&title(args, mutant, report)));
+    out.extend(
+        RuleSet::ALL
+            .into_iter()
+            .filter_map(|rules| tally(report, rules)),
     );
-    let new: Vec<_> = shown.iter().filter(|it| !it.known).collect();
-    if report.is_ok() {
-        let repaired = repair::ids(&report.runs);
-        return match (mutant, shown.is_empty()) {
-            (Some(mutant), _) => format!("OK: {} breaks nothing here. {sums}", mutant.id()),
-            (None, _) if !repaired.is_empty() => {
-                let changes = changes.unwrap_or("what was changed");
-                let repaired = repaired.join(", ");
-                format!("OK: {changes} repairs {repaired}, and breaks nothing more here. {sums}")
-            }
-            (None, _) if changes.is_some() => {
-                format!(
-                    "OK: {} breaks nothing more here. {sums}",
-                    changes.unwrap_or_default()
-                )
-            }
-            (None, true) => format!("OK: nothing unexpected. {sums}"),
-            (None, false) => format!("OK: only what is known to break. {sums}"),
+    out += &struck::met(report);
+    out.extend(report.runs.iter().map(|run| few::told(&run.together)));
+    let known: Vec<_> = report.violations().filter(|it| it.known).collect();
+    if args.is_of_all() && mutant.is_none() && !known.is_empty() {
+        out += &match args.profile {
+            CheckProfile::Default | CheckProfile::Nightly => by_scenario(&known),
+            CheckProfile::Pairs | CheckProfile::Triples => by_cause(&known),
         };
     }
-    if new.is_empty() {
-        return format!("NO VERDICT: see above. {sums}");
+    let mut shown: Vec<_> = report
+        .violations()
+        .filter(|it| !it.known || !args.is_of_all())
+        .collect();
+    shown.sort_by_key(|it| (it.known, !kills_mutant(it), it.path.steps));
+    let mut seen = BTreeSet::new();
+    shown.retain(|it| seen.insert((it.property, it.target().title())));
+    if let Some((first, others)) = shown.split_first() {
+        out += &format!("\n{}{}", text::counterexample(first, false)?, list(others));
     }
-    let mut ids: Vec<_> = new.iter().map(|it| it.property).collect();
-    ids.sort_unstable();
-    ids.dedup();
-    let ids = ids.join(", ");
-    match mutant {
-        None => match changes {
-            Some(changes) => format!("FOUND: {changes} breaks {ids}. {sums}"),
-            None => format!("FOUND: {ids} should hold, and does not. {sums}"),
-        },
-        Some(mutant) if new.iter().any(|it| is_listed(mutant, it)) => {
-            format!(
-                "FOUND: {} breaks {ids}, as the list of mutants says. {sums}",
-                mutant.id()
-            )
+    repair::told(&mut out, &report.runs);
+    for run in report.runs.iter().filter(|run| !run.ok) {
+        for problem in run.problems() {
+            out += &format!("\n{} {}: {problem}\n", run.scenario, run.rules);
         }
-        Some(mutant) => format!("FOUND: {} breaks {ids}. {sums}", mutant.id()),
+    }
+    let modification = mutant
+        .map(|it| it.id.to_owned())
+        .or_else(|| args.own.title());
+    let verdict = verdict(modification, report, &shown);
+    let (states, time) = (count(report.distinct), seconds(report.seconds));
+    out += &format!(
+        "\n{}\n",
+        bold(&format!("{verdict}. {states} states in {time}"))
+    );
+    let example = known.iter().find(|it| it.target().rules != RuleSet::Tv1);
+    if let Some(example) = example.filter(|_| shown.is_empty()) {
+        out += &format!("See one:  {}\n", example.explore);
+    }
+    Ok(out)
+}
+
+fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
+    let runs = several(report.runs.len(), "run");
+    let incomplete = report
+        .runs
+        .iter()
+        .filter(|it| it.stats.incomplete.is_some());
+    let scope = match (args.mode(), incomplete.count()) {
+        (Mode::Simulate, _) => format!("random walks of {runs}"),
+        (Mode::Bfs | Mode::Dfs, 0) => format!("every reachable state of {runs}"),
+        (Mode::Bfs | Mode::Dfs, stopped) => format!("{stopped} of {runs} stopped early"),
+    };
+    if let Some(mutant) = mutant {
+        return format!(
+            "{}: {}\nWith this mutant: {scope}",
+            mutant.id,
+            Cause::from(mutant)
+        );
+    }
+    let files = args.own.files.iter().map(|file| file.display().to_string());
+    let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
+    let subject = match names.is_empty() {
+        true => "Kafka 4.4.0 transactions".to_owned(),
+        false => names.join(", "),
+    };
+    let changes = args.own.title().map(|it| format!(" with {it}"));
+    format!("{subject}{}: {scope}", changes.unwrap_or_default())
+}
+
+fn tally(report: &Report, rules: RuleSet) -> Option<String> {
+    let runs = report.runs.iter().filter(|run| run.target.rules == rules);
+    let part = |label: &str, test: fn(&&RunReport) -> bool| match runs.clone().filter(test).count()
+    {
+        0 => String::new(),
+        n => format!(" {n:>4} {label}"),
+    };
+    let parts = part("passed", |run| run.stats.verdict == "holds")
+        + &part("with known violations", |run| {
+            !run.violations.is_empty() && run.unexpected.is_empty()
+        })
+        + &part("with new violations", |run| !run.unexpected.is_empty())
+        + &part("incomplete", |run| run.stats.incomplete.is_some());
+    (!parts.is_empty()).then(|| format!("  {:<21}{parts}\n", long_name(rules)))
+}
+
+fn long_name(rules: RuleSet) -> &'static str {
+    match rules {
+        RuleSet::Tv1 => "transaction.version 1",
+        RuleSet::Tv2 => "transaction.version 2",
+        RuleSet::Upgrade => "upgrade from 1 to 2",
     }
 }
 
-/// Whether the list of mutants has this mutant break this property there.
-fn is_listed(mutant: AnyMutant, finding: &Finding) -> bool {
-    let here = |scenario: &str, rules: RuleSet| {
-        scenario == finding.scenario && rules.name() == finding.rules
+/// The known violations of the newest rule set that has any: TV1 has too many to list by default.
+fn by_scenario(known: &[&Violation]) -> String {
+    let under = |rules| {
+        known
+            .iter()
+            .copied()
+            .filter(move |it| it.target().rules == rules)
     };
-    let mutant = match mutant {
-        AnyMutant::Protocol(mutant) => mutant,
-        AnyMutant::Journal(mutant) => {
-            return mutant.plans.iter().any(|plan| match plan.expect {
-                journal::mutants::Expect::Killed(id) => {
-                    id.name() == finding.property && here(plan.scenario, plan.rules)
-                }
-                journal::mutants::Expect::Equivalent { .. } => false,
-            });
+    let newest = [RuleSet::Tv2, RuleSet::Upgrade]
+        .into_iter()
+        .find(|it| under(*it).next().is_some());
+    let rules = newest.unwrap_or(RuleSet::Tv1);
+    let known: Vec<_> = under(rules).collect();
+    let name = |it: &Violation| it.target().scenario.name;
+    let width = known.iter().map(|it| name(it).len()).max().unwrap_or(0);
+    let mut out = format!("\nKnown violations under {}:\n", long_name(rules));
+    for group in known.chunk_by(|a, b| name(a) == name(b)) {
+        out += &format!(
+            "  {:<width$} {:<14} {}\n",
+            name(group[0]),
+            ids(group, " "),
+            cause(group[0])
+        );
+    }
+    out
+}
+
+fn by_cause(known: &[&Violation]) -> String {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for violation in known {
+        groups.entry(cause(violation)).or_default().push(*violation);
+    }
+    let mut out = "\nKnown violations, by cause:\n".to_owned();
+    for (cause, group) in groups.iter().filter(|(cause, _)| !cause.is_empty()) {
+        out += &format!(
+            "  {cause}: {} in {}\n",
+            ids(group, " "),
+            several(group.len(), "counterexample")
+        );
+    }
+    out
+}
+
+fn cause(violation: &Violation) -> String {
+    let cause = Cause::known(violation.target(), violation.found.property);
+    cause.map(|it| it.to_string()).unwrap_or_default()
+}
+
+fn ids(violations: &[&Violation], separator: &str) -> String {
+    let ids: BTreeSet<_> = violations.iter().map(|it| it.found.property).collect();
+    Vec::from_iter(ids.into_iter().map(Id::name)).join(separator)
+}
+
+fn list(others: &[&Violation]) -> String {
+    let mut out = others
+        .first()
+        .map_or("", |_| "\nAlso violated:\n")
+        .to_owned();
+    for it in others.iter().take(LISTED) {
+        let (scenario, rules) = (it.target().scenario.name, it.target().rules.name());
+        out += &format!(
+            "  {:<4} {scenario:<18} {rules:<8} {:>3} steps\n",
+            it.property, it.path.steps
+        );
+    }
+    if others.len() > LISTED {
+        out += &format!("  and {} more (--verbose)\n", others.len() - LISTED);
+    }
+    out
+}
+
+fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {
+    let new: Vec<_> = shown.iter().copied().filter(|it| !it.known).collect();
+    let (violated, repaired) = (ids(&new, ", "), repair::ids(&report.runs).join(", "));
+    match (report.is_ok(), modification) {
+        (true, change) if !repaired.is_empty() => {
+            let change = change.as_deref().unwrap_or("the rule change");
+            format!("OK: {change} repairs {repaired} and causes no new violation here")
         }
-        AnyMutant::Group(mutant) => {
-            let it = mutant.breaks.name() == finding.property;
-            return it && here(mutant.scenario, mutant.rules);
+        (true, Some(change)) => format!("OK: {change} causes no new violation here"),
+        (true, None) if shown.is_empty() => "OK: nothing unexpected".to_owned(),
+        (true, None) => "OK: only known violations".to_owned(),
+        (false, _) if new.is_empty() => "INCONCLUSIVE: see above".to_owned(),
+        (false, Some(mutant)) if new.iter().any(|it| kills_mutant(it)) => {
+            format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
         }
-    };
-    let states = mutant.plans.iter().any(|plan| {
-        let breaks = match plan.expect {
-            Expect::Killed(id) => id.name() == finding.property,
-            Expect::Equivalent { .. } | Expect::Expected { .. } | Expect::Pending { .. } => false,
-        };
-        breaks && here(plan.scenario, plan.rules)
-    });
-    let cycles = FAIR_PLANS.iter().any(|plan| {
-        plan.mutant == mutant.id
-            && plan.breaks.name() == finding.property
-            && here(plan.scenario, plan.rules)
-    });
-    states || cycles
+        (false, Some(change)) => format!("FOUND: {change} violates {violated}"),
+        (false, None) => format!("FOUND: unexpected violation of {violated}"),
+    }
+}
+
+/// Whether it is the violation that the mutant's plan expects.
+fn kills_mutant(violation: &Violation) -> bool {
+    let target = violation.target();
+    target.mutant.is_some()
+        && target
+            .expected_violations()
+            .contains(&violation.found.property)
 }

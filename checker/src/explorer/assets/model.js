@@ -26,7 +26,7 @@ window.Fencepost = (() => {
             return Response.json(steps.map((step) => ({ properties: [], ...step })));
         } catch (error) {
             tell(error instanceof TypeError
-                ? 'Fencepost does not answer. Is “fencepost explore” still running?'
+                ? 'Fencepost is not responding. Is “fencepost explore” still running?'
                 : error.message);
             throw error;
         }
@@ -191,7 +191,7 @@ window.Fencepost = (() => {
         if (/^[SL]\d+ is violated/.test(line)) {
             return 'violated';
         }
-        if (line.startsWith('answered ')) {
+        if (line.startsWith('rejected ')) {
             return 'answered';
         }
         if (line.includes('last_stable_offset')) {
@@ -205,7 +205,7 @@ window.Fencepost = (() => {
             return 'Nothing that the state shows.';
         }
         return steps().length > 1
-            ? 'Nothing: the run begins here. “Forth →” takes its steps one by one, and “⇥” leads to the last.'
+            ? 'Nothing: the run begins here. “Next →” takes one step, and “⇥” goes to the last.'
             : 'Nothing: the run begins here.';
     }
 
@@ -227,8 +227,39 @@ window.Fencepost = (() => {
         chart.scrollLeft = Math.min(from, Math.max(0, to - chart.clientWidth));
     }
 
+    function showCause(on) {
+        document.querySelector('main').classList.toggle('explained', on);
+        document.getElementById('show-cause').setAttribute('aria-pressed', on);
+        document.getElementById('show-trace').setAttribute('aria-pressed', !on);
+    }
+
+    // The run that the cause and the downloads belong to.
+    let explained = null;
+
+    // A counterexample opens on its cause. Selecting any step switches to the full trace.
+    async function explain() {
+        const run = window.app.farthestStep().path;
+        const opening = explained === null;
+        showCause(false);
+        if (run === explained) {
+            return;
+        }
+        explained = run;
+        const view = (name) => `run${run}/${name}${window.location.search}`;
+        for (const format of ['html', 'trace']) {
+            document.getElementById(`download-${format}`).href = view(format);
+        }
+        const response = await fetchAsIs(view('cause'));
+        const cause = response.ok ? await response.text() : '';
+        if (run === explained) {
+            document.getElementById('cause').innerHTML = cause;
+            document.getElementById('show-cause').hidden = cause === '';
+            showCause(opening && cause !== '' && place() === steps().length - 1);
+        }
+    }
+
     function shown() {
-        waiting(false);
+        explain().finally(() => waiting(false));
         // After the bindings have drawn the new step.
         setTimeout(() => {
             const current = document.querySelector('nav.steps [aria-current]');
@@ -269,9 +300,12 @@ window.Fencepost = (() => {
                 names.setAttribute('transform', `translate(0 ${chart.scrollTop})`);
             }
         });
-        chart.addEventListener('click', (event) => {
+        document.getElementById('show-cause').addEventListener('click', () => showCause(true));
+        document.getElementById('show-trace').addEventListener('click', shown);
+        chart.parentElement.addEventListener('click', (event) => {
             const step = event.target.closest('[data-step]');
             if (step) {
+                shown();
                 go(Number(step.dataset.step));
             }
         });

@@ -10,7 +10,8 @@ pub use pairs::pairs;
 pub use problem::Problem;
 pub use start::start;
 
-use super::ModelName;
+use super::address;
+use crate::model::Target;
 use axum::response::Html;
 use fencepost_conformance::lockstep::CROWDS;
 use fencepost_spec::properties::Id;
@@ -49,35 +50,13 @@ fn rules(set: RuleSet) -> &'static str {
 }
 
 /// A property that is broken, with the way to its shortest counterexample where a search can find it.
-fn property(model: ModelName, id: Id) -> Markup {
+fn property(model: Target, id: Id) -> Markup {
     let row = id.row();
     html! {
-        @if CROWDS.contains(&model.run.0.name) {
+        @if CROWDS.contains(&model.scenario.name) {
             span.broken data-also=(row.name) title={ (row.name) ": too large to search for a counterexample" } { (id.name()) }
         } @else {
-            a.broken href=(model.at(id)) data-also=(row.name) title={ (row.name) ": " (row.says) } { (id.name()) }
+            a.broken href=(address::counterexample(model, id)) data-also=(row.name) title={ (row.name) ": " (row.says) } { (id.name()) }
         }
-    }
-}
-
-/// A text as part of an address.
-pub fn encode(text: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte);
-    text.bytes()
-        .map(|byte| match plain(byte) {
-            true => char::from(byte).to_string(),
-            false => format!("%{byte:02X}"),
-        })
-        .collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_an_address_would_read_otherwise_is_encoded() {
-        assert_eq!(encode("a/S1_x.trace"), "a/S1_x.trace");
-        assert_eq!(encode("a b?#%é"), "a%20b%3F%23%25%C3%A9");
     }
 }

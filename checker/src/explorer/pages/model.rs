@@ -1,11 +1,11 @@
 //! The page of a model: stateright's Explorer, with the steps, the chart and the state beside each
 //! other. stateright's script (`app.js`) walks; what is bound here is its view model.
 
-use super::{encode, page, property, rules};
-use crate::explorer::ModelName;
+use super::{page, property, rules};
+use crate::explorer::address;
 use crate::explorer::tour::{self, STOPS};
-use crate::explorer::walk::{Lasso, Told};
-use crate::run;
+use crate::model::Target;
+use crate::traces::{Trace, replay};
 use axum::response::Html;
 use fencepost_spec::properties::Id;
 use maud::{Markup, html};
@@ -14,19 +14,22 @@ use maud::{Markup, html};
 const SCRIPTS: [&str; 3] = ["knockout-3.5.0.js", "/assets/model.js", "app.js"];
 
 /// The page, with the property whose counterexample or the trace that it was opened for.
-pub fn model(model: ModelName, property: Option<Id>, trace: Option<&Told>) -> Html<String> {
-    let lasso = trace.and_then(|told| told.lasso.as_ref());
+pub fn model(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> Html<String> {
+    let lasso = trace
+        .as_ref()
+        .and_then(|(_, it)| Some((it.loop_start()?, address::steps(&replay(it).ok()?.choices))));
     page_of(model, &about(model, property, trace), lasso)
 }
 
 /// The page for a stop of the tour.
-pub fn stop(model: ModelName, number: usize) -> Html<String> {
+pub fn stop(model: Target, number: usize) -> Html<String> {
     page_of(model, &guide(number), None)
 }
 
-fn page_of(model: ModelName, about: &Markup, lasso: Option<&Lasso>) -> Html<String> {
+fn page_of(model: Target, about: &Markup, lasso: Option<(usize, String)>) -> Html<String> {
+    let (loop_start, steps_of_lasso) = lasso.unzip();
     let body = html! {
-        body.model data-repeats=[lasso.map(|lasso| lasso.from)] data-places=[lasso.map(|lasso| &lasso.places)] {
+        body.model data-repeats=[loop_start] data-places=[steps_of_lasso] {
             (head(model, about))
             p #problem hidden role="alert" {}
             dl #keys hidden { (help()) }
@@ -44,45 +47,43 @@ fn page_of(model: ModelName, about: &Markup, lasso: Option<&Lasso>) -> Html<Stri
 /// What the keys do, and what the names in every step stand for.
 fn help() -> Markup {
     html! {
-        dt { "← → or k j" } dd { "one step back, one step forth" }
+        dt { "← → or k j" } dd { "previous step, next step" }
         dt { "Home End" } dd { "the first state, the last" }
         dt { "?" } dd { "this help" }
         dt.names { "P, P0, P1" } dd.names { "a producer, its first transaction, its second" }
         dt { "p0" } dd { "a partition" }
-        dt { "1/0" } dd { "an identity: producer id 1 at epoch 0" }
+        dt { "1/0" } dd { "producer id 1 at epoch 0" }
         dt { "id 0" } dd { "a transactional id" }
         dt { "coordinator/0" } dd { "the transaction coordinator on broker 0" }
         dt { "log" } dd { "the transaction-state log, where coordinators write" }
     }
 }
 
-fn head(model: ModelName, about: &Markup) -> Markup {
-    let (entry, set) = model.run;
+fn head(model: Target, about: &Markup) -> Markup {
+    let (entry, set) = (model.scenario, model.rules);
     html! {
         header {
             a.home href="/" { "Fencepost" }
             h1 { (entry.name) " " span { (rules(set)) }
                 @if let Some(mutant) = model.mutant { " " span.broken { (mutant.id) } }
-                @if let Some(changes) = run::changes(entry) { " " span.broken { (changes) } } }
+                @for change in model.changed_rules() { " " span.broken { (change) } } }
             (about)
-            p.ways { @for id in model.known_broken() { (property(model, id)) } }
+            p.ways { @for id in model.expected_violations() { (property(model, id)) } }
             button #help type="button" title="Keys and names (?)" aria-label="Keys and names" { "?" }
         }
     }
 }
 
 /// What the page was opened for.
-fn about(model: ModelName, property: Option<Id>, trace: Option<&Told>) -> Markup {
+fn about(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> Markup {
     html! {
         p.about {
-            @if let Some(told) = trace {
-                (told.file.story) " " a href={ "/trace/" (encode(&told.name)) } { (told.name) }
+            @if let Some((name, trace)) = trace {
+                (trace.description) " " a href={ "/trace/" (address::encode(name)) } { (name) }
             } @else if let Some(id) = property {
-                b { (id.name()) " " (id.row().name) ": " } (id.row().says)
-            } @else if let Some(mutant) = model.mutant {
-                (mutant.says)
+                b { (id.name()) " " (id.row().name) ". " } (model.description())
             } @else {
-                (model.run.0.says)
+                (model.description())
             }
         }
     }
@@ -110,7 +111,7 @@ fn steps() -> Markup {
         div.bar {
             button #first type="button" title="The first state (Home)" aria-label="The first state" { "⇤" }
             button #back type="button" title="One step back (←)" { "← Back" }
-            button #forth type="button" title="One step forth (→)" { "Forth →" }
+            button #forth type="button" title="Next step (→)" { "Next →" }
             button #last type="button" title="The last state (End)" aria-label="The last state" { "⇥" }
             span #where data-bind="text: Fencepost.where()" {}
         }
@@ -126,8 +127,8 @@ fn steps() -> Markup {
         p.again data-bind="visible: Fencepost.again().text" {
             a href="#" data-bind="attr: { href: Fencepost.again().uri }, text: Fencepost.again().text" {}
         }
-        h2 { "What can follow" }
-        p.hint data-bind="visible: Fencepost.isEnd()" { "Nothing: the run ends here." }
+        h2 { "Enabled actions" }
+        p.hint data-bind="visible: Fencepost.isEnd()" { "None: this is a terminal state." }
         ul data-bind="foreach: Fencepost.next()" {
             li {
                 a href="#" data-bind="attr: { href: uri }" {
@@ -141,14 +142,19 @@ fn steps() -> Markup {
 
 fn chart() -> Markup {
     html! {
-        h2 { "The way here" }
-        div #chart data-bind="html: selectedStep().svg" {}
+        div.tabs {
+            button #show-cause type="button" hidden { "Cause" }
+            button #show-trace type="button" { "Full trace" }
+            span { "Download: " a #download-html download { "HTML page" } " · " a #download-trace download { "trace file" } }
+        }
+        div #cause {}
+        div #chart .sequence data-bind="html: selectedStep().svg" {}
     }
 }
 
 fn change() -> Markup {
     html! {
-        h2 { "What the last step changed" }
+        h2 { "Changes in this step" }
         ul data-bind="foreach: Fencepost.outcome()" {
             li data-bind="css: kind, text: text" {}
         }
@@ -158,7 +164,7 @@ fn change() -> Markup {
 
 fn state() -> Markup {
     html! {
-        h2 { "The state" }
+        h2 { "State" }
         div.actors data-bind="foreach: Fencepost.actors()" {
             section data-bind="css: { violated: name === 'violated' }" {
                 h3 data-bind="text: name" {}

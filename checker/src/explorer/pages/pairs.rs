@@ -1,7 +1,8 @@
 //! The grid of pairs of faults: each square opens a run in which both strike.
 
 use super::{page, property, rules};
-use crate::explorer::ModelName;
+use crate::explorer::address;
+use crate::model::Target;
 use crate::select::Run;
 use axum::response::Html;
 use fencepost_spec::fault::Fault;
@@ -15,9 +16,9 @@ pub fn pairs() -> Html<String> {
     let body = html! {
         body.start {
             header {
-                h1 { "Any two things may go wrong at once" }
-                p { "Each square is two faults in the smallest runs that have both, searched to their end by "
-                    code { "fencepost check --profile pairs" } ". It opens such a run; at the end of a line is the fault alone." }
+                h1 { "Fault pairs" }
+                p { "Each cell is a pair of faults in the smallest scenarios that allow both, searched exhaustively by "
+                    code { "fencepost check --profile pairs" } ". Click a cell to open one. The diagonal has each fault alone." }
                 nav { a href="/" { "All scenarios" } }
             }
             main {
@@ -33,12 +34,12 @@ pub fn pairs() -> Html<String> {
                             }
                         } }
                     }
-                    p.hint { "A dot: nothing breaks that neither breaks alone. 1, 2, *: something does, under that "
-                        "transaction.version or both; u: in an upgrade. A line: they never meet." }
+                    p.hint { "A dot: no violation beyond those of either fault. 1, 2, *: a new violation under that "
+                        "transaction.version or both; u: in an upgrade. A dash: the faults cannot interact." }
                 }
                 (broken(&squares))
                 section {
-                    h2 { "Why some never meet" }
+                    h2 { "Faults that cannot interact" }
                     @for row in APART { p {
                         b { (row.one.name()) }
                         @for other in row.others { ", " (other.name()) }
@@ -62,7 +63,7 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
     html! {
         td {
             @match run.and_then(|run| model(faults, run)) {
-                Some(model) => a href=(model.page()) title=(faults.to_string()) { (square.sign()) },
+                Some(model) => a href=(address::page(model)) title=(faults.to_string()) { (square.sign()) },
                 None => span title={ (faults.to_string()) ": " (square.apart().map_or("", |it| it.why)) } { "–" },
             }
         }
@@ -70,10 +71,10 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
 }
 
 /// The run of a cast under rules.
-fn model(faults: Faults, (cast, rules): (Cast, RuleSet)) -> Option<ModelName> {
+fn model(faults: Faults, (cast, rules): (Cast, RuleSet)) -> Option<Target> {
     let entry = find(&format!("{}.{faults}", cast.name()))?;
     let run: Run = (entry, rules);
-    Some(ModelName::of(run, None))
+    Some(run.into())
 }
 
 /// What two faults break that neither breaks alone.
@@ -84,9 +85,9 @@ fn broken(squares: &[Square]) -> Markup {
         .collect();
     html! {
         section {
-            h2 { "What two of them break that neither breaks alone" }
+            h2 { "Violations that need both faults" }
             table {
-                thead { tr { th { "Run" } th { "Rules" } th { "Breaks" } th { "Why" } } }
+                thead { tr { th { "Run" } th { "Rules" } th { "Violates" } th { "Why" } } }
                 tbody { @for (faults, news) in news { (news_row(faults, news)) } }
             }
         }

@@ -1,15 +1,15 @@
 //! The start page: the scenarios, the ledger of mutants and the saved traces.
 
-use super::{encode, page, property, rules};
-use crate::explorer::ModelName;
-use crate::explorer::saved::{Kind, Listed};
+use super::{page, property, rules};
+use crate::explorer::address::{self, encode};
+use crate::explorer::saved::Listed;
 use crate::explorer::tour::STOPS;
+use crate::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
 use axum::response::Html;
 use fencepost_conformance::lockstep::CROWDS;
-use fencepost_spec::mutants::{Expect, MUTANTS, Mutant, Plan};
 use fencepost_spec::properties::{PROPERTIES, Row};
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::scenario::{self, CATALOGUE, Entry, KNOWN_BREAKS, Profile, RuleSet};
+use fencepost_spec::scenario::{KNOWN_BREAKS, Profile};
 use fencepost_spec::trace;
 use maud::{Markup, html};
 
@@ -19,12 +19,12 @@ pub fn start(saved: &[Listed]) -> Html<String> {
         body.start {
             header {
                 h1 { "Fencepost" }
-                p { "Kafka transactions, step by step: who sends what, what it is answered, and what each log holds then." }
+                p { "Kafka transactions, step by step: every request, its response, and the contents of each log." }
                 (tour())
                 input #filter type="search" placeholder="Filter: a scenario, a property, KAFKA-17754 …"
                     aria-label="Filter" autofocus;
                 nav {
-                    a href="#scenarios" { "Scenarios" span.count { (CATALOGUE.len()) } }
+                    a href="#scenarios" { "Scenarios" span.count { (SCENARIOS.len()) } }
                     a href="#properties" { "Properties" span.count { (PROPERTIES.len()) } }
                     a href="/pairs" { "Pairs of faults" span.count { (pairs()) } }
                     a href="#mutants" { "Mutants" span.count { (MUTANTS.len()) } }
@@ -32,7 +32,7 @@ pub fn start(saved: &[Listed]) -> Html<String> {
                 }
             }
             main {
-                p #none.hint role="status" hidden { "Nothing here has all of these words: fewer, or shorter ones, find more." }
+                p #none.hint role="status" hidden { "No row matches all of these words." }
                 (scenarios())
                 (properties())
                 (mutants())
@@ -62,23 +62,28 @@ fn tour() -> Markup {
 fn scenarios() -> Markup {
     let stops: Vec<_> = STOPS
         .iter()
-        .map(|stop| (stop.scenario(), stop.title))
+        .map(|stop| {
+            (
+                stop.trace().ok().map(|it| it.target.scenario.name),
+                stop.title,
+            )
+        })
         .collect();
     html! {
         section #scenarios {
             h2 { "Scenarios" }
-            p.hint { "Each opens at its first state. A property behind the rules is one that these "
-                "rules are known to break: it opens at the end of the shortest way there." }
+            p.hint { "A rule set opens the initial state. A badge is a known violation "
+                "and opens its shortest counterexample." }
             table {
-                thead { tr { th { "Scenario" } th { "What it is about" } th { "Rules" } th { "Runs in" } } }
-                tbody { @for entry in CATALOGUE { (scenario_row(entry, &stops)) } }
+                thead { tr { th { "Scenario" } th { "Description" } th { "Rules" } th { "Profile" } } }
+                tbody { @for entry in SCENARIOS.iter() { (scenario_row(entry, &stops)) } }
             }
         }
     }
 }
 
 /// A scenario is also found by what the stops of the tour that happen in it are called.
-fn scenario_row(entry: &'static Entry, stops: &[(Option<&str>, &str)]) -> Markup {
+fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
     let here = stops
         .iter()
         .filter(|(scenario, _)| *scenario == Some(entry.name));
@@ -91,20 +96,20 @@ fn scenario_row(entry: &'static Entry, stops: &[(Option<&str>, &str)]) -> Markup
     html! {
         tr data-also=[(!called.is_empty()).then(|| called.join(" "))] {
             th scope="row" { (entry.name) }
-            td { (entry.says)
+            td { (entry.description)
                 @for known in KNOWN_BREAKS.iter().filter(|known| known.scenario == entry.name) {
                     div.dim {
-                        "Breaks"
+                        "Violation"
                         @if let Some(set) = known.rules { " under " (rules(set)) }
-                        " because " (known.says) (reported(known.reported.as_slice()))
+                        ": " (known.says) (reported(known.reported.as_slice()))
                     }
                 }
             }
             td.links {
                 @for (set, broken) in entry.runs {
-                    @let model = ModelName::of((entry, *set), None);
+                    @let model = Target::new(*entry, *set);
                     div {
-                        a.open href=(model.page()) { (rules(*set)) }
+                        a.open href=(address::page(model)) { (rules(*set)) }
                         @for id in *broken { (property(model, *id)) }
                     }
                 }
@@ -123,10 +128,10 @@ fn properties() -> Markup {
     html! {
         section #properties {
             h2 { "Properties" }
-            p.hint { "What must hold in every state, or come about in the end. Where Kafka's own rules are known to "
-                "break one, that opens the shortest way there." }
+            p.hint { "Invariants (S) and liveness properties (L). Where Kafka's own rules are known to "
+                "violate one, the link opens the shortest counterexample." }
             table {
-                thead { tr { th { "Property" } th { "What it promises" } th { "Broken in" } } }
+                thead { tr { th { "Property" } th { "Guarantee" } th { "Violated in" } } }
                 tbody { @for row in PROPERTIES { (property_row(row)) } }
             }
         }
@@ -134,7 +139,7 @@ fn properties() -> Markup {
 }
 
 fn property_row(row: &Row) -> Markup {
-    let runs = CATALOGUE.iter().flat_map(|entry| {
+    let runs = SCENARIOS.iter().flat_map(|entry| {
         entry
             .runs
             .iter()
@@ -148,8 +153,8 @@ fn property_row(row: &Row) -> Markup {
             th scope="row" { (row.id.name()) " " (row.name) }
             td { (row.says) }
             td { @for (entry, set, _) in broken {
-                @let model = ModelName::of((entry, set), None);
-                a.run href=(model.at(row.id)) { (entry.name) " " (rules(set)) } " "
+                @let model = Target::new(*entry, set);
+                a.run href=(address::counterexample(model, row.id)) { (entry.name) " " (rules(set)) } " "
             } }
         }
     }
@@ -159,11 +164,11 @@ fn mutants() -> Markup {
     html! {
         section #mutants {
             h2 { "Mutants" }
-            p.hint { "Known bugs, each put into the right rules. A property opens the shortest "
+            p.hint { "Known bugs, each injected into the rules. A property opens the shortest "
                 "counterexample at its last step." }
             table {
-                thead { tr { th { "Mutant" } th { "What is wrong in it" } th { "Judged in" } th { "Bug" } } }
-                tbody { @for mutant in MUTANTS { (mutant_row(mutant)) } }
+                thead { tr { th { "Mutant" } th { "Description" } th { "Checked in" } th { "Bug" } } }
+                tbody { @for mutant in MUTANTS.iter() { (mutant_row(mutant)) } }
             }
         }
     }
@@ -173,31 +178,30 @@ fn mutant_row(mutant: &'static Mutant) -> Markup {
     html! {
         tr {
             th scope="row" { (mutant.id) }
-            td { (mutant.says) span.dim { (reported(mutant.reports())) } }
-            td.links { @for plan in mutant.plans { (plan_row(mutant, plan)) } }
+            td { (mutant.description) span.dim { (reported(mutant.references)) } }
+            td.links { @for plan in &mutant.plans { (plan_row(mutant, plan)) } }
             td.dim { (mutant.bug) }
         }
     }
 }
 
-fn plan_row(mutant: &'static Mutant, plan: &'static Plan) -> Markup {
-    let Some(entry) = scenario::find(plan.scenario) else {
+fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Markup {
+    let Ok(model) = plan.target(mutant) else {
         return html! { div { (plan.scenario) } };
     };
-    let model = ModelName::of((entry, plan.rules), Some(mutant));
     html! {
         div {
-            a.open href=(model.page()) { (plan.scenario) " " (rules(plan.rules)) }
-            @match &plan.expect {
-                Expect::Killed(id) => (property(model, *id)),
-                Expect::Expected { breaks, why } => {
+            a.open href=(address::page(model)) { (plan.scenario) " " (rules(plan.rules)) @if plan.fair { ", liveness" } }
+            @match &plan.expected {
+                Expected::Killed(id) => (property(model, *id)),
+                Expected::KnownLimit(breaks, why) => {
                     (property(model, *breaks))
                     span.dim title=(why) { "known limit" }
                 }
-                Expect::Equivalent { masked_by, .. } => {
+                Expected::Equivalent(_, masked_by) => {
                     span.dim title={ "masked by " (masked_by) } { "equivalent" }
                 }
-                Expect::Pending { why } => span.dim title=(why) { "pending" },
+                Expected::Pending(why) => span.dim title=(why) { "pending" },
             }
         }
     }
@@ -213,7 +217,7 @@ fn traces(saved: &[Listed]) -> Markup {
             } @else {
                 p.hint { "Each opens at its last step; ⇤ leads to its first." }
                 table {
-                    thead { tr { th { "Trace" } th { "What it tells" } th { "Where" } th { "Shows" } } }
+                    thead { tr { th { "Trace" } th { "Description" } th { "Where" } th { "Shows" } } }
                     tbody { @for trace in saved { (trace_row(trace)) } }
                 }
             }
@@ -227,21 +231,13 @@ fn trace_row(listed: &Listed) -> Markup {
     html! {
         tr {
             @match &listed.file {
-                Ok(Kind::Protocol(file)) => {
+                Ok(file) => {
                     th scope="row" {
                         a.open href={ "/trace/" (encode(&listed.name)) } title=(listed.name) { (name) }
                         div.dim { (folder) }
                     }
-                    td { (file.story) }
-                    (place(file.scenario.name, file.rules, file.mutant.map(|it| it.id)))
-                    td { (shows(&file.expect)) }
-                }
-                Ok(Kind::Node(file)) => {
-                    th scope="row" { (name) div.dim { (folder) } }
-                    td { (file.story)
-                        div.dim { "Of a node with its disk: " code { "fencepost replay " (listed.path.display()) } }
-                    }
-                    (place(file.scenario.name, file.rules, file.mutant.map(|it| it.id)))
+                    td { (file.description) }
+                    td { (file.target.title()) }
                     td { (shows(&file.expect)) }
                 }
                 Err(why) => {
@@ -251,10 +247,6 @@ fn trace_row(listed: &Listed) -> Markup {
             }
         }
     }
-}
-
-fn place(scenario: &str, set: RuleSet, mutant: Option<&str>) -> Markup {
-    html! { td { (scenario) " " (rules(set)) @if let Some(id) = mutant { " " (id) } } }
 }
 
 fn shows(expect: &trace::Expect) -> Markup {

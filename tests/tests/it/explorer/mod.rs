@@ -1,6 +1,7 @@
 //! `fencepost explore` over HTTP, without a browser.
 
 mod hostile;
+mod models;
 mod pages;
 #[cfg(target_os = "linux")]
 mod processes;

@@ -12,19 +12,6 @@ fn names(arguments: &[&str], list: &str, field: &str) -> Vec<String> {
     names.map(str::to_owned).collect()
 }
 
-/// The scenarios that the Explorer walks: all but those of a node with a disk, and of a group without any log.
-fn walked() -> Vec<String> {
-    let report = json(&fencepost(&["scenarios", "--json"]));
-    let rows = report["scenarios"].as_array().expect("a list").iter();
-    let of_protocol = rows.filter(|row| {
-        let bounds = &row["runs"][0]["bounds"];
-        let text = bounds["text"].as_str().expect("a text");
-        !text.contains("one node with fsync=") && bounds["partitions"] != 0
-    });
-    let names = of_protocol.map(|row| row["name"].as_str().expect("a name"));
-    names.map(str::to_owned).collect()
-}
-
 #[test]
 fn the_start_page_lists_every_scenario_mutant_and_trace() {
     let explorer = Explorer::start(&["--traces", "tests/traces"]);
@@ -35,18 +22,15 @@ fn the_start_page_lists_every_scenario_mutant_and_trace() {
     );
     let start = explorer.get("/");
     assert_eq!(start.status, 200);
-    let scenarios = walked();
+    let scenarios = names(&["scenarios", "--json"], "scenarios", "name");
     assert!(scenarios.len() > 30);
     for name in &scenarios {
         assert!(start.body.contains(&format!("/explore/{name}/")), "{name}");
     }
     let list = ["mutants", "--list", "--json"];
     let ids = names(&list, "mutants", "id").into_iter();
-    let searched_in = names(&list, "mutants", "scenario");
-    let walked = ids.zip(searched_in);
-    let walked = walked.filter(|(_, scenario)| scenarios.contains(scenario));
     let mut mutants = 0;
-    for (id, _) in walked {
+    for id in ids {
         assert!(start.body.contains(&format!("/{id}/")), "{id}");
         mutants += 1;
     }
@@ -214,10 +198,7 @@ fn what_there_is_not_has_a_page_that_says_so() {
         ),
         ("/at/smoke/tv2/none/S1", "S1 is not violated in smoke tv2"),
         ("/at/smoke/tv2/none/S99", "no property `S99`"),
-        (
-            "/trace/journal/S1_j01_power_cut_tv2.trace",
-            "`fencepost replay ",
-        ),
+        ("/explore/smoke/tv2/none/run/0/99/html", "no such run"),
         ("/trace/none.trace", "There is no trace"),
         ("/trace/..%2F..%2FREADME.md", "There is no trace"),
         ("/trace/%2Fetc%2Fpasswd", "There is no trace"),

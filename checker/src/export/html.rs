@@ -1,0 +1,91 @@
+//! A trace as one HTML page that needs neither Fencepost nor a network.
+
+use super::chart::Chart;
+use super::svg::svg;
+use crate::traces::{Cause, Execution, Replay, Trace, key_steps, text};
+use fencepost_spec::properties::Kind;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+/// As many steps as fit on a laptop screen below the explanation.
+const KEY_STEPS: usize = 7;
+
+/// The explanation of a counterexample and a chart of its key steps; `None` if the run is not a counterexample.
+pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
+    let run = &replay.execution;
+    let claimed = trace.violates().filter(|_| replay.as_expected);
+    let id = claimed.or(run.violated.first().copied())?;
+    let (row, shown) = (id.row(), key_steps(run, Some(id), KEY_STEPS));
+    Some(html! {
+        h3 { (id.name()) " is violated: " (row.name) }
+        @if let Some(cause) = Cause::of(trace.target, id, run) {
+            p { b { "Cause: " } (cause.text) "."
+                @for name in cause.references { " " (reference(name)) } }
+        }
+        p { b { "Property: " } (row.says) }
+        p.hint {
+            "Key steps: " (shown.len()) " of " (run.steps.len()) ". "
+            @if let Some(ending) = text::ending(trace, row.kind == Kind::Liveness) { (ending) " " }
+            (text::NAMES)
+        }
+        div.sequence { (PreEscaped(svg(&Chart::excerpt(run, &shown), "Key steps", "cause"))) }
+    })
+}
+
+fn reference(name: &str) -> Markup {
+    html! {
+        @if name.starts_with("KAFKA-") {
+            a href={ "https://issues.apache.org/jira/browse/" (name) } { (name) }
+        } @else { "(" (name) ")" }
+    }
+}
+
+pub fn page(trace: &Trace, replay: &Replay) -> String {
+    let (run, title) = (&replay.execution, trace.target.title());
+    let cause = cause(trace, replay);
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width,initial-scale=1";
+                title { (title) " · Fencepost" }
+                link rel="icon" href="data:,";
+                style { (PreEscaped(include_str!("page.css"))) }
+            }
+            body {
+                h1 { (title) }
+                p.hint { (trace.description) }
+                @if let Some(cause) = &cause { section #cause { (cause) } }
+                details #full open[cause.is_none()] {
+                    summary { "Full trace (" (run.steps.len()) " steps)" }
+                    p { button #back { "← Back" } " " button #next { "Next →" } }
+                    main {
+                        div #chart .sequence { (PreEscaped(svg(&Chart::of(run), &title, "full"))) }
+                        div { @for at in 0..run.states.len() { (state(run, at)) } }
+                    }
+                }
+                details {
+                    summary { "Trace file, for " code { "fencepost replay" } }
+                    pre { (trace) }
+                }
+                script { (PreEscaped(include_str!("page.js"))) }
+            }
+        }
+    };
+    page.into_string() + "\n"
+}
+
+/// Step number `at`, and the state after it.
+fn state(run: &Execution, at: usize) -> Markup {
+    html! {
+        article {
+            h2 { "Step " (at) " of " (run.steps.len()) }
+            @if let Some(step) = run.steps[..at].last() {
+                p { (step.sentence) }
+                ul { @for effect in step.effects() { li { (effect) } } }
+            }
+            h2 { "State" }
+            pre { @for fact in &run.states[at] { (fact) "\n" } }
+        }
+    }
+}

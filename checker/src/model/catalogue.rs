@@ -1,0 +1,124 @@
+//! Scenarios and mutants, described in the same way for every model.
+
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::{Entry, Profile, RuleSet};
+use fencepost_spec::{journal, offsets};
+
+/// The models, in the order in which reports list them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    Protocol,
+    Journal,
+    Offsets,
+}
+
+impl Kind {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Protocol => "protocol",
+            Self::Journal => "journal",
+            Self::Offsets => "offsets",
+        }
+    }
+}
+
+/// A scenario's entry in the catalogue of its model.
+#[derive(Clone, Copy, Debug)]
+pub enum Source {
+    Protocol(&'static Entry),
+    Journal(&'static journal::catalogue::Entry),
+    Offsets(&'static offsets::catalogue::Entry),
+}
+
+/// A bounded configuration of a model.
+#[derive(Clone, Copy, Debug)]
+pub struct Scenario {
+    pub name: &'static str,
+    pub description: &'static str,
+    pub profile: Profile,
+    /// The rule sets that it runs under, each with its known violations.
+    pub runs: &'static [(RuleSet, &'static [Id])],
+    pub kind: Kind,
+    pub source: Source,
+}
+
+impl From<Source> for Scenario {
+    fn from(source: Source) -> Self {
+        let (kind, name, description, profile, runs) = match source {
+            Source::Protocol(it) => (Kind::Protocol, it.name, it.says, it.profile, it.runs),
+            Source::Journal(it) => (Kind::Journal, it.name, it.says, it.profile, it.runs),
+            Source::Offsets(it) => (Kind::Offsets, it.name, it.says, Profile::Default, it.runs),
+        };
+        Self {
+            name,
+            description,
+            profile,
+            runs,
+            kind,
+            source,
+        }
+    }
+}
+
+impl Scenario {
+    /// Its entry if it belongs to the protocol model, the only one with scenario files, rule changes and fairness.
+    pub fn protocol(self) -> Option<&'static Entry> {
+        match self.source {
+            Source::Protocol(entry) => Some(entry),
+            Source::Journal(_) | Source::Offsets(_) => None,
+        }
+    }
+
+    /// What identifies it in a trace or URL: its name, or the whole text of a user-defined scenario.
+    pub fn key(self) -> &'static str {
+        self.protocol().map_or(self.name, Entry::word)
+    }
+
+    pub fn rule_sets(self) -> impl Iterator<Item = RuleSet> {
+        self.runs.iter().map(|(rules, _)| *rules)
+    }
+}
+
+/// A bug injected into a model's rules.
+#[derive(Debug)]
+pub struct Mutant {
+    pub id: &'static str,
+    pub kind: Kind,
+    pub description: &'static str,
+    /// The public bug that it reproduces, or `-`.
+    pub bug: &'static str,
+    /// Upstream references, such as `KAFKA-17754`.
+    pub references: &'static [&'static str],
+    pub plans: Vec<MutantPlan>,
+}
+
+/// Where a mutant is checked, and the expected result.
+#[derive(Clone, Copy, Debug)]
+pub struct MutantPlan {
+    pub scenario: &'static str,
+    pub rules: RuleSet,
+    /// Whether fair cycles are searched instead of states.
+    pub fair: bool,
+    pub expected: Expected,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Expected {
+    /// The mutant violates a property that holds without it.
+    Killed(Id),
+    /// Another guard masks the mutant; with that guard disabled too, the property is violated.
+    Equivalent(Id, &'static str),
+    /// The property is violated without the mutant too, for this reason.
+    KnownLimit(Id, &'static str),
+    /// A search of states cannot detect the mutant, for this reason.
+    Pending(&'static str),
+}
+
+impl Expected {
+    pub fn property(self) -> Option<Id> {
+        match self {
+            Self::Killed(id) | Self::Equivalent(id, _) | Self::KnownLimit(id, _) => Some(id),
+            Self::Pending(_) => None,
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Checks the properties of a target. The result does not depend on the model's types.
+
+use crate::exit::Failure;
+use crate::model::{Model, Target, with_model};
+use crate::modes::{Observed, Plan};
+use crate::select;
+use crate::traces::{Trace, replay};
+use fencepost_search::{Hit, HitPlace, Options, Reason, Verdict};
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec::trace::Expect;
+use fencepost_spec::world::World;
+use serde::Serialize;
+
+pub struct Searched {
+    pub stats: Stats,
+    /// One for each violated property.
+    pub counterexamples: Vec<Counterexample>,
+    pub observed: Observed,
+}
+
+#[derive(Default, Serialize)]
+pub struct Stats {
+    pub distinct: u64,
+    pub generated: u64,
+    pub depth: u32,
+    pub terminal: u64,
+    /// Terminal states with unfinished work.
+    pub deadlocks: u64,
+    pub digest: String,
+    pub seconds: f64,
+    pub per_second: f64,
+    pub bytes_per_state: f64,
+    pub collision_probability: f64,
+    pub verdict: &'static str,
+    /// Why the search stopped early.
+    pub incomplete: Option<String>,
+}
+
+pub struct Counterexample {
+    pub property: Id,
+    pub trace: Trace,
+    /// Whether the violation is that the run ends here.
+    pub terminal: bool,
+    pub last_action: Option<String>,
+    /// The faults that it needs, if each walk sampled a few of the scenario's.
+    pub sampled_faults: Option<Faults>,
+    /// The shortest counterexample for each last action.
+    pub variants: Vec<Self>,
+}
+
+impl Searched {
+    pub fn violated(&self) -> Vec<Id> {
+        self.counterexamples.iter().map(|it| it.property).collect()
+    }
+
+    pub fn trace(&self, property: Id) -> Option<&Trace> {
+        let found = self
+            .counterexamples
+            .iter()
+            .find(|it| it.property == property);
+        found.map(|it| &it.trace)
+    }
+}
+
+/// Searches the states of a target, or its fair cycles. Without a plan: breadth first and in memory.
+pub fn search(target: Target, plan: Option<&Plan>, options: &Options) -> Result<Searched, Failure> {
+    match target.scenario.protocol().filter(|_| target.fair) {
+        Some(entry) => fair_cycles(&World::build(entry, target), target, options),
+        None => with_model!(target, |model| states(&model, target, plan, options)),
+    }
+}
+
+fn states<M: Model>(
+    model: &M,
+    target: Target,
+    plan: Option<&Plan>,
+    options: &Options,
+) -> Result<Searched, Failure> {
+    let (outcome, observed) = model.search(target, plan, options)?;
+    let mut counterexamples = Vec::new();
+    for (at, hit) in outcome.violations.iter().enumerate() {
+        let property = select::property(&hit.name)?;
+        let budgets = observed.sampled_faults.get(at);
+        let target = budgets.map_or(target, |it| target.with_faults(*it));
+        let convert = |hit: &Hit<M::State, M::Action>| Counterexample {
+            property,
+            trace: Trace::new::<M>(target, Expect::Violates(vec![property]), &hit.trace.actions),
+            terminal: hit.place == HitPlace::Terminal,
+            last_action: hit.trace.actions.last().and_then(M::action_name),
+            sampled_faults: budgets.map(|it| Faults::of(it.iter().map(|(fault, _)| fault))),
+            variants: Vec::new(),
+        };
+        let variants = outcome.ways.iter().filter(|it| it.bit == hit.bit);
+        counterexamples.push(Counterexample {
+            variants: variants.map(convert).collect(),
+            ..convert(hit)
+        });
+    }
+    let stats = Stats {
+        distinct: outcome.distinct,
+        generated: outcome.generated,
+        depth: outcome.depth,
+        terminal: outcome.terminal,
+        deadlocks: outcome.deadlocks,
+        seconds: outcome.seconds,
+        bytes_per_state: outcome.bytes_per_state,
+        collision_probability: outcome.collision_probability,
+        digest: outcome.digest.to_string(),
+        per_second: outcome.per_second(),
+        verdict: verdict(outcome.verdict()),
+        incomplete: outcome.incomplete.map(|it| it.to_string()),
+    };
+    Ok(Searched {
+        stats,
+        counterexamples,
+        observed,
+    })
+}
+
+/// Each lasso is checked again from the text of its steps, by code that shares nothing with the search.
+fn fair_cycles(world: &World, target: Target, options: &Options) -> Result<Searched, Failure> {
+    let outcome = fencepost_runs::cycles(world, options);
+    if outcome.incomplete == Some(Reason::NotReproducible) {
+        return Err(Failure::Internal("a lasso does not replay".to_owned()));
+    }
+    let mut counterexamples = Vec::new();
+    for lasso in &outcome.violations {
+        let property = select::property(&lasso.property)?;
+        let claim = Expect::Lasso(property, lasso.loop_start);
+        let trace = Trace::new::<World>(target, claim, &lasso.trace.actions);
+        if !replay(&trace)?.as_expected {
+            return Err(Failure::Internal(format!("not a lasso: {trace}")));
+        }
+        counterexamples.push(Counterexample {
+            property,
+            trace,
+            terminal: lasso.stutters(),
+            last_action: None,
+            sampled_faults: None,
+            variants: Vec::new(),
+        });
+    }
+    let stats = Stats {
+        distinct: outcome.distinct,
+        generated: outcome.edges + 1,
+        depth: outcome.depth,
+        digest: outcome.digest.to_string(),
+        seconds: outcome.seconds,
+        per_second: outcome.distinct as f64 / outcome.seconds.max(1e-9),
+        collision_probability: outcome.collision_probability,
+        verdict: verdict(outcome.verdict()),
+        incomplete: outcome.incomplete.map(|it| it.to_string()),
+        ..Stats::default()
+    };
+    Ok(Searched {
+        stats,
+        counterexamples,
+        observed: Observed::default(),
+    })
+}
+
+fn verdict(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Holds => "holds",
+        Verdict::Violated => "violated",
+        Verdict::Incomplete(_) => "incomplete",
+    }
+}

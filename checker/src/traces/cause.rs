@@ -1,0 +1,73 @@
+//! Why a property is violated, according to the catalogues.
+
+use super::execution::Execution;
+use crate::model::{Mutant, Target};
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::KnownBreak;
+use fencepost_spec::scenario::pairs::reasons;
+use std::fmt;
+
+pub struct Cause {
+    /// One sentence, without its full stop.
+    pub text: String,
+    /// Upstream issues or KIPs.
+    pub references: Vec<&'static str>,
+}
+
+impl Cause {
+    /// The mutant or rule change if it affected the run, or else the known cause.
+    pub fn of(target: Target, property: Id, run: &Execution) -> Option<Self> {
+        let diverges = run.steps.iter().any(|step| step.divergence.is_some());
+        let known = Self::known(target, property).filter(|_| !diverges);
+        known.or_else(|| match target.mutant {
+            Some(mutant) => Some(mutant.into()),
+            None => {
+                let change = target.modification().filter(|_| diverges)?;
+                Some(Self::new(&format!("The rule change {change}"), &[]))
+            }
+        })
+    }
+
+    /// Why the unmodified rules violate the property, if they are known to.
+    pub fn known(target: Target, property: Id) -> Option<Self> {
+        if !target.known_violations().contains(&property) {
+            return None;
+        }
+        let Some((entry, rules)) = target.protocol() else {
+            return Some(Self::new(target.scenario.description, &[]));
+        };
+        let (text, reference) = match entry.strike() {
+            Some(faults) => {
+                reasons::of(faults, rules, property).map(|it| (it.says, it.reported))?
+            }
+            None => KnownBreak::of(entry.name, rules).map(|it| (it.says, it.reported))?,
+        };
+        Some(Self::new(text, reference.as_slice()))
+    }
+
+    fn new(text: &str, references: &[&'static str]) -> Self {
+        let mut text = text.trim_end_matches('.').to_owned();
+        if let Some(initial) = text.get_mut(..1) {
+            initial.make_ascii_uppercase();
+        }
+        Self {
+            text,
+            references: references.to_vec(),
+        }
+    }
+}
+
+impl From<&Mutant> for Cause {
+    fn from(mutant: &Mutant) -> Self {
+        Self::new(mutant.description, mutant.references)
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.references.as_slice() {
+            [] => f.write_str(&self.text),
+            references => write!(f, "{} ({})", self.text, references.join(", ")),
+        }
+    }
+}

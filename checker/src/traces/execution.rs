@@ -1,0 +1,146 @@
+//! A run of any model, described as facts and changes. All text and charts are rendered from it.
+
+use crate::model::Model;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::properties::Id;
+use fencepost_spec::trace::{Change, Fact, Line, changes};
+
+pub struct Execution {
+    pub steps: Vec<Step>,
+    /// The initial state, then the state after each step.
+    pub states: Vec<Vec<Fact>>,
+    /// What the last state violates.
+    pub violated: Vec<Id>,
+    /// The records for which those properties fail: property, partition name, offset.
+    pub blamed: Vec<(Id, String, u8)>,
+}
+
+pub struct Step {
+    pub line: Line,
+    pub sentence: String,
+    /// The sentence without the minor fields.
+    pub summary: String,
+    pub changes: Vec<Change>,
+    /// The result of the request that it handles, if it handles one.
+    pub result: Option<ErrorCode>,
+    pub responses: Vec<Line>,
+    pub is_fault: bool,
+    /// The properties that hold before it and not after it.
+    pub violates: Vec<Id>,
+    /// What happens instead without the mutant or rule change, if that differs.
+    pub divergence: Option<String>,
+    /// The parts of a `find` condition that it makes true.
+    pub satisfies: Vec<String>,
+}
+
+impl Execution {
+    /// `states` is one longer than `actions`.
+    pub fn of<M: Model>(model: &M, actions: &[M::Action], states: &[M::State]) -> Self {
+        let facts: Vec<_> = states.iter().map(M::facts).collect();
+        let last = &states[actions.len()];
+        let mut masks: Vec<_> = states.iter().map(|it| model.violations(it)).collect();
+        masks[actions.len()] = model.final_violations(last);
+        let step = |(at, action): (usize, _)| Step {
+            line: M::line(action),
+            sentence: M::sentence(action, false),
+            summary: M::sentence(action, true),
+            changes: notable_changes(&facts[at], &facts[at + 1]),
+            result: model.result(&states[at], action),
+            responses: model.responses(&states[at], action),
+            is_fault: M::faults_left(&states[at + 1]) < M::faults_left(&states[at]),
+            violates: Id::in_mask(masks[at + 1] & !masks[at]).collect(),
+            divergence: None,
+            satisfies: Vec::new(),
+        };
+        let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
+        let blamed = violated.iter().flat_map(|id| {
+            let records = model.blamed(last, *id).into_iter();
+            records.map(|(partition, offset)| (*id, format!("p{}", partition.0), offset.0))
+        });
+        Self {
+            steps: actions.iter().enumerate().map(step).collect(),
+            blamed: blamed.collect(),
+            states: facts,
+            violated,
+        }
+    }
+
+    pub fn last_state(&self) -> &[Fact] {
+        &self.states[self.steps.len()]
+    }
+
+    /// The value of a fact in the last state.
+    pub fn final_value(&self, actor: &str, field: &str) -> Option<&str> {
+        let fact = self
+            .last_state()
+            .iter()
+            .find(|it| it.actor == actor && it.field == field);
+        fact.map(|it| it.value.as_str())
+    }
+
+    /// The step that sent the message which step `at` receives.
+    pub fn sending_step(&self, at: usize) -> Option<usize> {
+        let line = &self.steps[at].line;
+        let text = line.to_string();
+        // A request to the coordinator is in flight to no particular broker.
+        let role = line.actor.split('/').next().unwrap_or_default();
+        let to_role = text.replacen(&line.actor, role, 1);
+        let sends = |it: &Change| it.is_message() && (it.field == text || it.field == to_role);
+        self.steps[..at]
+            .iter()
+            .rposition(|step| step.changes.iter().any(sends))
+    }
+}
+
+impl Step {
+    /// The error with which it rejects a request.
+    pub fn rejection(&self) -> Option<ErrorCode> {
+        self.result.filter(|error| *error != ErrorCode::None)
+    }
+
+    /// Its result where that is noteworthy, then every change.
+    pub fn effects(&self) -> Vec<String> {
+        // No later step shows the response to a client outside the scenario.
+        let is_external = self.line.field("stranger").is_some();
+        let result = self.result.filter(|_| is_external).or(self.rejection());
+        let changes = self.changes.iter().map(Change::to_string);
+        result.map(result_text).into_iter().chain(changes).collect()
+    }
+
+    /// Its changes to logs, transaction states, and what applications know.
+    pub fn major_changes(&self) -> impl Iterator<Item = &Change> {
+        const FIELDS: [&str; 5] = [
+            "offset ",
+            "last_stable_offset",
+            "transaction ",
+            "state",
+            "position",
+        ];
+        self.changes.iter().filter(|change| {
+            let is_major = FIELDS.iter().any(|it| change.field.contains(it));
+            is_major && !change.is_message() || is_setback(change)
+        })
+    }
+}
+
+/// Whether a producer fails, or a batch loses its verification guard.
+pub(super) fn is_setback(change: &Change) -> bool {
+    matches!(change.after.as_deref(), Some("Fatal" | "guard is gone"))
+}
+
+pub(super) fn result_text(result: ErrorCode) -> String {
+    match result {
+        ErrorCode::None => "accepted".to_owned(),
+        error => format!("rejected with {}", error.name()),
+    }
+}
+
+/// Leaves out the message that a step consumes and the fault budget that it spends: the action implies both.
+pub(super) fn notable_changes(before: &[Fact], after: &[Fact]) -> Vec<Change> {
+    let mut list = changes(before, after);
+    list.retain(|change| {
+        let consumed = change.is_message() && change.after.is_none();
+        !consumed && !change.field.starts_with("faults left")
+    });
+    list
+}

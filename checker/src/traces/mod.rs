@@ -1,0 +1,14 @@
+//! Traces of any model: their files, their replay, and their description as text.
+
+mod cause;
+mod execution;
+mod file;
+mod key_steps;
+mod replay;
+pub mod text;
+
+pub use cause::Cause;
+pub use execution::{Execution, Step};
+pub use file::{Trace, write};
+pub use key_steps::key_steps;
+pub use replay::{NotEnabled, Replay, from_choices, replay};

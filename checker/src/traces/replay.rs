@@ -1,0 +1,151 @@
+//! Runs a trace on its model.
+
+use super::execution::{Execution, notable_changes, result_text};
+use super::file::Trace;
+use crate::exit::Failure;
+use crate::model::{Model, Target, with_model};
+use fencepost_spec::properties::Id;
+use fencepost_spec::properties::fair::ON_CYCLES;
+use fencepost_spec::trace::Expect;
+use serde::Serialize;
+use thiserror::Error;
+
+pub struct Replay {
+    pub execution: Execution,
+    /// The index of each action among those enabled.
+    pub choices: Vec<usize>,
+    /// Whether the run shows what the trace's header claims.
+    pub as_expected: bool,
+}
+
+#[derive(Debug, Error, Serialize)]
+#[error("line {line}: step {step} is not enabled: {action}")]
+pub struct NotEnabled {
+    line: usize,
+    step: usize,
+    action: String,
+    pub enabled: Vec<String>,
+}
+
+/// For a trace that a search produced, which must replay.
+impl From<NotEnabled> for Failure {
+    fn from(error: NotEnabled) -> Self {
+        Self::Internal(error.to_string())
+    }
+}
+
+pub fn replay(trace: &Trace) -> Result<Replay, NotEnabled> {
+    with_model!(trace.target, |model, entry| replay_on(&model, entry, trace))
+}
+
+fn replay_on<M: Model>(
+    model: &M,
+    entry: &'static M::Entry,
+    trace: &Trace,
+) -> Result<Replay, NotEnabled> {
+    let (mut states, mut actions, mut choices) = (model.init_states(), Vec::new(), Vec::new());
+    for (at, (line, text)) in trace.lines.iter().enumerate() {
+        let mut successors = model.successors(&states[at]);
+        let enabled = successors.iter().map(|(it, _)| M::line(it).to_string());
+        let enabled: Vec<_> = enabled.collect();
+        let Some(choice) = position(&enabled, text) else {
+            return Err(NotEnabled {
+                line: *line,
+                step: at + 1,
+                action: text.clone(),
+                enabled,
+            });
+        };
+        let (action, state) = successors.swap_remove(choice);
+        choices.push(choice);
+        actions.push(action);
+        states.push(state);
+    }
+    let mut execution = Execution::of(model, &actions, &states);
+    if let Some(modification) = trace.target.modification() {
+        let unmodified = M::unmodified(entry, trace.target);
+        for (at, step) in execution.steps.iter_mut().enumerate() {
+            let instead = divergence(
+                model,
+                &unmodified,
+                actions[at],
+                (&states[at], &states[at + 1]),
+            );
+            step.divergence = instead.map(|it| format!("without {modification}: {it}"));
+        }
+    }
+    let as_expected = match &trace.expect {
+        Expect::Holds => execution.violated.is_empty(),
+        Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),
+        Expect::Witness(_) | Expect::Lasso(..) => model.confirms(&trace.expect, &actions, &states),
+    };
+    Ok(Replay {
+        execution,
+        choices,
+        as_expected,
+    })
+}
+
+fn position(enabled: &[String], text: &str) -> Option<usize> {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let exact = enabled.iter().position(|it| it.eq_ignore_ascii_case(&text));
+    // A trace may omit the transactional ID of a client outside the scenario.
+    let with_id = format!("{text} id=");
+    exact.or_else(|| enabled.iter().position(|it| it.starts_with(&with_id)))
+}
+
+/// What the unmodified model does instead of a step, if that differs.
+fn divergence<M: Model>(
+    model: &M,
+    unmodified: &M,
+    action: M::Action,
+    (before, after): (&M::State, &M::State),
+) -> Option<String> {
+    let next = unmodified.next_state(before, action);
+    if next.as_ref() == Some(after) {
+        return None;
+    }
+    Some(match (unmodified.result(before, &action), next) {
+        (Some(result), _) if Some(result) != model.result(before, &action) => result_text(result),
+        (_, None) => "this step is not enabled".to_owned(),
+        (_, Some(next)) => match notable_changes(&M::facts(after), &M::facts(&next)).first() {
+            Some(change) => change.to_string(),
+            None => "the internal state differs".to_owned(),
+        },
+    })
+}
+
+/// The trace that makes these choices, with a header that states what it violates, `preferred` first.
+pub fn from_choices(target: Target, choices: &[usize], preferred: Option<Id>) -> Option<Trace> {
+    with_model!(target, |model| follow(&model, target, choices, preferred))
+}
+
+fn follow<M: Model>(
+    model: &M,
+    target: Target,
+    choices: &[usize],
+    preferred: Option<Id>,
+) -> Option<Trace> {
+    let (mut states, mut actions) = (model.init_states(), Vec::new());
+    for choice in choices {
+        let (action, state) = model.successors(states.last()?).into_iter().nth(*choice)?;
+        actions.push(action);
+        states.push(state);
+    }
+    let last = states.last()?;
+    let ranked = |mut ids: Vec<Id>| {
+        let expected = target.expected_violations();
+        ids.sort_by_key(|id| (Some(*id) != preferred, !expected.contains(id)));
+        ids
+    };
+    let starts = (0..states.len()).filter(|at| target.fair && states[*at] == *last);
+    let lasso = ranked(ON_CYCLES.to_vec())
+        .into_iter()
+        .flat_map(|id| starts.clone().map(move |at| Expect::Lasso(id, at)))
+        .find(|claim| model.confirms(claim, &actions, &states));
+    let expect = lasso.unwrap_or_else(|| match model.final_violations(last) {
+        0 => Expect::Holds,
+        mask => Expect::Violates(ranked(Id::in_mask(mask).collect())),
+    });
+    Some(Trace::new::<M>(target, expect, &actions))
+}

@@ -1,0 +1,68 @@
+//! A run as numbered steps, for the terminal.
+
+use super::execution::{Execution, Step, result_text};
+use super::file::Trace;
+use super::key_steps::key_steps;
+use fencepost_spec::properties::Id;
+
+/// The legend for the names in a run.
+pub const NAMES: &str =
+    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer id 1 at epoch 0.\n";
+
+const KEY_STEPS: usize = 5;
+const CHANGES_PER_KEY_STEP: usize = 2;
+
+/// Every step with all its effects. A lasso's cycle begins after step `loop_start`.
+pub fn full(run: &Execution, loop_start: Option<usize>) -> String {
+    let mut text = String::new();
+    for (at, step) in run.steps.iter().enumerate() {
+        if loop_start == Some(at) {
+            text += "  Then these steps repeat forever:\n";
+        }
+        text += &numbered(at, &step.sentence, step, step.effects());
+    }
+    text
+}
+
+/// The key steps with their major effects.
+pub fn brief(run: &Execution, property: Option<Id>) -> String {
+    let mut text = String::new();
+    for at in key_steps(run, property, KEY_STEPS) {
+        let step = &run.steps[at];
+        let mut notes = Vec::from_iter(step.rejection().map(result_text));
+        notes.extend(
+            step.major_changes()
+                .take(CHANGES_PER_KEY_STEP)
+                .map(ToString::to_string),
+        );
+        notes.extend(step.divergence.clone());
+        text += &numbered(at, &step.summary, step, notes);
+    }
+    if let Some((_, partition, offset)) = run.blamed.iter().find(|it| Some(it.0) == property) {
+        text += &format!("  The affected record is at {partition} offset {offset}.\n");
+    }
+    text
+}
+
+/// How a counterexample continues, if that is part of the violation.
+pub fn ending(trace: &Trace, terminal: bool) -> Option<String> {
+    let steps = trace.lines.len();
+    match trace.loop_start() {
+        Some(from) if from < steps => {
+            Some(format!("Steps {} to {steps} repeat forever.", from + 1))
+        }
+        Some(_) => Some("A fair run can stay in the last state forever.".to_owned()),
+        None => terminal.then(|| "No further step is enabled.".to_owned()),
+    }
+}
+
+fn numbered(at: usize, sentence: &str, step: &Step, mut notes: Vec<String>) -> String {
+    notes.extend(
+        step.satisfies
+            .iter()
+            .map(|it| format!("from here on: {it}")),
+    );
+    let notes: String = notes.iter().map(|it| format!("         {it}\n")).collect();
+    let fault = if step.is_fault { "  [fault]" } else { "" };
+    format!("  {:>3}. {sentence}{fault}\n{notes}", at + 1)
+}

@@ -1,0 +1,119 @@
+//! Every command works on every model, and counterexamples explain themselves.
+
+use super::server::Explorer;
+use crate::support::{code, fencepost, json, stderr};
+use serde_json::Value;
+
+fn succeeds(arguments: &[&str]) -> String {
+    let output = fencepost(arguments);
+    assert_eq!(code(&output), 0, "{arguments:?}: {}", stderr(&output));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("a string")
+}
+
+/// A view of the run that `path` redirects to.
+fn view(explorer: &Explorer, path: &str, name: &str) -> String {
+    let redirect = explorer.get(path);
+    let (page, steps) = redirect.location().split_once("#/steps").expect("a run");
+    let (page, query) = page.split_once('?').expect("a query");
+    let response = explorer.get(&format!("{page}run{steps}/{name}?{query}"));
+    assert_eq!(response.status, 200, "{path}: {}", response.body);
+    response.body
+}
+
+#[test]
+fn every_scenario_opens() {
+    let explorer = Explorer::start(&[]);
+    let report = json(&fencepost(&["scenarios", "--json"]));
+    for scenario in report["scenarios"].as_array().expect("a list") {
+        let (name, rules) = (text(&scenario["name"]), text(&scenario["runs"][0]["rules"]));
+        // The initial state of a crowd has thousands of successors, too many to render on a loaded machine.
+        let path = if name.starts_with("crowd") { "" } else { "0" };
+        let steps = explorer.get(&format!("/explore/{name}/{rules}/none/.states/{path}"));
+        assert!(steps.body.contains("<svg"), "{name}: {}", steps.body);
+    }
+}
+
+#[test]
+fn each_known_tv2_violation_shows_its_cause() {
+    let explorer = Explorer::start(&[]);
+    for (scenario, property, evidence) in [
+        ("leaderless", "S1", "browse/KAFKA-20734"),
+        ("operator", "S1", "abort marker 1/"),
+        ("two-phase", "S7", "Produce response INVALID_TXN_STATE"),
+        ("bump-retry", "S7", "EndTxn response PRODUCER_FENCED"),
+        ("stale-coordinator", "S7", "Fault: elects"),
+        ("fsync-never-power-cut", "S1", "Fault: loses power"),
+        ("group-deleted-topic-by-name", "S6", "Fault: deletes topic"),
+    ] {
+        let cause = view(
+            &explorer,
+            &format!("/at/{scenario}/tv2/none/{property}"),
+            "cause",
+        );
+        for expected in ["Cause: ", "fault-band", evidence] {
+            assert!(
+                cause.contains(expected),
+                "{scenario} lacks {expected}: {cause}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_lasso_opens_and_downloads_as_a_lasso() {
+    let trace = view(
+        &Explorer::start(&[]),
+        "/at/smoke/tv2+answers/M02/L1",
+        "trace",
+    );
+    assert!(trace.contains("expect: lasso L1 from "), "{trace}");
+}
+
+#[test]
+fn traces_of_every_model_are_saved_replayed_and_exported() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = folder.path().to_str().expect("a UTF-8 path");
+    for (scenario, fault) in [
+        ("operator", "operator-marker"),
+        ("fsync-never-power-cut", "power-cut"),
+        ("group-deleted-topic-by-name", "topic-deletion"),
+    ] {
+        let options = [scenario, "--rules", "tv2", "--json", "--traces", folder];
+        let report = json(&fencepost(&[&["check"], &options[..]].concat()));
+        let violation = &report["runs"][0]["violations"][0];
+        let (saved, property) = (text(&violation["saved"]), text(&violation["property"]));
+        succeeds(&["replay", saved]);
+        for format in ["html", "svg", "mermaid"] {
+            let exported = succeeds(&["export", saved, "--format", format]);
+            assert!(
+                exported.contains(&format!("{property} is violated")),
+                "{exported}"
+            );
+        }
+        let condition = format!("{property} is violated and {fault} happened");
+        let found = json(&fencepost(&[&["find", &condition], &options[..]].concat()));
+        assert_eq!(found["steps"], violation["steps"]);
+        succeeds(&["replay", text(&found["saved"])]);
+        let without = format!("{property} is violated and not {fault} happened");
+        assert_eq!(code(&fencepost(&["find", &without, scenario])), 1);
+    }
+}
+
+#[test]
+fn an_exported_page_escapes_the_description() {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    let trace =
+        "story: <img src=x>\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\nP start\n";
+    std::fs::write(&file, trace).expect("it is written");
+    let page = succeeds(&[
+        "export",
+        file.path().to_str().expect("a UTF-8 path"),
+        "--format",
+        "html",
+    ]);
+    assert!(page.contains("&lt;img") && !page.contains("<img"));
+}
