@@ -33,22 +33,33 @@ pub use report::Counts;
 pub use shrink::{Story, shrink};
 pub use world::Outcome;
 
-/// Runs a plan. Where the broker's code panics, that is a violation like others.
+/// Runs a plan. A panic in the broker is reported as a violation. One seed in four uses compacted topics.
 #[must_use]
 pub fn simulate(plan: &Plan) -> Outcome {
-    simulate_watched(plan, Rc::new(RefCell::new(observer::Nobody)))
+    run(
+        plan,
+        Rc::new(RefCell::new(observer::Nobody)),
+        plan.seed % 4 == 1,
+    )
 }
 
-/// The same, before the eyes of an observer, who may find more.
+/// Like [`simulate`], with an observer that may report further violations. Only internal topics are compacted, because
+/// the model treats a gap in a Fetch response as lost data.
 #[must_use]
 pub fn simulate_watched(plan: &Plan, observer: SharedObserver) -> Outcome {
-    panics::caught(|| world::World::new(plan, observer).run()).unwrap_or_else(|says| Outcome {
-        violations: vec![Violation {
-            property: Property::Panic,
-            says,
-        }],
-        ..Outcome::default()
-    })
+    run(plan, observer, false)
+}
+
+fn run(plan: &Plan, observer: SharedObserver, compacts_topics: bool) -> Outcome {
+    panics::caught(|| world::World::new(plan, observer).run(compacts_topics)).unwrap_or_else(
+        |says| Outcome {
+            violations: vec![Violation {
+                property: Property::Panic,
+                says,
+            }],
+            ..Outcome::default()
+        },
+    )
 }
 
 #[cfg(test)]

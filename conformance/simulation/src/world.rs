@@ -69,11 +69,11 @@ impl World {
         }
     }
 
-    pub(crate) fn run(mut self) -> Outcome {
+    pub(crate) fn run(mut self, compacts_topics: bool) -> Outcome {
         let mut shared = self.shared.borrow_mut();
         shared.agenda.after(Duration::ZERO, Happening::Start);
         drop(shared);
-        let is_set_up = self.wait_for(client::create_topics, 0);
+        let is_set_up = self.wait_for(|it| client::create_topics(it, compacts_topics), 0);
         if is_set_up && self.work() {
             self.look_back();
         }

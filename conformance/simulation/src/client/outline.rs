@@ -17,22 +17,25 @@ use crate::plan::PARTITIONS;
 
 const RETRY: Duration = Duration::from_millis(20);
 
-/// Each topic gets one of these configurations.
-const CONFIGS: [&[(&str, &str)]; 4] = [
-    &[],
-    &[("compression.type", "lz4")],
-    &[("cleanup.policy", "compact")],
-    &[
-        ("cleanup.policy", "compact"),
-        ("min.cleanable.dirty.ratio", "0.1"),
-    ],
-];
-
-/// Creates the topics.
-pub(crate) async fn create_topics(context: Context) {
+/// Creates the topics. Some recompress what producers send.
+pub(crate) async fn create_topics(context: Context, is_compacted: bool) {
     let topics = [TOPIC, OUT].into_iter().map(|name| {
-        let configs = CONFIGS[context.below(CONFIGS.len() as u64) as usize].iter();
-        let configs = configs.map(|&(name, value)| {
+        let configs = [
+            (
+                "cleanup.policy",
+                if is_compacted { "compact" } else { "delete" },
+            ),
+            ("min.cleanable.dirty.ratio", "0.1"),
+            (
+                "compression.type",
+                if context.below(4) == 0 {
+                    "lz4"
+                } else {
+                    "producer"
+                },
+            ),
+        ];
+        let configs = configs.iter().map(|&(name, value)| {
             CreatableTopicConfig::default()
                 .with_name(name.into())
                 .with_value(Some(value.into()))
