@@ -5,39 +5,40 @@ use std::path::PathBuf;
 
 /// `fencepost serve`.
 ///
-/// Settings have Kafka's names. The command line wins over the environment, and that over the file.
+/// Settings have Kafka's names. The command line overrides the environment, which overrides the file.
 #[derive(Debug, Args)]
 pub struct Serve {
-    /// Where the data is kept; by default in a temporary directory, which goes as the broker ends.
+    /// Data directory. Defaults to a temporary directory that is deleted at shutdown.
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Where to listen; port 0 for a free one. By default 127.0.0.1:9092.
+    /// Listen address; port 0 picks a free port. Defaults to 127.0.0.1:9092.
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
-    /// A properties file, as Kafka's server.properties.
+    /// Read settings from a Java properties file, such as Kafka's server.properties.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// What an answer waits for: `group` (the flush) survives a power cut, `never` the end of the process.
+    /// `group` (the default) responds after fsync, so acknowledged writes survive power loss. `never` responds after the
+    /// write, so they survive only a process crash.
     #[arg(long, value_name = "group|never")]
     pub fsync: Option<String>,
-    /// The level of `transaction.version` in a new data directory.
+    /// The `transaction.version` feature level of a new data directory. Defaults to 2.
     #[arg(long, value_name = "0|1|2")]
     pub transaction_version: Option<String>,
-    /// What is logged on stderr: `off`, `error`, `warn`, `info`, `debug`, `trace`, or TARGET=LEVEL with commas between. By
-    /// default what RUST_LOG says, or `info`.
+    /// Log filter for stderr: `off`, `error`, `warn`, `info`, `debug`, `trace`, or a comma-separated list of TARGET=LEVEL.
+    /// Defaults to RUST_LOG, or else `info`.
     #[arg(long, value_name = "LEVEL|FILTER")]
     pub log: Option<String>,
-    /// Where Prometheus reads /metrics, for example 127.0.0.1:9464; a port alone is for this machine. By default nowhere.
+    /// Serve Prometheus metrics at /metrics on this address; a bare port binds 127.0.0.1. Disabled by default.
     #[arg(long, value_name = "HOST:PORT")]
     pub metrics: Option<String>,
-    /// Take orders on stdin, a line each, for tests of clients: `coordinator away` and `coordinator back`. The broker stops where
-    /// stdin ends.
+    /// Read fault-injection commands from stdin, one per line: `coordinator away` or `coordinator back`. The broker stops
+    /// when stdin closes.
     #[arg(long)]
     pub orders: bool,
-    /// A setting.
+    /// Set a broker setting (repeatable). Overrides FENCEPOST_BROKER_* variables, which override --config.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub set: Vec<String>,
-    /// List every setting with its value, and start nothing.
+    /// Print every setting with its effective value, then exit.
     #[arg(long)]
     pub settings: bool,
 }

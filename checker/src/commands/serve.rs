@@ -18,9 +18,12 @@ use crate::exit::{Exit, Failure};
 use crate::open_files;
 use crate::output::say;
 
-/// Runs it, until the process is told to end or the disk fails.
+/// Runs the broker until it receives a signal or the disk fails.
 pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     let mut settings = settings(args)?;
+    for warning in settings.warnings() {
+        eprintln!("warning: {warning}; the setting is ignored");
+    }
     if args.settings {
         list(&settings, json)?;
         return Ok(Exit::AsExpected);
@@ -38,16 +41,16 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     if let Some(folder) = &temporary {
         let folder = folder.path();
         let directory = folder.display();
-        info!(%directory, "the data goes as the broker ends: --data-dir keeps it");
+        info!(%directory, "using a temporary data directory that is deleted at shutdown; set --data-dir to keep the data");
         settings.data_dir = Some(folder.to_owned());
         settings.is_scratch = true;
     }
     if !settings.listen.ip().is_loopback() {
         let address = settings.listen;
-        warn!(%address, "other machines can connect, and this broker has no authentication yet");
+        warn!(%address, "other machines can connect, and this broker has no authentication");
     }
     if let Some(address) = settings.metrics.filter(|it| !it.ip().is_loopback()) {
-        warn!(%address, "other machines can read the metrics, which name topics");
+        warn!(%address, "other machines can read the metrics, which include topic names");
     }
     open_files::allow_many();
     let broker = Broker::start(&settings).map_err(|error| match error {
@@ -63,7 +66,7 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
         let (coordinate, stop) = (broker.coordinator(), broker.stopper());
         thread::spawn(move || {
             orders::obey(coordinate);
-            // Whoever gave them has gone, and no broker outlives its test.
+            // stdin is closed, and a broker must not outlive its test.
             stop();
         });
     }
@@ -78,10 +81,10 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     }
 }
 
-/// The file first, then the environment, then the command line. All that is wrong is told at once.
+/// Applies the file, then the environment, then the command line, and reports all errors together.
 fn settings(args: &Serve) -> Result<Settings, Failure> {
     let mut settings = Settings::default();
-    let mut wrong = Vec::new();
+    let mut errors = Vec::new();
     if let Some(file) = &args.config {
         let path = file.display().to_string();
         let bytes = fs::read(file).map_err(|source| Failure::File {
@@ -89,14 +92,14 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
             path: path.clone(),
             source,
         })?;
-        wrong.extend(settings.take_properties(&bytes, &path));
+        errors.extend(settings.take_properties(&bytes, &path));
     }
-    // Another program's variable may be no text.
+    // Unrelated variables may not be UTF-8.
     let text = |it: OsString| it.to_string_lossy().into_owned();
     let variables = env::vars_os().map(|(name, value)| (text(name), text(value)));
-    wrong.extend(settings.take_environment(variables));
+    errors.extend(settings.take_environment(variables));
     for pair in &args.set {
-        wrong.extend(settings.set_pair(pair, "--set").err());
+        errors.extend(settings.set_pair(pair, "--set").err());
     }
     let flags = [
         ("--listen", "listeners", &args.listen),
@@ -110,11 +113,11 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
     ];
     for (flag, key, value) in flags {
         if let Some(value) = value {
-            wrong.extend(settings.set(key, value, flag).err());
+            errors.extend(settings.set(key, value, flag).err());
         }
     }
-    if !wrong.is_empty() {
-        let lines: Vec<_> = wrong.iter().map(ToString::to_string).collect();
+    if !errors.is_empty() {
+        let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
         return Err(Failure::Usage(lines.join("\n")));
     }
     if let Some(folder) = &args.data_dir {
@@ -124,8 +127,10 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
 }
 
 fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
+    let mut keys = KEYS.to_vec();
+    keys.sort_by_key(|key| key.name);
     if json {
-        let all = KEYS.iter().map(|key| {
+        let all = keys.iter().map(|key| {
             json!({
                 "key": key.name,
                 "value": (key.get)(settings),
@@ -139,7 +144,7 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
             json!({ "schema_version": 1, "ok": true, "settings": all })
         ));
     }
-    for key in KEYS {
+    for key in keys {
         let value = (key.get)(settings);
         say(&format!(
             "# {} ({})\n{}={value}\n",

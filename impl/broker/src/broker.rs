@@ -7,14 +7,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencepost::types::TransactionVersion;
-use fencepost_storage::{MetadataImage, OpenError, Options, RealDisk, RecoveredPartition, Storage};
+use fencepost_storage::{
+    Config, MetadataImage, OpenError, Options, RealDisk, RecoveredPartition, Storage,
+};
 use thiserror::Error;
 use tracing::{info, warn};
 
 use crate::metrics::{Listener, Measured, Metrics};
 use crate::node::{Node, NodeConfig, StartError, Unwatched};
 use crate::server::{Server, ServerConfig};
-use crate::settings::{KEYS, Settings};
+use crate::settings::{KEYS, Settings, topic};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 /// Why a broker does not start.
@@ -23,10 +25,10 @@ pub enum BrokerError {
     /// The data directory cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// What the data directory holds cannot be gone on with.
+    /// Recovery from the data directory failed.
     #[error(transparent)]
     Start(#[from] StartError),
-    /// The address cannot be listened on, or no thread can be had.
+    /// The settings are inconsistent, the address cannot be bound, or a thread cannot be spawned.
     #[error("{0}")]
     Io(#[from] io::Error),
 }
@@ -46,13 +48,19 @@ impl Broker {
     /// [`BrokerError`].
     pub fn start(settings: &Settings) -> Result<Self, BrokerError> {
         check_advertised(settings)?;
+        topic::check_compaction_lags(&Config::new(), &settings.of_topics()).map_err(|why| {
+            io::Error::new(
+                io::ErrorKind::InvalidInput,
+                format!("invalid log.cleaner settings: {why}"),
+            )
+        })?;
         let passed_over: Vec<_> = settings.passed_over().collect();
         if !passed_over.is_empty() {
             let names = passed_over.join(", ");
-            warn!("Kafka's settings that change nothing here: {names}");
+            warn!("ignoring Kafka settings that have no effect on this broker: {names}");
         }
         if let Some((host, port)) = &settings.advertised {
-            info!("clients are told to connect to {host}, port {port}");
+            info!("advertising {host}, port {port}");
         }
         let server = server(settings);
         let journal = settings.data_dir.as_ref().map(|it| it.join("journal"));
@@ -63,10 +71,16 @@ impl Broker {
             info!(%address, "metrics at /metrics");
         }
         let Some(directory) = &settings.data_dir else {
-            let server = Server::start_measured(server, None, measured, |address, clock| {
-                let config = node(settings, address);
-                Ok::<_, BrokerError>(Node::new(config, clock, Box::new(Unwatched)))
-            })?;
+            let server = Server::start_measured(
+                server,
+                &settings.sockets,
+                None,
+                measured,
+                |address, clock| {
+                    let config = node(settings, address);
+                    Ok::<_, BrokerError>(Node::new(config, clock, Box::new(Unwatched)))
+                },
+            )?;
             return Ok(Self {
                 server,
                 torn: None,
@@ -82,7 +96,11 @@ impl Broker {
             path: directory.display().to_string(),
             source,
         })?;
-        let (storage, mut recovered) = Storage::open(Arc::new(disk), options(settings))?;
+        let (mut storage, mut recovered) =
+            Storage::open_with_defaults(Arc::new(disk), options(settings), settings.of_topics())?;
+        storage
+            .background
+            .set_dedupe_buffer_bytes(settings.dedupe_buffer_bytes);
         let settings = &as_found(settings, &recovered.metadata);
         let torn = recovered.torn.take();
         if let Some(torn) = &torn {
@@ -90,22 +108,28 @@ impl Broker {
         }
         let ends = (storage.journal, storage.reader);
         let disk = (storage.writer, storage.background);
-        let server = Server::start_measured(server, Some(disk), measured, |address, clock| {
-            let config = node(settings, address);
-            let records: i64 = recovered.partitions.values().map(records).sum();
-            let opened = Node::open(config, clock, Box::new(Unwatched), ends, recovered)?;
-            let found = Measured::of(opened.state());
-            info!(
-                directory = %directory.display(),
-                topics = found.topics,
-                partitions = found.partitions,
-                records,
-                open_transactions = found.open_transactions().count,
-                took = ?began.elapsed(),
-                "data directory opened"
-            );
-            Ok::<_, BrokerError>(opened)
-        })?;
+        let server = Server::start_measured(
+            server,
+            &settings.sockets,
+            Some(disk),
+            measured,
+            |address, clock| {
+                let config = node(settings, address);
+                let records: i64 = recovered.partitions.values().map(records).sum();
+                let opened = Node::open(config, clock, Box::new(Unwatched), ends, recovered)?;
+                let found = Measured::of(opened.state());
+                info!(
+                    directory = %directory.display(),
+                    topics = found.topics,
+                    partitions = found.partitions,
+                    records,
+                    open_transactions = found.open_transactions().count,
+                    took = ?began.elapsed(),
+                    "data directory opened"
+                );
+                Ok::<_, BrokerError>(opened)
+            },
+        )?;
         Ok(Self {
             server,
             torn,
@@ -113,52 +137,52 @@ impl Broker {
         })
     }
 
-    /// Where it listens.
+    /// The listen address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.server.address()
     }
 
-    /// Where it tells its metrics, if it does.
+    /// The address of the metrics endpoint, if it is enabled.
     #[must_use]
     pub fn metrics(&self) -> Option<SocketAddr> {
         self.metrics
     }
 
-    /// What was found unfinished at the end of the journal, as a sentence: a write that nobody was told of.
+    /// Describes the torn, unacknowledged write that recovery found at the end of the journal, if any.
     #[must_use]
     pub fn torn(&self) -> Option<&str> {
         self.torn.as_deref()
     }
 
-    /// Stops the broker when the process is told to end.
+    /// Stops the broker on a termination signal.
     ///
     /// # Errors
-    /// Where the process cannot be told.
+    /// The signal handlers cannot be installed.
     pub fn stop_on_signals(&self) -> io::Result<()> {
         self.server.stop_on_signals()
     }
 
-    /// Stops the broker when it is called, from whatever thread.
+    /// A function that stops the broker from any thread.
     pub fn stopper(&self) -> impl Fn() + Send + 'static {
         self.server.stopper()
     }
 
-    /// For tests of clients: lets the broker coordinate transactions, or not, when it is called, from whatever thread.
+    /// For client tests: a function that moves the transaction coordinator away (`false`) or back.
     pub fn coordinator(&self) -> impl Fn(bool) -> io::Result<()> + Send + 'static {
         self.server.coordinator()
     }
 
-    /// Serves until somebody stops it, or the disk fails.
+    /// Serves until the broker is stopped or the disk fails.
     ///
     /// # Errors
-    /// That of the disk.
+    /// The storage error.
     pub fn wait(self) -> io::Result<()> {
         self.server.wait()
     }
 }
 
-/// Every client connects anew to where the broker says it is. As in Kafka that cannot be "every address of the machine".
+/// Clients reconnect to the advertised address, so as in Kafka it cannot be a wildcard.
 fn check_advertised(settings: &Settings) -> io::Result<()> {
     let advertised = settings.advertised.as_ref();
     let host = advertised.map_or_else(|| settings.listen.ip().to_string(), |it| it.0.clone());
@@ -187,29 +211,19 @@ fn server(settings: &Settings) -> ServerConfig {
     server.max_idle = settings.max_idle;
     server.threads = settings.threads;
     server.retention_check = settings.retention_check;
+    server.cleaner_backoff = settings.cleaner_enabled.then_some(settings.cleaner_backoff);
     server
 }
 
 fn options(settings: &Settings) -> Options {
-    let topics = settings.of_topics();
-    let of_topics = |name: &str, default: i64| {
-        let given = topics.get(name).and_then(|it| it.parse().ok());
-        given.unwrap_or(default)
-    };
-    let default = Options::default();
-    let segment_bytes = topics.get("segment.bytes").and_then(|it| it.parse().ok());
     Options {
         fsync: settings.fsync,
-        segment_bytes: segment_bytes.unwrap_or(default.segment_bytes),
-        segment_ms: of_topics("segment.ms", default.segment_ms),
-        retention_ms: of_topics("retention.ms", default.retention_ms),
-        retention_bytes: of_topics("retention.bytes", default.retention_bytes),
         producer_expiration_ms: settings.partition.producer_id_expiration_ms,
-        ..default
+        ..Options::default()
     }
 }
 
-/// The settings with what a data directory keeps from its first start. Whoever asks for something else hears of it.
+/// Overrides the settings that a data directory fixes, and warns about explicit values that conflict.
 fn as_found(settings: &Settings, found: &MetadataImage) -> Settings {
     let mut now = settings.clone();
     let level = found.transaction_version;
@@ -225,9 +239,11 @@ fn as_found(settings: &Settings, found: &MetadataImage) -> Settings {
     }
     for key in KEYS {
         let (asked, is) = ((key.get)(settings), (key.get)(&now));
-        if asked != is && settings.is_given(key.name) {
+        if asked != is && settings.explicit().contains(key.name) {
             let name = key.name;
-            warn!("{name} is {is} in this data directory, and stays so: {asked} is for a new one");
+            warn!(
+                "ignoring {name}={asked}, which applies only to a new data directory; this one has {is}"
+            );
         }
     }
     now
@@ -251,6 +267,21 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.fetch_max_bytes = settings.fetch_max_bytes;
     node.fetch_session_slots = settings.fetch_session_slots;
     node.clock_offset_ms = settings.clock_offset_ms;
+    node.max_partitions = settings.max_partitions;
+    node.delete_topics = settings.delete_topics;
+    node.producer_expiry_interval = settings.producer_expiration_check;
+    node.offset_expiry_interval = settings.offsets_retention_check;
+    node.transactional_id_expiry_interval = settings.transactional_id_expiration_check;
+    for (config, bytes) in [
+        (&mut node.offsets_topic, settings.offsets_segment_bytes),
+        (
+            &mut node.transactions_topic,
+            settings.transaction_log_segment_bytes,
+        ),
+    ] {
+        config.insert("segment.bytes".to_owned(), bytes.to_string());
+    }
+    node.explicit = settings.explicit().clone();
     node.topic_defaults = settings.of_topics();
     let described = KEYS.iter();
     let described = described.map(|key| (key.name.to_owned(), (key.get)(settings)));
@@ -263,6 +294,28 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn intervals_reach_the_server_and_the_node() {
+        let file = "log.cleaner.backoff.ms=1
+            producer.id.expiration.check.interval.ms=2
+            offsets.retention.check.interval.ms=3
+            transaction.remove.expired.transaction.cleanup.interval.ms=4";
+        let mut settings = Settings::default();
+        assert_eq!(settings.take_properties(file.as_bytes(), "test"), []);
+        let node = node(&settings, settings.listen);
+        let intervals = [
+            server(&settings)
+                .cleaner_backoff
+                .expect("enabled by default"),
+            node.producer_expiry_interval,
+            node.offset_expiry_interval,
+            node.transactional_id_expiry_interval,
+        ];
+        assert_eq!(intervals, [1, 2, 3, 4].map(Duration::from_millis));
+        assert_eq!(settings.set("log.cleaner.enable", "false", "test"), Ok(()));
+        assert_eq!(server(&settings).cleaner_backoff, None);
+    }
 
     #[test]
     fn a_broker_that_no_client_could_find_does_not_start() {

@@ -14,7 +14,7 @@ use crate::exit::Failure;
 
 const VARIABLE: &str = "RUST_LOG";
 
-/// Logs from here on: what `--log` says, or RUST_LOG, or from `info` on.
+/// Installs the logger. The filter is `--log`, or else RUST_LOG, or else `info`.
 pub(super) fn begin(asked: Option<&str>) -> Result<(), Failure> {
     let environment = env::var(VARIABLE).ok().filter(|it| !it.is_empty());
     let (origin, text) = match (asked, &environment) {
@@ -25,14 +25,14 @@ pub(super) fn begin(asked: Option<&str>) -> Result<(), Failure> {
     let filter = filter(text).ok_or_else(|| {
         Failure::Usage(format!(
             "{origin} cannot be `{text}`: expected off, error, warn, info, debug, trace, or \
-             TARGET=LEVEL with commas between"
+             a comma-separated list of TARGET=LEVEL"
         ))
     })?;
     tracing::subscriber::set_global_default(subscriber(filter, io::stderr))
         .map_err(|error| Failure::Internal(error.to_string()))
 }
 
-/// A level, or some for single modules. A word that is no level would be taken for a module, and silence the rest.
+/// Rejects a bare word that is not a level: it would be parsed as a target and silence all others.
 fn filter(text: &str) -> Option<Targets> {
     let is_level = |part: &str| !part.is_empty() && LevelFilter::from_str(part).is_ok();
     let is_known = |part: &str| part.contains('=') || is_level(part);
@@ -46,7 +46,7 @@ fn subscriber<W: Write + 'static>(
 ) -> impl Subscriber + Send + Sync {
     let lines = tracing_subscriber::fmt::layer()
         .with_ansi(false)
-        // Whoever reads stderr may be gone; the broker goes on.
+        // A closed stderr must not stop the broker.
         .log_internal_errors(false)
         .with_writer(Lines(out));
     Registry::default().with(lines.with_filter(filter))
@@ -62,7 +62,7 @@ impl<'a, W: Write, F: Fn() -> W> MakeWriter<'a> for Lines<F> {
     }
 }
 
-/// Takes an event as one text. Whatever a client has called itself or its topics, no line can be forged by it.
+/// Escapes control characters in an event, so that names from clients cannot forge log lines.
 struct Line<W>(W);
 
 impl<W: Write> Write for Line<W> {
@@ -70,7 +70,7 @@ impl<W: Write> Write for Line<W> {
         let text = String::from_utf8_lossy(event);
         let mut line = String::with_capacity(text.len() + 1);
         for letter in text.strip_suffix('\n').unwrap_or(&text).chars() {
-            // Of what is not printable, quotes and backslashes are.
+            // `escape_debug` would also escape these printable characters.
             match letter {
                 '"' | '\'' | '\\' => line.push(letter),
                 _ => line.extend(letter.escape_debug()),

@@ -1,10 +1,10 @@
-//! Orders for a broker that a test has started: a line each on stdin, and an answer to each on stdout.
+//! `--orders`: fault-injection commands on stdin, one per line, each with one response line on stdout.
 
 use std::io;
 
 use crate::output::say;
 
-/// Carries them out until nobody gives any more. `coordinate` lets the broker coordinate transactions, or not.
+/// Executes commands until stdin closes. `coordinate` moves the transaction coordinator away (`false`) or back.
 pub fn obey(coordinate: impl Fn(bool) -> io::Result<()>) {
     for line in io::stdin().lines().map_while(Result::ok) {
         let done = match line.trim() {
@@ -12,7 +12,9 @@ pub fn obey(coordinate: impl Fn(bool) -> io::Result<()>) {
             "coordinator back" => coordinate(true),
             other => {
                 let known = "coordinator away, coordinator back";
-                Err(io::Error::other(format!("no order {other:?}: {known}")))
+                Err(io::Error::other(format!(
+                    "unknown order {other:?}; expected one of: {known}"
+                )))
             }
         };
         let said = match done {

@@ -1,72 +1,87 @@
 //! AlterConfigs (KIP-133), which replaces all configs of a topic.
 
-use fencepost_storage::Config;
+use std::collections::HashSet;
+
+use itertools::Itertools;
 use kafka_protocol::ResponseError;
+use kafka_protocol::messages::alter_configs_request::AlterConfigsResource;
 use kafka_protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
 use kafka_protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
+use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use super::describe_configs::TOPIC;
 use crate::protocol::rejection::ApiError;
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::topic_settings::check;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let request: AlterConfigsRequest = cx.decode()?;
-    let responses = request.resources.into_iter().map(|resource| {
-        let change = |config: &mut Config| {
-            config.clear();
-            for it in &resource.configs {
-                config.insert(
-                    it.name.to_string(),
-                    it.value
-                        .as_ref()
-                        .ok_or_else(|| no_value(&it.name))?
-                        .to_string(),
-                );
-            }
-            Ok(())
-        };
-        let (code, message) = error_fields(&alter(
-            &mut admin,
-            (resource.resource_type, &resource.resource_name),
-            change,
-            request.validate_only,
-        ));
+    let resources = Resources::new(
+        request
+            .resources
+            .iter()
+            .map(|it| (it.resource_type, &it.resource_name)),
+    );
+    let mut alter = |resource: &AlterConfigsResource| {
+        let (name, configs) = (&resource.resource_name, &resource.configs);
+        resources.check(
+            (resource.resource_type, name),
+            configs.iter().map(|it| (&it.name, it.value.is_none())),
+        )?;
+        let config = configs
+            .iter()
+            .filter_map(|it| Some((it.name.to_string(), it.value.as_ref()?.to_string())));
+        admin.alter(name, config.collect(), request.validate_only)
+    };
+    let responses = request.resources.iter().map(|resource| {
+        let (code, message) = error_fields(&alter(resource));
         AlterConfigsResourceResponse::default()
             .with_resource_type(resource.resource_type)
-            .with_resource_name(resource.resource_name)
+            .with_resource_name(resource.resource_name.clone())
             .with_error_code(code)
             .with_error_message(message)
     });
     cx.respond(&AlterConfigsResponse::default().with_responses(responses.collect()))
 }
 
-pub(super) fn no_value(name: &str) -> ApiError {
-    ApiError::new(
-        ResponseError::InvalidRequest,
-        format!("{name} has no value"),
-    )
+/// The structural checks that AlterConfigs and IncrementalAlterConfigs share.
+pub(super) struct Resources<'a> {
+    duplicates: HashSet<(i8, &'a StrBytes)>,
 }
 
-pub(super) fn alter(
-    admin: &mut TopicAdmin<'_>,
-    (resource_type, name): (i8, &str),
-    change: impl FnOnce(&mut Config) -> Result<(), ApiError>,
-    validate_only: bool,
-) -> Result<(), ApiError> {
-    if resource_type != TOPIC {
-        return Err(ApiError::new(
-            ResponseError::InvalidRequest,
-            "Only topic configs can be changed at run time.",
-        ));
+impl<'a> Resources<'a> {
+    pub(super) fn new(resources: impl Iterator<Item = (i8, &'a StrBytes)>) -> Self {
+        Self {
+            duplicates: resources.duplicates().collect(),
+        }
     }
-    let mut config = admin.user_topic(name)?.config.clone();
-    change(&mut config)?;
-    check(&config).map_err(|message| ApiError::new(ResponseError::InvalidConfig, message))?;
-    if !validate_only {
-        admin.configure(name, config);
+
+    /// `configs` yields the name of each config and whether it lacks a required value.
+    pub(super) fn check<'c>(
+        &self,
+        resource: (i8, &StrBytes),
+        configs: impl Iterator<Item = (&'c StrBytes, bool)>,
+    ) -> Result<(), ApiError> {
+        let invalid = |message: &str| Err(ApiError::new(ResponseError::InvalidRequest, message));
+        if self.duplicates.contains(&resource) {
+            return invalid("The request names this resource more than once.");
+        }
+        let mut seen = HashSet::new();
+        for (name, lacks_value) in configs {
+            if !seen.insert(name) {
+                return invalid(&format!("The request names {name} more than once."));
+            }
+            if lacks_value {
+                return invalid(&format!("The value of {name} is null."));
+            }
+        }
+        match resource {
+            (TOPIC, name) if name.is_empty() => invalid("The topic name is empty."),
+            (TOPIC, _) => Ok(()),
+            _ => invalid(
+                "Only topic configs can be changed at run time. Broker settings require a restart.",
+            ),
+        }
     }
-    Ok(())
 }

@@ -1,6 +1,9 @@
 //! CreatePartitions (KIP-195).
 
+use indexmap::IndexSet;
+use itertools::Itertools;
 use kafka_protocol::ResponseError;
+use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use kafka_protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 
@@ -9,26 +12,62 @@ use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
 use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
+use crate::state::topics::is_internal;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let request: CreatePartitionsRequest = cx.decode()?;
-    let results = request.topics.into_iter().map(|topic| {
-        let is_local = topic
-            .assignments
-            .iter()
-            .flatten()
-            .all(|it| it.broker_ids == [BROKER_ID]);
-        let (code, message) = error_fields(&match is_local {
-            true => admin.grow(&topic.name, topic.count, request.validate_only),
-            false => Err(ApiError::new(
-                ResponseError::InvalidReplicaAssignment,
-                "The cluster has one broker.",
+    let duplicates: IndexSet<_> = request
+        .topics
+        .iter()
+        .map(|it| &it.name)
+        .duplicates()
+        .collect();
+    let rejected = duplicates.iter().map(|name| {
+        (
+            *name,
+            Err(ApiError::new(
+                ResponseError::InvalidRequest,
+                "Duplicate topic name.",
             )),
-        });
+        )
+    });
+    let others = request
+        .topics
+        .iter()
+        .filter(|it| !duplicates.contains(&it.name));
+    let others = others.map(|topic| (&topic.name, grow(&mut admin, topic, request.validate_only)));
+    let results = rejected.chain(others).map(|(name, result)| {
+        let (code, message) = error_fields(&result);
         CreatePartitionsTopicResult::default()
-            .with_name(topic.name)
+            .with_name(name.clone())
             .with_error_code(code)
             .with_error_message(message)
     });
     cx.respond(&CreatePartitionsResponse::default().with_results(results.collect()))
+}
+
+fn grow(
+    admin: &mut TopicAdmin<'_>,
+    topic: &CreatePartitionsTopic,
+    validate_only: bool,
+) -> Result<(), ApiError> {
+    if is_internal(&topic.name) {
+        let message = "The partition count of an internal topic is fixed: it determines the coordinator of each ID.";
+        return Err(ApiError::new(ResponseError::InvalidTopicException, message));
+    }
+    let current = admin.user_topic(&topic.name)?.partition_count();
+    admin.check_count(current, topic.count)?;
+    if let Some(assignments) = &topic.assignments {
+        let added = topic.count.abs_diff(current) as usize;
+        if assignments.len() != added || assignments.iter().any(|it| it.broker_ids != [BROKER_ID]) {
+            let message = format!(
+                "Each of the {added} new partition(s) must be assigned to broker {BROKER_ID} only."
+            );
+            return Err(ApiError::new(
+                ResponseError::InvalidReplicaAssignment,
+                message,
+            ));
+        }
+    }
+    admin.grow(&topic.name, topic.count, validate_only)
 }

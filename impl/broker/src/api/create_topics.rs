@@ -12,29 +12,38 @@ use kafka_protocol::messages::create_topics_response::{
 use kafka_protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 
 use super::context::{Handled, RequestContext};
-use super::convert::{error_fields, text};
-use super::describe_configs::in_force;
+use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
+use crate::settings::describe::{Describer, Source};
 use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::topic_settings::{TOPIC_SETTINGS, check};
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let (request, version): (CreateTopicsRequest, _) = (cx.decode()?, cx.version());
+    let describer = admin.config.describer();
     let duplicates: HashSet<_> = request
         .topics
         .iter()
         .map(|it| &it.name)
         .duplicates()
         .collect();
-    let results = request.topics.iter().unique_by(|it| &it.name).map(|topic| {
+    // Kafka lists duplicates last.
+    let topics = request
+        .topics
+        .iter()
+        .unique_by(|it| &it.name)
+        .sorted_by_cached_key(|it| duplicates.contains(&it.name));
+    let results = topics.map(|topic| {
         let created = match duplicates.contains(&topic.name) {
             true => Err(ApiError::new(
                 ResponseError::InvalidRequest,
                 "Duplicate topic name.",
             )),
-            false => create(&mut admin, topic, request.validate_only),
+            false => create(&mut admin, &describer, topic, request.validate_only),
         };
+        if let Err(error) = &created {
+            admin.log_rejection(&topic.name, error);
+        }
         let (code, message) = error_fields(&created);
         let details = created.ok().filter(|_| version >= 5).unwrap_or_default();
         details
@@ -48,57 +57,88 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
 /// As in Kafka, the name is checked first: clients treat TOPIC_ALREADY_EXISTS as success.
 fn create(
     admin: &mut TopicAdmin<'_>,
+    describer: &Describer<'_>,
     topic: &CreatableTopic,
     validate_only: bool,
 ) -> Result<CreatableTopicResult, ApiError> {
     admin.check_name(&topic.name)?;
-    let invalid = |message| ApiError::new(ResponseError::InvalidConfig, message);
-    let mut config = Config::new();
-    for it in &topic.configs {
-        let value = it
-            .value
-            .as_ref()
-            .ok_or_else(|| invalid(format!("{} has no value", it.name)))?;
-        config.insert(it.name.to_string(), value.to_string());
-    }
-    check(&config).map_err(invalid)?;
-    let count = partition_count(topic, admin.config.default_partitions).map_err(|error| {
-        ApiError::new(
-            error,
-            "The cluster has one broker, so a partition has one replica.",
-        )
-    })?;
-    admin.check_count(0, count)?;
-    let configs = TOPIC_SETTINGS.iter().map(|it| {
-        let (value, source) = in_force(&admin.config.topic_defaults, it, &config);
+    let config = admin.check_config(&topic.name, requested_config(topic)?)?;
+    let partitions = partition_count(topic, admin.config.default_partitions)?;
+    admin.check_count(0, partitions)?;
+    let configs = describer.topic(&config).into_iter().map(|entry| {
+        // Unlike DescribeConfigs, Kafka here also credits a synonym in another unit, such as `log.retention.hours`.
+        let source = match entry.source() {
+            Source::Default
+                if admin
+                    .config
+                    .topic_defaults
+                    .contains_key(entry.name.as_str()) =>
+            {
+                Source::StaticBroker
+            }
+            source => source,
+        };
         CreatableTopicConfigs::default()
-            .with_name(it.name.into())
-            .with_value(Some(text(value)))
-            .with_config_source(source)
+            .with_name(entry.name.clone())
+            .with_value(entry.value.clone())
+            .with_config_source(source as i8)
     });
-    let mut result = CreatableTopicResult::default()
-        .with_num_partitions(count)
+    let result = CreatableTopicResult::default()
+        .with_num_partitions(partitions)
         .with_replication_factor(1)
         .with_configs(Some(configs.collect()));
-    if !validate_only {
-        result.topic_id = admin.create(&topic.name, count, config)?;
-    }
-    Ok(result)
+    Ok(result.with_topic_id(match validate_only {
+        true => admin.unused_id(),
+        false => admin.create(&topic.name, partitions, config)?,
+    }))
 }
 
-fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, ResponseError> {
+fn requested_config(topic: &CreatableTopic) -> Result<Config, ApiError> {
+    let configs = topic.configs.iter().map(|it| match &it.value {
+        Some(value) => Ok((it.name.to_string(), value.to_string())),
+        None => Err(ApiError::new(
+            ResponseError::InvalidConfig,
+            format!("The value of {} is null.", it.name),
+        )),
+    });
+    configs.collect()
+}
+
+fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, ApiError> {
+    let requested = (topic.num_partitions, topic.replication_factor);
     if topic.assignments.is_empty() {
-        return match (topic.num_partitions, topic.replication_factor) {
+        return match requested {
             (-1, -1 | 1) => Ok(default),
-            (count, -1 | 1) => Ok(count),
-            (_, _) => Err(ResponseError::InvalidReplicationFactor),
+            // An invalid count takes precedence over a lack of brokers.
+            (count, -1 | 1) | (count @ (..-1 | 0), 2..) => Ok(count),
+            (_, factor) => Err(ApiError::new(
+                ResponseError::InvalidReplicationFactor,
+                format!(
+                    "The replication factor must be 1, not {factor}: the cluster has one broker."
+                ),
+            )),
         };
     }
-    let is_local = (0..)
-        .zip(&topic.assignments)
-        .all(|(index, it)| it.partition_index == index && it.broker_ids == [BROKER_ID]);
-    i32::try_from(topic.assignments.len())
-        .ok()
-        .filter(|_| is_local)
-        .ok_or(ResponseError::InvalidReplicaAssignment)
+    if requested != (-1, -1) {
+        let message =
+            "With a replica assignment, the partition count and the replication factor must be -1.";
+        return Err(ApiError::new(ResponseError::InvalidRequest, message));
+    }
+    let count = i32::try_from(topic.assignments.len()).unwrap_or(i32::MAX);
+    let indexes = topic.assignments.iter().map(|it| it.partition_index);
+    if !indexes.sorted().eq(0..count)
+        || topic
+            .assignments
+            .iter()
+            .any(|it| it.broker_ids != [BROKER_ID])
+    {
+        let message = format!(
+            "Partitions must be numbered consecutively from 0 and assigned to broker {BROKER_ID} only."
+        );
+        return Err(ApiError::new(
+            ResponseError::InvalidReplicaAssignment,
+            message,
+        ));
+    }
+    Ok(count)
 }

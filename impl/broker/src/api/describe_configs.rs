@@ -1,119 +1,95 @@
-//! DescribeConfigs (KIP-133), for topics and this broker.
+//! DescribeConfigs (KIP-133, KIP-226), for topics, groups and this broker.
 
-use fencepost_storage::Config;
+use std::borrow::Cow;
+use std::cell::LazyCell;
+use std::collections::HashSet;
+
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::{
-    DescribeConfigsResourceResult, DescribeConfigsResult,
+    DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
 use kafka_protocol::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
+use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext, limit_repeats};
-use super::convert::text;
+use super::convert::error_fields;
+use crate::protocol::rejection::ApiError;
+use crate::settings::describe::Entry;
 use crate::state::config::NodeConfig;
 use crate::state::controller::BROKER_ID;
-use crate::state::topic_settings::{Kind, TOPIC_SETTINGS, TopicSetting};
+use crate::state::topic_admin::{check_legal_name, unknown_topic};
 use crate::state::topics::Topics;
 
 pub(super) const TOPIC: i8 = 2;
-pub(super) const BROKER: i8 = 4;
+const BROKER: i8 = 4;
+const GROUP: i8 = 32;
 
-/// Where a value comes from: the topic, the broker's start, or nobody.
-const OF_TOPIC: i8 = 1;
-const OF_START: i8 = 4;
-const DEFAULT: i8 = 5;
-
-pub(super) fn handle(cx: RequestContext<'_>, broker: &NodeConfig, topics: &Topics) -> Handled {
-    let (request, version): (DescribeConfigsRequest, _) = (cx.decode()?, cx.version());
+pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topics) -> Handled {
+    let request: DescribeConfigsRequest = cx.decode()?;
     limit_repeats(
         request
             .resources
             .iter()
             .map(|it| (it.resource_type, &it.resource_name)),
     )?;
-
-    let results = request.resources.into_iter().map(|asked| {
-        let result = DescribeConfigsResult::default()
-            .with_resource_type(asked.resource_type)
-            .with_resource_name(asked.resource_name.clone());
-        match described(broker, topics, &asked, version) {
-            Ok(configs) => result.with_configs(configs),
-            Err((code, why)) => result
-                .with_error_code(code.code())
-                .with_error_message(Some(text(why))),
+    let describer = config.describer();
+    let group = LazyCell::new(|| describer.group());
+    let owned = |entries: Vec<Entry>| entries.into_iter().map(Cow::Owned).collect();
+    let invalid = |message: &str| ApiError::new(ResponseError::InvalidRequest, message);
+    let entries_of = |resource_type, name: &str| match (resource_type, name) {
+        (TOPIC, _) => {
+            check_legal_name(name)?;
+            Ok(describer.topic(&topics.topic(name).ok_or_else(unknown_topic)?.config))
         }
+        (BROKER, "") => Ok(owned(describer.cluster())),
+        (BROKER, _) if name == BROKER_ID.to_string() => Ok(owned(describer.broker())),
+        (BROKER, _) => Err(invalid(&format!(
+            "The broker ID must be {BROKER_ID} or empty."
+        ))),
+        (GROUP, "") => Err(invalid("The group name must not be empty.")),
+        (GROUP, _) => Ok(group.iter().map(Cow::Borrowed).collect()),
+        _ => Err(invalid("Only topics, groups and brokers have configs.")),
+    };
+    let results = request.resources.iter().map(|resource| {
+        let entries = entries_of(resource.resource_type, &resource.resource_name);
+        let (code, message) = error_fields(&entries);
+        // As in Kafka, an empty list of keys selects all.
+        let keys: HashSet<_> = resource.configuration_keys.iter().flatten().collect();
+        let configs = entries
+            .iter()
+            .flatten()
+            .filter(|it| keys.is_empty() || keys.contains(&it.name));
+        let configs =
+            configs.map(|it| result(it, &request).with_read_only(resource.resource_type != TOPIC));
+        DescribeConfigsResult::default()
+            .with_resource_type(resource.resource_type)
+            .with_resource_name(resource.resource_name.clone())
+            .with_error_code(code)
+            .with_error_message(Some(message.unwrap_or_default()))
+            .with_configs(configs.collect())
     });
-    let answer = DescribeConfigsResponse::default().with_results(results.collect());
-    cx.respond(&answer)
+    cx.respond(&DescribeConfigsResponse::default().with_results(results.collect()))
 }
 
-/// What a topic with these settings of its own goes by, and where that comes from.
-pub(super) fn in_force<'a>(
-    of_broker: &'a Config,
-    setting: &TopicSetting,
-    config: &'a Config,
-) -> (&'a str, i8) {
-    let of_broker = of_broker.get(setting.name);
-    let of_broker = of_broker.filter(|value| *value != setting.default);
-    match (config.get(setting.name), of_broker) {
-        (Some(value), _) => (value, OF_TOPIC),
-        (None, Some(value)) => (value, OF_START),
-        (None, None) => (setting.default, DEFAULT),
-    }
-}
-
-type Refused = (ResponseError, &'static str);
-
-fn described(
-    broker: &NodeConfig,
-    topics: &Topics,
-    asked: &DescribeConfigsResource,
-    version: i16,
-) -> Result<Vec<DescribeConfigsResourceResult>, Refused> {
-    let wanted = |name: &str| {
-        let keys = asked.configuration_keys.iter().flatten();
-        // Nothing named is everything, as in Kafka.
-        keys.clone().next().is_none() || keys.into_iter().any(|key| key.as_str() == name)
-    };
-    let line = |name: &str, value: &str, source: i8, kind: Kind| {
-        let line = DescribeConfigsResourceResult::default()
-            .with_name(text(name))
-            .with_value(Some(text(value)))
-            .with_config_source(source);
-        if version >= 3 {
-            line.with_config_type(kind as i8)
-        } else {
-            line
-        }
-    };
-    match asked.resource_type {
-        TOPIC => {
-            let config = topics
-                .topic(&asked.resource_name)
-                .map(|it| &it.config)
-                .ok_or((ResponseError::UnknownTopicOrPartition, "no such topic"))?;
-            let all = TOPIC_SETTINGS.iter().filter(|it| wanted(it.name));
-            Ok(all
-                .map(|it| {
-                    let (value, source) = in_force(&broker.topic_defaults, it, config);
-                    line(it.name, value, source, it.kind)
-                })
-                .collect())
-        }
-        BROKER => {
-            let name = asked.resource_name.as_str();
-            if !name.is_empty() && name != BROKER_ID.to_string() {
-                return Err((ResponseError::InvalidRequest, "there is one broker, 1"));
-            }
-            let told = broker.described.iter();
-            let told = told.filter(|(name, _)| wanted(name));
-            Ok(told
-                .map(|(name, value)| line(name, value, OF_START, Kind::String).with_read_only(true))
-                .collect())
-        }
-        _ => Err((
-            ResponseError::InvalidRequest,
-            "only topics and brokers have settings here",
-        )),
-    }
+fn result(entry: &Entry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
+    let synonyms = entry
+        .synonyms
+        .iter()
+        .filter(|_| request.include_synonyms)
+        .map(|it| {
+            DescribeConfigsSynonym::default()
+                .with_name(it.name.clone())
+                .with_value(Some(it.value.clone()))
+                .with_source(it.source as i8)
+        });
+    let documentation = entry
+        .documentation
+        .filter(|_| request.include_documentation);
+    DescribeConfigsResourceResult::default()
+        .with_name(entry.name.clone())
+        .with_value(entry.value.clone())
+        .with_config_source(entry.source() as i8)
+        .with_config_type(entry.kind as i8)
+        .with_synonyms(synonyms.collect())
+        .with_documentation(documentation.map(StrBytes::from_static_str))
 }

@@ -1,17 +1,22 @@
 //! IncrementalAlterConfigs (KIP-339).
 
 use fencepost_storage::Config;
+use indexmap::IndexSet;
+use itertools::Itertools;
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::incremental_alter_configs_request::AlterableConfig;
+use kafka_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
 use kafka_protocol::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use kafka_protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
-use super::alter_configs::{alter, no_value};
+use super::alter_configs::Resources;
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
+use crate::settings::topic;
+use crate::settings::value::{Type, items};
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::topic_settings::setting;
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
@@ -20,18 +25,34 @@ const SUBTRACT: i8 = 3;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let request: IncrementalAlterConfigsRequest = cx.decode()?;
-    let responses = request.resources.into_iter().map(|resource| {
-        let change =
-            |config: &mut Config| resource.configs.iter().try_for_each(|it| apply(config, it));
-        let (code, message) = error_fields(&alter(
-            &mut admin,
-            (resource.resource_type, &resource.resource_name),
-            change,
-            request.validate_only,
-        ));
+    let resources = Resources::new(
+        request
+            .resources
+            .iter()
+            .map(|it| (it.resource_type, &it.resource_name)),
+    );
+    let mut alter = |resource: &AlterConfigsResource| {
+        let (name, changes) = (&resource.resource_name, &resource.configs);
+        let configs = changes.iter().map(|it| {
+            (
+                &it.name,
+                it.value.is_none() && it.config_operation != DELETE,
+            )
+        });
+        resources.check((resource.resource_type, name), configs)?;
+        let mut config = admin
+            .topics
+            .topic(name)
+            .map(|it| it.config.clone())
+            .unwrap_or_default();
+        changes.iter().try_for_each(|it| apply(&mut config, it))?;
+        admin.alter(name, config, request.validate_only)
+    };
+    let responses = request.resources.iter().map(|resource| {
+        let (code, message) = error_fields(&alter(resource));
         AlterConfigsResourceResponse::default()
             .with_resource_type(resource.resource_type)
-            .with_resource_name(resource.resource_name)
+            .with_resource_name(resource.resource_name.clone())
             .with_error_code(code)
             .with_error_message(message)
     });
@@ -39,33 +60,37 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
 }
 
 fn apply(config: &mut Config, change: &AlterableConfig) -> Result<(), ApiError> {
-    let name = change.name.to_string();
-    let default = setting(&name).map_or("", |it| it.default);
-    let value = change.value.as_ref().map(ToString::to_string);
-    let current = config.get(&name).map_or(default, String::as_str);
-    let mut list: Vec<&str> = current.split(',').filter(|it| !it.is_empty()).collect();
-    let changed = match (change.config_operation, &value) {
-        (SET, Some(value)) => value.clone(),
-        (DELETE, _) => {
-            config.remove(&name);
+    let invalid = |message: String| ApiError::new(ResponseError::InvalidConfig, message);
+    let (name, value) = (
+        change.name.as_str(),
+        change.value.as_deref().unwrap_or_default(),
+    );
+    let changed = match change.config_operation {
+        SET => value.to_owned(),
+        DELETE => {
+            config.remove(name);
             return Ok(());
         }
-        (APPEND, Some(value)) => {
-            let more = value.split(',').filter(|it| !list.contains(it));
-            let more: Vec<&str> = more.collect();
-            list.extend(more);
-            list.join(",")
+        operation @ (APPEND | SUBTRACT) => {
+            let list = topic::find(name).filter(|it| it.domain.kind == Type::List);
+            let list = list.ok_or_else(|| invalid(format!("{name} is not a list.")))?;
+            topic::check_length(name, value).map_err(invalid)?;
+            // As in Kafka, an unset list starts from its built-in default, not from the broker's.
+            let current: IndexSet<_> =
+                items(config.get(name).map_or(list.default, String::as_str)).collect();
+            let operand: IndexSet<_> = items(value).collect();
+            match operation {
+                APPEND => current.union(&operand).join(","),
+                _ => current.difference(&operand).join(","),
+            }
         }
-        (SUBTRACT, Some(value)) => {
-            list.retain(|it| !value.split(',').any(|gone| gone == *it));
-            list.join(",")
-        }
-        (SET | APPEND | SUBTRACT, None) => return Err(no_value(&name)),
-        (other, _) => {
-            let why = format!("nothing is known of operation {other}");
-            return Err(ApiError::new(ResponseError::InvalidConfig, why));
+        other => {
+            return Err(ApiError::new(
+                ResponseError::InvalidRequest,
+                format!("Unknown config operation {other}."),
+            ));
         }
     };
-    config.insert(name, changed);
+    config.insert(name.to_owned(), changed);
     Ok(())
 }

@@ -8,6 +8,7 @@ mod driver;
 mod ending;
 mod exchange;
 mod guard;
+mod listener;
 mod maintenance;
 mod memory;
 mod message;
@@ -20,7 +21,7 @@ mod writer;
 
 use std::fmt;
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::mpsc;
 use std::thread::{self, Builder, JoinHandle};
@@ -35,10 +36,12 @@ use crate::faults::Fault;
 use crate::maintenance::Schedule;
 use crate::metrics::{self, Metrics};
 use crate::node::{Clock, ConnectionId, Node, Order, Refusal};
+use crate::settings::sockets::SocketSettings;
 use checking::Checking;
 use connection::Limits;
 use driver::Driver;
 use ending::RateLimit;
+use listener::Quotas;
 use maintenance::MaintenanceThread;
 use message::Message;
 use workers::Workers;
@@ -118,17 +121,18 @@ impl Server {
         disk: Option<(Writer, Background)>,
         node: impl FnOnce(SocketAddr, Clock) -> Result<Node, E>,
     ) -> Result<Self, E> {
-        Self::start_measured(config, disk, None, node)
+        Self::start_measured(config, &SocketSettings::default(), disk, None, node)
     }
 
-    /// As [`Self::start`], with a metrics endpoint.
+    /// As [`Self::start`], with socket settings and a metrics endpoint.
     pub(crate) fn start_measured<E: From<io::Error>>(
         config: ServerConfig,
+        sockets: &SocketSettings,
         disk: Option<(Writer, Background)>,
         measured: Option<(metrics::Listener, Metrics)>,
         node: impl FnOnce(SocketAddr, Clock) -> Result<Node, E>,
     ) -> Result<Self, E> {
-        let listener = TcpListener::bind(config.listen).map_err(|error| {
+        let listener = listener::bind(config.listen, sockets).map_err(|error| {
             let why = format!("cannot listen on {}: {error}", config.listen);
             io::Error::new(error.kind(), why)
         })?;
@@ -188,7 +192,14 @@ impl Server {
         let listener = tokio::net::TcpListener::from_std(listener)?;
         let limits = Limits::new(&config, checking, metrics);
         let stop_accepting = Arc::new(Notify::new());
-        let accepted = accept(listener, limits, Arc::clone(&permits), inbox.clone());
+        let quotas = Quotas::new(sockets.clone(), began);
+        let accepted = accept(
+            listener,
+            quotas,
+            limits,
+            Arc::clone(&permits),
+            inbox.clone(),
+        );
         let stopped = Arc::clone(&stop_accepting);
         let listening = runtime.spawn(async move {
             tokio::select! {
@@ -347,6 +358,7 @@ impl Drop for Server {
 
 async fn accept(
     listener: tokio::net::TcpListener,
+    mut quotas: Quotas,
     limits: Limits,
     permits: Arc<Semaphore>,
     inbox: mpsc::Sender<Message>,
@@ -354,6 +366,9 @@ async fn accept(
     let refusals = RateLimit::new(1, Duration::from_secs(10));
     let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));
     for number in 0.. {
+        if let Some(resume) = quotas.paused_until() {
+            tokio::time::sleep_until(resume.into()).await;
+        }
         let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
@@ -371,12 +386,18 @@ async fn accept(
             }
             continue;
         };
+        let Some(slot) = quotas.admit(peer.ip(), Instant::now()) else {
+            if let Some(suppressed) = refusals.now(Instant::now()) {
+                warn!(%peer, suppressed, "connection refused: max.connections.per.ip are open");
+            }
+            continue;
+        };
         let (inbox, limits, endings) = (inbox.clone(), limits.clone(), Arc::clone(&endings));
         tokio::spawn(async move {
             let id = ConnectionId(number);
             let ending = connection::serve(id, stream, peer, &inbox, &limits).await;
             ending.log(peer, &endings);
-            drop(permit);
+            drop((permit, slot));
         });
     }
 }

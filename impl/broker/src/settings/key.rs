@@ -1,83 +1,100 @@
-//! What a setting is, and those that are a number, a switch, or what topics go by.
-
-use std::str::FromStr;
+//! The definition of a broker setting, and macros for the common kinds.
 
 use super::Settings;
+use super::value::Type;
 
-/// A setting.
+/// A broker setting.
 #[derive(Clone, Copy, Debug)]
 pub struct Key {
-    /// Its name.
+    /// The name, which is Kafka's where Kafka has the setting.
     pub name: &'static str,
-    /// What it may be.
+    /// A description of the valid values.
     pub expected: &'static str,
-    /// What it is for.
+    /// A description of the effect.
     pub says: &'static str,
-    /// Takes a value; none where it cannot be taken.
+    /// Applies a value. Returns `None` if it is invalid.
     pub set: fn(&mut Settings, &str) -> Option<()>,
-    /// The value.
+    /// Prints the value; empty if there is none.
     pub get: fn(&Settings) -> String,
 }
 
-/// A number within bounds.
-pub(super) fn within<T: FromStr + PartialOrd>(text: &str, least: T, most: T) -> Option<T> {
-    let value = text.parse::<T>().ok()?;
-    (least <= value && value <= most).then_some(value)
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Definition {
+    pub(super) key: Key,
+    pub(super) kind: Type,
+    /// Whether an invalid value is a warning instead of an error.
+    pub(super) is_lenient: bool,
 }
 
-pub(super) fn flag(text: &str) -> Option<bool> {
-    match text.to_ascii_lowercase().as_str() {
-        "true" => Some(true),
-        "false" => Some(false),
-        _ => None,
+impl Key {
+    pub(super) const fn of_type(self, kind: Type) -> Definition {
+        Definition {
+            key: self,
+            kind,
+            is_lenient: false,
+        }
     }
 }
 
-macro_rules! number {
-    ($name:literal, $least:expr, $most:expr, $expected:literal, $says:literal, $($field:ident).+) => {
-        Key {
+impl Definition {
+    /// For a setting that a released version accepted with any value: such configurations must still start.
+    pub(super) const fn lenient(self) -> Self {
+        Self {
+            is_lenient: true,
+            ..self
+        }
+    }
+}
+
+/// A setting with a [`Domain`](super::value::Domain). `$set` receives the normalized value.
+macro_rules! setting {
+    ($name:literal, $domain:expr, $says:literal, |$settings:ident, $value:ident| $set:expr, $get:expr) => {
+        $crate::settings::key::Key {
             name: $name,
-            expected: $expected,
+            expected: $domain.expected,
             says: $says,
-            set: |settings, text| {
-                settings.$($field).+ = within(text, $least, $most)?;
+            set: |$settings, text| {
+                let $value = $domain.parse(text)?;
+                $set;
                 Some(())
             },
-            get: |settings| settings.$($field).+.to_string(),
+            get: $get,
         }
+        .of_type($domain.kind)
     };
 }
 
-macro_rules! switch {
-    ($name:literal, $says:literal, $($field:ident).+) => {
-        Key {
-            name: $name,
-            expected: "true or false",
-            says: $says,
-            set: |settings, text| {
-                settings.$($field).+ = flag(text)?;
-                Some(())
-            },
-            get: |settings| settings.$($field).+.to_string(),
-        }
+/// A setting that is stored in a numeric or boolean field.
+macro_rules! field {
+    ($name:literal, $domain:expr, $($field:ident).+, $says:literal) => {
+        setting!($name, $domain, $says, |it, value| it.$($field).+ = value.parse().ok()?, |it| it.$($field).+.to_string())
     };
 }
 
-/// What topics go by that do not say otherwise.
-macro_rules! of_topics {
-    ($name:literal, $may_be:pat, $expected:literal, $says:literal) => {
-        Key {
-            name: $name,
-            expected: $expected,
-            says: $says,
-            set: |settings, text| {
-                let value: i64 = text.parse().ok()?;
-                let is_legal = matches!(value, $may_be);
-                is_legal.then(|| settings.topics.set($name, value.to_string()))
-            },
-            get: |settings| settings.topics.get($name),
-        }
+/// A number of milliseconds that is stored in a `Duration`.
+macro_rules! millis {
+    ($name:literal, $domain:expr, $($field:ident).+, $says:literal) => {
+        setting!(
+            $name,
+            $domain,
+            $says,
+            |it, value| it.$($field).+ = std::time::Duration::from_millis(value.parse().ok()?),
+            |it| it.$($field).+.as_millis().to_string()
+        )
     };
 }
 
-pub(super) use {number, of_topics, switch};
+/// The broker-wide default of a topic config.
+macro_rules! topic_default {
+    ($name:literal, $domain:expr, $says:literal) => {
+        setting!(
+            $name,
+            $domain,
+            $says,
+            |it, value| it.topics.set($name, value),
+            |it| it.topics.get($name)
+        )
+    };
+}
+
+pub(super) use {field, millis, setting, topic_default};

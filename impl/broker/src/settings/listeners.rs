@@ -1,4 +1,4 @@
-//! One listener out of Kafka's lists of them: the one for clients, without encryption.
+//! Selects the plaintext client listener from one of Kafka's listener lists.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
@@ -6,16 +6,16 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 const PLAINTEXT: &str = "PLAINTEXT";
 const PROTOCOLS: [&str; 4] = [PLAINTEXT, "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
-/// What the names of listeners stand for.
+/// The roles and protocols of named listeners.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Names {
-    /// Those of Kafka's controllers, beside CONTROLLER: `controller.listener.names`.
+    /// `controller.listener.names`.
     controllers: Vec<String>,
     /// `listener.security.protocol.map`.
     protocols: BTreeMap<String, String>,
 }
 
-/// What is between the commas.
+/// The non-empty items of a comma-separated list.
 fn entries(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|it| !it.is_empty())
 }
@@ -29,7 +29,7 @@ impl Names {
         self.controllers.join(",")
     }
 
-    /// None where it is no map, or names a protocol that Kafka has not.
+    /// Returns `None` for a malformed map or an unknown protocol.
     pub(super) fn set_protocols(&mut self, text: &str) -> Option<()> {
         let protocol = |entry: &str| {
             let (name, protocol) = entry.split_once(':')?;
@@ -47,24 +47,26 @@ impl Names {
         pairs.join(",")
     }
 
-    /// What is wrong with a value of `listeners` or `advertised.listeners`; none for any other key.
-    pub(super) fn why_not(&self, key: &str, text: &str) -> Option<String> {
-        let is_told = match key {
+    /// Why a value of `listeners` or `advertised.listeners` is invalid. `None` for other keys.
+    pub(super) fn diagnose(&self, key: &str, text: &str) -> Option<String> {
+        let is_advertised = match key {
             "listeners" => false,
             "advertised.listeners" => true,
             _ => return None,
         };
         match self.pick(text) {
-            Ok((host, _)) if is_told => host.is_empty().then(|| "it names no host".to_owned()),
+            Ok((host, _)) if is_advertised => {
+                host.is_empty().then(|| "the host is missing".to_owned())
+            }
             Ok(picked) => resolve(picked).err(),
             Err(why) => Some(why),
         }
     }
 
-    /// The listener for clients, as host and port. Whoever writes an address without a name means that one.
+    /// The host and port of the client listener. An address without a listener name is PLAINTEXT.
     ///
     /// # Errors
-    /// Why there is none, or none that this broker can be.
+    /// The list does not have exactly one client listener, or that is not plaintext.
     pub(super) fn pick(&self, text: &str) -> Result<(String, u16), String> {
         let mut ours = Vec::new();
         for entry in entries(text) {
@@ -76,59 +78,59 @@ impl Names {
             let protocol = self.protocols.get(&name).unwrap_or(&name);
             if !PROTOCOLS.contains(&protocol.as_str()) {
                 return Err(format!(
-                    "listener.security.protocol.map does not say what {name} is"
+                    "listener.security.protocol.map has no entry for {name}"
                 ));
             }
             if protocol != PLAINTEXT {
                 return Err(format!(
-                    "this broker has no {protocol}, which {entry} asks for"
+                    "{entry} requires {protocol}, which is not supported"
                 ));
             }
             ours.push((entry, address));
         }
         match ours[..] {
-            [] => Err("no PLAINTEXT://HOST:PORT is among them".to_owned()),
+            [] => Err("the list has no PLAINTEXT://HOST:PORT".to_owned()),
             [(_, address)] => host_and_port(address),
             [(one, _), (other, _), ..] => Err(format!(
-                "this broker listens in one place: keep {one} or {other}"
+                "only one client listener is supported: keep {one} or {other}"
             )),
         }
     }
 }
 
-/// What `HOST:PORT` says; the host without brackets.
+/// Parses `HOST:PORT`, removing the brackets of an IPv6 host.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The host or the port is malformed.
 pub(super) fn host_and_port(address: &str) -> Result<(String, u16), String> {
     let parts = address.rsplit_once(':');
     let (host, port) = parts.ok_or_else(|| format!("{address} has no port"))?;
     let is_number = port.chars().all(|it| it.is_ascii_digit());
     let port = port.parse().ok().filter(|_| is_number);
-    let port = port.ok_or_else(|| format!("{address} does not end in a port, from 0 to 65535"))?;
+    let port = port.ok_or_else(|| format!("{address} does not end in a port from 0 to 65535"))?;
     let bare = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
     let bare = bare.unwrap_or(host);
-    // Those of Kafka's addresses.
+    // The characters that Kafka allows in a host.
     let is_legal = |it: char| it.is_ascii_alphanumeric() || "-%._:".contains(it);
     if bare.chars().all(is_legal) {
         Ok((bare.to_owned(), port))
     } else {
-        Err(format!("`{host}` is no host"))
+        Err(format!("`{host}` is not a valid host"))
     }
 }
 
-/// The address as it is written: that of an IPv6 host in brackets.
-pub(super) fn written(host: &str, port: u16) -> String {
+/// Formats a listener, with an IPv6 host in brackets.
+pub(super) fn format(host: &str, port: u16) -> String {
     match host.contains(':') {
         true => format!("{PLAINTEXT}://[{host}]:{port}"),
         false => format!("{PLAINTEXT}://{host}:{port}"),
     }
 }
 
-/// No host stands for every address of the machine, as in Kafka.
+/// An empty host means all interfaces, as in Kafka.
 ///
 /// # Errors
-/// A host that this machine does not know.
+/// The host cannot be resolved.
 pub(super) fn resolve((host, port): (String, u16)) -> Result<SocketAddr, String> {
     if host.is_empty() {
         return Ok(SocketAddr::from(([0, 0, 0, 0], port)));
@@ -138,7 +140,7 @@ pub(super) fn resolve((host, port): (String, u16)) -> Result<SocketAddr, String>
     }
     let found = (host.as_str(), port).to_socket_addrs();
     let first = found.ok().and_then(|mut it| it.next());
-    first.ok_or_else(|| format!("this machine knows no host `{host}`"))
+    first.ok_or_else(|| format!("cannot resolve host `{host}`"))
 }
 
 #[cfg(test)]
@@ -148,40 +150,42 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_one_for_clients_is_picked() {
+    fn the_client_listener_is_selected() {
         let names = Names::default();
         for (text, expected) in [
             ("127.0.0.1:1", Ok(("127.0.0.1", 1))),
             ("plaintext://:9092", Ok(("", 9092))),
             ("PLAINTEXT://[::1]:1", Ok(("::1", 1))),
             ("CONTROLLER://b:2, PLAINTEXT://a:1", Ok(("a", 1))),
-            ("PLAINTEXT://a b:1", Err("`a b` is no host")),
+            ("PLAINTEXT://a b:1", Err("`a b` is not a valid host")),
             ("PLAINTEXT://a", Err("a has no port")),
             (
                 "PLAINTEXT://a:",
-                Err("a: does not end in a port, from 0 to 65535"),
+                Err("a: does not end in a port from 0 to 65535"),
             ),
             (
                 "PLAINTEXT://a:65536",
-                Err("a:65536 does not end in a port, from 0 to 65535"),
+                Err("a:65536 does not end in a port from 0 to 65535"),
             ),
             (
                 "PLAINTEXT://a:1,SASL_SSL://a:2",
-                Err("this broker has no SASL_SSL, which SASL_SSL://a:2 asks for"),
+                Err("SASL_SSL://a:2 requires SASL_SSL, which is not supported"),
             ),
             (
                 "OUT://a:1",
-                Err("listener.security.protocol.map does not say what OUT is"),
+                Err("listener.security.protocol.map has no entry for OUT"),
             ),
             (
                 "PLAINTEXT://a:1,PLAINTEXT://b:2",
-                Err("this broker listens in one place: keep PLAINTEXT://a:1 or PLAINTEXT://b:2"),
+                Err(
+                    "only one client listener is supported: keep PLAINTEXT://a:1 or PLAINTEXT://b:2",
+                ),
             ),
             (
                 "CONTROLLER://a:1",
-                Err("no PLAINTEXT://HOST:PORT is among them"),
+                Err("the list has no PLAINTEXT://HOST:PORT"),
             ),
-            ("", Err("no PLAINTEXT://HOST:PORT is among them")),
+            ("", Err("the list has no PLAINTEXT://HOST:PORT")),
         ] {
             let expected = expected.map(|(host, port)| (host.to_owned(), port));
             let expected = expected.map_err(str::to_owned);
@@ -189,9 +193,9 @@ mod tests {
         }
     }
 
-    /// Whatever it is put together from, a listener that is taken is one that is written there, and is read back as itself.
+    /// For random input, an accepted listener occurs in the input and survives formatting and parsing.
     #[test]
-    fn no_listener_is_made_up() {
+    fn accepted_listeners_round_trip() {
         const PARTS: [&str; 16] = [
             "PLAINTEXT",
             "CONTROLLER",
@@ -222,7 +226,7 @@ mod tests {
                 taken += 1;
                 assert!(text.contains(&host), "{text:?}: {host}");
                 assert!(text.contains(&port.to_string()), "{text:?}: {port}");
-                let again = names.pick(&written(&host, port));
+                let again = names.pick(&format(&host, port));
                 assert_eq!(again, Ok((host, port)), "{text:?}");
             }
         }

@@ -1,13 +1,18 @@
-//! How a broker is run: Kafka's names and defaults, from a properties file, the environment and the command line.
+//! Broker settings and topic configs, under Kafka's names. Settings come from a properties file, the environment and the
+//! command line.
 
+pub(crate) mod describe;
 mod key;
 mod keys;
 mod listeners;
-mod others;
 mod properties;
+pub(crate) mod sockets;
+pub(crate) mod topic;
 mod topic_defaults;
+mod unsupported;
+pub(crate) mod value;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -23,62 +28,66 @@ use thiserror::Error;
 pub use key::Key;
 pub use keys::KEYS;
 use listeners::Names;
+use sockets::SocketSettings;
 use topic_defaults::TopicDefaults;
 
-/// Environment variables that begin so are settings: `FENCEPOST_BROKER_NUM_PARTITIONS` is `num.partitions`.
+/// The prefix of environment variables: `FENCEPOST_BROKER_NUM_PARTITIONS` sets `num.partitions`.
 pub const ENVIRONMENT: &str = "FENCEPOST_BROKER_";
 
-/// What others are read by: where one source says several, these come first.
+/// Applied first within a source, because other settings depend on them or override them.
 const FIRST: [&str; 3] = [
     "controller.listener.names",
     "listener.security.protocol.map",
     "log.dir",
 ];
 
-/// A setting that cannot be taken.
+/// A rejected setting.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SettingError {
-    /// There is no such key.
+    /// Neither this broker nor Kafka has the key.
     #[error("{origin}: no setting `{key}`{}", nearest(.key))]
     Unknown {
-        /// Where it stands.
+        /// The file and line, variable or flag.
         origin: String,
         /// The key.
         key: String,
     },
-    /// The value is not one that the key may have.
+    /// The value is invalid for the key.
     #[error("{origin}: `{key}` cannot be `{value}`: expected {expected}")]
     Value {
-        /// Where it stands.
+        /// The file and line, variable or flag.
         origin: String,
         /// The key.
         key: String,
         /// The value.
         value: String,
-        /// What it may be.
+        /// The valid values.
         expected: &'static str,
     },
-    /// A line that says nothing, or a value that the key may have elsewhere and not here.
+    /// The input is malformed, or requires a feature that this broker lacks.
     #[error("{origin}: {why}")]
     Line {
-        /// Where it stands.
+        /// The file and line, variable or flag.
         origin: String,
-        /// What is wrong with it.
+        /// The reason.
         why: String,
     },
 }
 
 fn nearest(key: &str) -> String {
     let key = &key.to_lowercase();
-    let names = KEYS.iter().map(|known| known.name).chain(others::names());
+    let names = KEYS
+        .iter()
+        .map(|known| known.name)
+        .chain(unsupported::names());
     let known = names.map(|name| (distance(key, name), name));
     match known.min() {
         Some((distance, name)) if distance <= 4 => format!("; did you mean `{name}`?"),
-        Some(_) | None => "; `fencepost serve --settings` lists them".to_owned(),
+        Some(_) | None => "; `fencepost serve --settings` lists all settings".to_owned(),
     }
 }
 
-/// How many letters must be added, dropped or changed to make one word of the other.
+/// The Levenshtein distance.
 fn distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
@@ -93,66 +102,77 @@ fn distance(from: &str, to: &str) -> usize {
     row[to.len()]
 }
 
-/// Everything that a broker can be told before it starts.
+/// The static configuration of a broker.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Settings {
-    /// Where the data is kept; nowhere, where the broker is to forget everything as it ends.
+    /// The data directory. Without one, all data is held in memory.
     pub data_dir: Option<PathBuf>,
-    /// Whether that directory goes as the broker ends, so that nothing has to be flushed.
+    /// Whether the data directory is discarded at shutdown, so that fsync can be skipped.
     pub is_scratch: bool,
-    /// Where it listens; port 0 for a free one.
+    /// `listeners`. Port 0 picks a free port.
     pub listen: SocketAddr,
-    /// What clients are told to connect to; where it listens, where nothing else is said.
+    /// `advertised.listeners`. Defaults to the listener's address.
     pub advertised: Option<(String, u16)>,
-    /// What an answer waits for.
+    /// Whether responses wait for fsync.
     pub fsync: Fsync,
     /// The `transaction.version` of a new data directory.
     pub transaction_version: TransactionVersion,
-    /// Whether a topic that a client asks for comes into being by that.
+    /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
-    /// How many partitions a topic has where nobody says.
+    /// `num.partitions`.
     pub default_partitions: i32,
-    /// The transaction coordinator's.
+    /// Settings of the transaction coordinator.
     pub coordinator: coordinator::Config,
-    /// The group coordinators'.
+    /// Settings of classic groups and committed offsets.
     pub group: GroupConfig,
-    /// The most members of a group.
+    /// `group.max.size`.
     pub group_max_size: usize,
-    /// The settings of groups whose members speak the protocol of KIP-848.
+    /// Settings of KIP-848 groups.
     pub consumer_groups: ConsumerGroupConfig,
-    /// The partitions'.
+    /// Settings of partitions.
     pub partition: PartitionConfig,
-    /// The most connections.
+    /// `max.connections`.
     pub max_connections: usize,
-    /// The largest request, in bytes.
+    /// `socket.request.max.bytes`.
     pub max_request_bytes: usize,
-    /// The most bytes of requests that wait for their answers.
+    /// `queued.max.request.bytes`.
     pub max_queued_bytes: usize,
-    /// The most bytes of batches in an answer to a fetch.
+    /// `fetch.max.bytes`.
     pub fetch_max_bytes: usize,
-    /// The most fetch sessions.
+    /// `max.incremental.fetch.session.cache.slots`.
     pub fetch_session_slots: usize,
-    /// How often transactions are looked for that have timed out, in milliseconds.
+    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`.
     pub timeouts_every_ms: u64,
-    /// How far the broker's time of day is from the machine's, in milliseconds.
+    /// Milliseconds added to the system clock.
     pub clock_offset_ms: i64,
-    /// How long a connection may be silent.
+    /// `connections.max.idle.ms`.
     pub max_idle: Duration,
-    /// Threads that move bytes.
+    /// `num.network.threads`.
     pub threads: usize,
-    /// How often retention is asked which segments may go.
+    /// `log.retention.check.interval.ms`.
     pub retention_check: Duration,
-    /// Where it tells its metrics over HTTP; nowhere, where nothing is said.
+    /// The address of the Prometheus endpoint, if it is enabled.
     pub metrics: Option<SocketAddr>,
-    /// What topics go by that do not say otherwise.
+    pub(crate) sockets: SocketSettings,
+    pub(crate) delete_topics: bool,
+    pub(crate) max_partitions: usize,
+    pub(crate) cleaner_enabled: bool,
+    pub(crate) cleaner_backoff: Duration,
+    pub(crate) dedupe_buffer_bytes: usize,
+    pub(crate) producer_expiration_check: Duration,
+    pub(crate) transactional_id_expiration_check: Duration,
+    pub(crate) offsets_retention_check: Duration,
+    pub(crate) offsets_segment_bytes: u32,
+    pub(crate) transaction_log_segment_bytes: u32,
     topics: TopicDefaults,
-    /// What the names of listeners stand for.
     names: Names,
-    /// The settings that somebody has given.
-    given: BTreeSet<&'static str>,
-    /// Kafka's settings that were given and change nothing here.
-    passed_over: BTreeSet<String>,
+    /// The settings that were set explicitly.
+    explicit: BTreeSet<&'static str>,
+    /// The Kafka settings that were set and have no effect here.
+    ignored: BTreeSet<String>,
+    /// Invalid values of lenient settings.
+    warnings: Vec<SettingError>,
 }
 
 impl Default for Settings {
@@ -182,57 +202,75 @@ impl Default for Settings {
             threads: 1,
             retention_check: Duration::from_secs(60),
             metrics: None,
+            sockets: SocketSettings::default(),
+            delete_topics: true,
+            max_partitions: 100_000,
+            cleaner_enabled: true,
+            cleaner_backoff: Duration::from_secs(15),
+            dedupe_buffer_bytes: 128 << 20,
+            producer_expiration_check: Duration::from_secs(600),
+            transactional_id_expiration_check: Duration::from_secs(3600),
+            offsets_retention_check: Duration::from_secs(600),
+            offsets_segment_bytes: 100 << 20,
+            transaction_log_segment_bytes: 100 << 20,
             topics: TopicDefaults::default(),
             names: Names::default(),
-            given: BTreeSet::new(),
-            passed_over: BTreeSet::new(),
+            explicit: BTreeSet::new(),
+            ignored: BTreeSet::new(),
+            warnings: Vec::new(),
         }
     }
 }
 
 impl Settings {
-    /// Takes one setting; `origin` is where it stands, for the message. One that Kafka has and this broker has not is passed
-    /// over, unless it asks for what would be missed.
+    /// Applies one setting. `origin` locates it in error messages. A Kafka setting that this broker lacks is ignored, unless
+    /// that would drop a guarantee.
     ///
     /// # Errors
-    /// A key or a value that there is not.
+    /// The key is unknown, or the value is invalid or unsupported.
     pub fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), SettingError> {
         let origin = origin.to_owned();
         let text = value.trim();
-        let cannot = |origin, why| SettingError::Line {
+        let unsupported = |origin, why| SettingError::Line {
             origin,
             why: format!("`{key}` cannot be `{value}`: {why}"),
         };
-        let Some(known) = KEYS.iter().find(|known| known.name == key) else {
+        let Some(definition) = keys::find(key) else {
             let key = key.to_owned();
-            return match others::judge(&key, text) {
+            return match unsupported::check(&key, text) {
                 None => Err(SettingError::Unknown { origin, key }),
-                Some(Err(why)) => Err(cannot(origin, why)),
+                Some(Err(why)) => Err(unsupported(origin, why)),
                 Some(Ok(())) => {
-                    self.passed_over.insert(key);
+                    self.ignored.insert(key);
                     Ok(())
                 }
             };
         };
-        if (known.set)(self, text).is_some() {
-            self.given.insert(known.name);
+        if (definition.key.set)(self, text).is_some() {
+            self.explicit.insert(definition.key.name);
+            self.explicit.retain(|it| !self.topics.is_unset(it));
             return Ok(());
         }
-        match self.names.why_not(key, text) {
-            Some(why) => Err(cannot(origin, &why)),
-            None => Err(SettingError::Value {
+        let error = match self.names.diagnose(key, text) {
+            Some(why) => unsupported(origin, &why),
+            None => SettingError::Value {
                 origin,
                 key: key.to_owned(),
                 value: value.to_owned(),
-                expected: known.expected,
-            }),
+                expected: definition.key.expected,
+            },
+        };
+        if !definition.is_lenient {
+            return Err(error);
         }
+        self.warnings.push(error);
+        Ok(())
     }
 
-    /// Takes `KEY=VALUE`.
+    /// Applies `KEY=VALUE`.
     ///
     /// # Errors
-    /// As [`Self::set`], and where there is no `=`.
+    /// As [`Self::set`], or the `=` is missing.
     pub fn set_pair(&mut self, pair: &str, origin: &str) -> Result<(), SettingError> {
         let (key, value) = pair.split_once('=').ok_or_else(|| SettingError::Line {
             origin: origin.to_owned(),
@@ -241,35 +279,35 @@ impl Settings {
         self.set(key.trim(), value, origin)
     }
 
-    /// Takes the bytes of a properties file, as Kafka's `server.properties`.
+    /// Applies a properties file such as Kafka's `server.properties`.
     ///
     /// # Errors
-    /// The first of [`Self::take_properties`].
+    /// The first error of [`Self::take_properties`].
     pub fn read_properties(&mut self, bytes: &[u8], file: &str) -> Result<(), SettingError> {
         first(self.take_properties(bytes, file))
     }
 
-    /// The same, and says all that is wrong with it: as [`Self::set`], with the line; or that the bytes are no text. The rest is
-    /// taken.
+    /// Applies the valid settings of a properties file and returns all errors. Only the last value of a repeated key counts.
     #[must_use]
     pub fn take_properties(&mut self, bytes: &[u8], file: &str) -> Vec<SettingError> {
-        let found = match properties::read(bytes) {
-            Ok(found) => found.into_iter(),
+        let properties = match properties::read(bytes) {
+            Ok(properties) => properties,
             Err(why) => {
                 let (origin, why) = (file.to_owned(), why.to_owned());
                 return vec![SettingError::Line { origin, why }];
             }
         };
-        self.take_all(found.map(|it| {
-            let origin = format!("{file}, line {}", it.line);
-            (it.key, it.value, origin)
-        }))
+        self.apply_source(
+            properties
+                .into_iter()
+                .map(|it| (it.key, it.value, format!("{file}, line {}", it.line))),
+        )
     }
 
-    /// Takes what the environment says.
+    /// Applies the variables that start with [`ENVIRONMENT`].
     ///
     /// # Errors
-    /// The first of [`Self::take_environment`].
+    /// The first error of [`Self::take_environment`].
     pub fn read_environment(
         &mut self,
         variables: impl Iterator<Item = (String, String)>,
@@ -277,56 +315,76 @@ impl Settings {
         first(self.take_environment(variables))
     }
 
-    /// The same, and says all that is wrong with it, as [`Self::set`]. The rest is taken.
+    /// Applies the valid variables that start with [`ENVIRONMENT`] and returns all errors.
     #[must_use]
     pub fn take_environment(
         &mut self,
         variables: impl Iterator<Item = (String, String)>,
     ) -> Vec<SettingError> {
-        self.take_all(variables.filter_map(|(name, value)| {
+        self.apply_source(variables.filter_map(|(name, value)| {
             let key = name.strip_prefix(ENVIRONMENT)?;
             let key = key.to_ascii_lowercase().replace('_', ".");
-            Some((key, value, format!("the environment's {name}")))
+            Some((key, Some(value), format!("environment variable {name}")))
         }))
     }
 
-    /// Takes the keys, values and origins of one source; what cannot be taken, in their order.
-    fn take_all(
+    /// Applies the keys, values and origins of one source, and returns the errors in source order. A value is `None` if it
+    /// has a malformed escape.
+    fn apply_source(
         &mut self,
-        all: impl Iterator<Item = (String, String, String)>,
+        source: impl Iterator<Item = (String, Option<String>, String)>,
     ) -> Vec<SettingError> {
-        self.topics.change_source();
-        let mut all: Vec<_> = (0..).zip(all).collect();
-        all.sort_by_key(|(_, (key, _, _))| !FIRST.contains(&key.as_str()));
-        let taken = all.into_iter().filter_map(|(index, (key, value, origin))| {
-            let taken = self.set(&key, &value, &origin);
-            taken.err().map(|error| (index, error))
-        });
-        let mut wrong: Vec<(usize, SettingError)> = taken.collect();
-        wrong.sort_by_key(|(index, _)| *index);
-        self.topics.change_source();
-        wrong.into_iter().map(|(_, error)| error).collect()
+        let mut latest = BTreeMap::new();
+        for (index, (key, value, origin)) in source.enumerate() {
+            latest.insert(
+                (!FIRST.contains(&key.as_str()), key),
+                (index, value, origin),
+            );
+        }
+        let mut errors = BTreeMap::new();
+        self.topics.next_source();
+        for ((_, key), (index, value, origin)) in latest {
+            let applied = match value {
+                Some(value) => self.set(&key, &value, &origin),
+                // The value of an ignored setting does not matter.
+                None if keys::find(&key).is_none() => self.set(&key, "\\u", &origin),
+                None => Err(SettingError::Line {
+                    origin,
+                    why: format!(
+                        "`{key}` has a malformed \\uXXXX escape; write a backslash as \\\\"
+                    ),
+                }),
+            };
+            errors.extend(applied.err().map(|error| (index, error)));
+        }
+        self.topics.next_source();
+        errors.into_values().collect()
     }
 
-    /// What topics go by that do not say otherwise, as settings of topics: those that somebody has given.
+    /// The explicitly set defaults of topic configs, under the topic configs' names.
     #[must_use]
     pub fn of_topics(&self) -> Config {
-        self.topics.of_topics()
+        self.topics.to_topic_configs()
     }
 
-    /// Whether somebody has given this setting.
-    pub(crate) fn is_given(&self, key: &str) -> bool {
-        self.given.contains(key)
-    }
-
-    /// Kafka's settings that were given and change nothing here.
+    /// The Kafka settings that were set and have no effect on this broker.
     pub fn passed_over(&self) -> impl Iterator<Item = &str> {
-        self.passed_over.iter().map(String::as_str)
+        self.ignored.iter().map(String::as_str)
+    }
+
+    /// Invalid values that were skipped instead of rejected, because a released version starts with them.
+    pub fn warnings(&self) -> impl Iterator<Item = &SettingError> {
+        self.warnings.iter()
+    }
+
+    /// The settings that were set explicitly.
+    pub(crate) fn explicit(&self) -> &BTreeSet<&'static str> {
+        &self.explicit
     }
 }
 
-fn first(wrong: Vec<SettingError>) -> Result<(), SettingError> {
-    wrong.into_iter().next().map_or(Ok(()), Err)
+fn first(errors: Vec<SettingError>) -> Result<(), SettingError> {
+    errors.into_iter().next().map_or(Ok(()), Err)
 }
 
 #[cfg(test)]

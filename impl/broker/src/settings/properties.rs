@@ -1,103 +1,115 @@
-//! Java's properties, as people save them: `key=value`, `key: value` or `key value`, comments, lines that go on after a
-//! backslash, escapes; in UTF-8 with or without a byte-order mark, in UTF-16 with one.
+//! The file format of `java.util.Properties`.
+//!
+//! Kafka decodes such a file as Latin-1. We do so unless it is valid UTF-8 or has a byte-order mark, and we also skip
+//! non-ASCII indentation. Kafka would garble or ignore the affected lines.
 
-/// A key with its value, and the line on which it begins, from 1.
+const WHITESPACE: [char; 3] = [' ', '\t', '\u{c}'];
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Property {
+    /// The line on which it starts, from 1.
     pub(super) line: usize,
     pub(super) key: String,
-    pub(super) value: String,
+    /// `None` if it contains a malformed `\u` escape.
+    pub(super) value: Option<String>,
 }
 
-/// Every property of a file, in order.
+/// Every property of a file in order, repeated keys included.
 ///
 /// # Errors
-/// Bytes that are no text.
+/// The file is not text in a supported encoding.
 pub(super) fn read(bytes: &[u8]) -> Result<Vec<Property>, &'static str> {
-    let text = decode(bytes)?;
-    let mut found = Vec::new();
-    let mut lines = (1..).zip(text.lines());
-    while let Some((line, first)) = lines.next() {
-        let first = first.trim_start();
-        if first.is_empty() || first.starts_with(['#', '!']) {
+    let text = decode(bytes)?.replace("\r\n", "\n");
+    let mut properties = Vec::new();
+    let (mut logical, mut first_line) = (String::new(), 0);
+    // The extra empty line ends a continuation at the end of the file.
+    for (number, line) in (1..).zip(text.split(['\n', '\r']).chain([""])) {
+        let mut line = line.trim_start_matches(WHITESPACE);
+        if logical.is_empty() {
+            line = line.trim_start();
+            if line.is_empty() || line.starts_with(['#', '!']) {
+                continue;
+            }
+            first_line = number;
+        }
+        logical.push_str(line);
+        if is_continued(line) {
+            logical.pop();
             continue;
         }
-        let mut whole = first.to_owned();
-        while goes_on(&whole) {
-            whole.pop();
-            match lines.next() {
-                Some((_, next)) => whole.push_str(next.trim_start()),
-                None => break,
-            }
-        }
-        let (key, value) = split(&whole);
-        found.push(Property {
-            line,
-            key: unescape(key),
+        let (key, value) = split(&logical);
+        properties.push(Property {
+            line: first_line,
+            key: unescape(key).unwrap_or_else(|| key.to_owned()),
             value: unescape(value),
         });
+        logical.clear();
     }
-    Ok(found)
+    Ok(properties)
 }
 
 fn decode(bytes: &[u8]) -> Result<String, &'static str> {
-    let wide = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
+    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = rest
             .chunks_exact(2)
             .map(|it| unit([it[0], it[1]]))
             .collect();
-        String::from_utf16(&units).map_err(|_| "the file is no UTF-16 text")
+        String::from_utf16(&units).map_err(|_| "the file is not valid UTF-16")
     };
     match bytes {
-        [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8(rest.to_vec())
-            .map_err(|_| "the file is no UTF-8 text: save it as UTF-8"),
+        [0, ..] | [_, 0, ..] | [0xff, 0xfe, 0, 0, ..] => {
+            Err("the file is binary, UTF-32, or UTF-16 without a byte-order mark; save it as UTF-8")
+        }
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => Ok(match str::from_utf8(rest) {
+            Ok(text) => text.to_owned(),
+            Err(_) => rest.iter().copied().map(char::from).collect(),
+        }),
     }
 }
 
-/// Whether a line ends in a backslash that is not itself escaped.
-fn goes_on(line: &str) -> bool {
-    let slashes = line.chars().rev().take_while(|it| *it == '\\').count();
-    slashes % 2 == 1
+/// Whether a line ends in an unescaped backslash.
+fn is_continued(line: &str) -> bool {
+    line.chars().rev().take_while(|it| *it == '\\').count() % 2 == 1
 }
 
 fn split(line: &str) -> (&str, &str) {
     let mut escaped = false;
-    let end = line.find(|letter: char| {
-        let ends = !escaped && matches!(letter, '=' | ':' | ' ' | '\t' | '\u{c}');
-        escaped = !escaped && letter == '\\';
+    let end = line.find(|it: char| {
+        let ends = !escaped && (matches!(it, '=' | ':') || WHITESPACE.contains(&it));
+        escaped = !escaped && it == '\\';
         ends
     });
     let Some(end) = end else { return (line, "") };
-    let rest = line[end..].trim_start();
+    let rest = line[end..].trim_start_matches(WHITESPACE);
     let rest = rest.strip_prefix(['=', ':']).unwrap_or(rest);
-    (&line[..end], rest.trim_start())
+    (&line[..end], rest.trim_start_matches(WHITESPACE))
 }
 
-fn unescape(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut letters = text.chars();
-    while let Some(letter) = letters.next() {
-        if letter != '\\' {
-            out.push(letter);
-            continue;
-        }
-        match letters.next() {
-            Some('n') => out.push('\n'),
-            Some('r') => out.push('\r'),
-            Some('t') => out.push('\t'),
-            Some('f') => out.push('\u{c}'),
-            Some('u') => {
-                let digits: String = letters.by_ref().take(4).collect();
-                let code = u32::from_str_radix(&digits, 16).ok();
-                out.push(code.and_then(char::from_u32).unwrap_or('\u{fffd}'));
-            }
-            Some(other) => out.push(other),
-            None => {}
-        }
+fn unescape(text: &str) -> Option<String> {
+    // Escapes are UTF-16 code units, so two of them may form one character.
+    let mut units = Vec::with_capacity(text.len());
+    let mut chars = text.chars();
+    while let Some(next) = chars.next() {
+        let unescaped = match next {
+            '\\' => match chars.next()? {
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                'f' => '\u{c}',
+                'u' => {
+                    let digit = |unit, _| Some(unit * 16 + chars.next()?.to_digit(16)? as u16);
+                    units.push((0..4).try_fold(0, digit)?);
+                    continue;
+                }
+                other => other,
+            },
+            other => other,
+        };
+        units.extend_from_slice(unescaped.encode_utf16(&mut [0; 2]));
     }
-    out
+    Some(String::from_utf16_lossy(&units))
 }
 
 #[cfg(test)]
@@ -110,7 +122,7 @@ mod tests {
         let found = read(bytes).expect("text");
         found
             .into_iter()
-            .map(|it| (it.line, it.key, it.value))
+            .map(|it| (it.line, it.key, it.value.expect("valid escapes")))
             .collect()
     }
 
@@ -127,6 +139,9 @@ mod tests {
         ];
         let expected = expected.map(|(line, key, value)| (line, key.to_owned(), value.to_owned()));
         assert_eq!(pairs(file.as_bytes()), expected);
+        for ending in ["\n", "\r"] {
+            assert_eq!(pairs(file.replace("\r\n", ending).as_bytes()), expected);
+        }
         let marked = [&[0xef, 0xbb, 0xbf], file.as_bytes()].concat();
         assert_eq!(pairs(&marked), expected);
         let wide = file.encode_utf16().flat_map(u16::to_le_bytes);
@@ -135,11 +150,32 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused() {
-        assert!(read(&[b'a', b'=', 0xe4]).is_err());
+    fn edge_cases_are_read_as_java_reads_them() {
+        for (file, value) in [
+            (&b"# gr\xfc\xdfe\na=\xe4"[..], Some("ä")),
+            (b"a=\\ud83d\\ude00", Some("\u{1f600}")),
+            (b"a=1\\", Some("1")),
+            (b"a=1\\\n#2", Some("1#2")),
+            (b"# comment\\\na==1", Some("=1")),
+            (b"\\\n# comment\na=1", Some("1")),
+            (b"a=C:\\users", None),
+            (b"a=\\u+123", None),
+        ] {
+            let read = read(file).expect("text");
+            let read: Vec<_> = read
+                .iter()
+                .map(|it| (it.key.as_str(), it.value.as_deref()))
+                .collect();
+            assert_eq!(read, [("a", value)], "{}", file.escape_ascii());
+        }
     }
 
-    /// As Java writes a key or a value: each letter that would end it, or mean something, is escaped.
+    #[test]
+    fn utf16_without_a_byte_order_mark_is_rejected() {
+        assert!(read(b"#\0\n\0a\0=\0").is_err());
+    }
+
+    /// Escapes a key or value as `Properties.store` does.
     fn escaped(text: &str) -> String {
         let escape = |letter: char| match letter {
             '\n' => "\\n".to_owned(),
@@ -154,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn what_java_writes_is_read_as_it_was() {
+    fn escaped_text_round_trips() {
         const LETTERS: [char; 14] = [
             'a', 'n', 'u', '0', '.', '=', ':', ' ', '#', '!', '\\', '\n', '\t', '\u{e9}',
         ];

@@ -11,13 +11,13 @@ fn an_unknown_key_is_named_with_its_line_and_the_nearest_one() {
         "server.properties, line 4: no setting `num.partition`; did you mean `num.partitions`?"
     );
     assert_eq!(settings.default_partitions, 3);
-    let shouted = settings.set_pair("NUM.PARTITIONS=4", "--set");
-    let error = shouted.expect_err("Kafka's keys are small").to_string();
+    let upper_case = settings.set_pair("NUM.PARTITIONS=4", "--set");
+    let error = upper_case.expect_err("keys are case-sensitive").to_string();
     assert!(error.ends_with("did you mean `num.partitions`?"), "{error}");
 }
 
 #[test]
-fn a_bad_value_is_named_with_what_it_may_be() {
+fn an_invalid_value_is_reported_with_the_valid_range() {
     let error = Settings::default().set_pair("num.partitions=many", "--set");
     let error = error.expect_err("no number").to_string();
     assert_eq!(
@@ -27,7 +27,7 @@ fn a_bad_value_is_named_with_what_it_may_be() {
 }
 
 #[test]
-fn the_environment_speaks_in_capitals() {
+fn only_prefixed_environment_variables_are_settings() {
     let mut settings = Settings::default();
     let own = ("FENCEPOST_BROKER_NUM_PARTITIONS".into(), "7".into());
     let other = ("FENCEPOST_REQUIRE_ALL".into(), "1".into());
@@ -36,7 +36,7 @@ fn the_environment_speaks_in_capitals() {
 }
 
 #[test]
-fn metrics_are_for_this_machine_unless_a_host_is_named() {
+fn metrics_bind_to_loopback_by_default() {
     let mut settings = Settings::default();
     for (text, expected) in [
         ("9464", "127.0.0.1:9464"),
@@ -56,7 +56,6 @@ fn metrics_are_for_this_machine_unless_a_host_is_named() {
     );
 }
 
-/// What a key prints is what it reads.
 #[test]
 fn every_key_reads_what_it_prints() {
     let settings = Settings::default();
@@ -74,13 +73,13 @@ fn every_key_reads_what_it_prints() {
     }
 }
 
-fn wrong(file: &str) -> Vec<String> {
+fn errors(file: &str) -> Vec<String> {
     let found = Settings::default().take_properties(file.as_bytes(), "f");
     found.iter().map(ToString::to_string).collect()
 }
 
 /// The `server.properties` that comes with Apache Kafka 4, without its comments.
-const OF_KAFKA: &str = "\
+const KAFKA_SAMPLE: &str = "\
 process.roles=broker,controller
 node.id=1
 controller.quorum.bootstrap.servers=localhost:9093
@@ -110,7 +109,7 @@ log.retention.check.interval.ms=300000
 #[test]
 fn the_file_that_starts_kafka_starts_this_broker() {
     let mut settings = Settings::default();
-    assert_eq!(settings.take_properties(OF_KAFKA.as_bytes(), "f"), []);
+    assert_eq!(settings.take_properties(KAFKA_SAMPLE.as_bytes(), "f"), []);
     assert_eq!(settings.listen, "0.0.0.0:9092".parse().unwrap());
     assert_eq!(settings.advertised, Some(("localhost".to_owned(), 9092)));
     assert_eq!(settings.threads, 3);
@@ -126,8 +125,6 @@ fn the_file_that_starts_kafka_starts_this_broker() {
         "process.roles",
         "share.coordinator.state.topic.min.isr",
         "share.coordinator.state.topic.replication.factor",
-        "socket.receive.buffer.bytes",
-        "socket.send.buffer.bytes",
         "transaction.state.log.min.isr",
         "transaction.state.log.replication.factor",
     ];
@@ -135,50 +132,49 @@ fn the_file_that_starts_kafka_starts_this_broker() {
 }
 
 #[test]
-fn all_that_is_wrong_with_a_file_is_told_with_its_lines() {
+fn all_errors_are_reported_with_their_lines() {
     let file = "num.partitions=x\nlog.dirs=/a\nnum.io.thread=8\nlisteners=SSL://:1\ndefault.replication.factor=3\n";
     let expected = [
         "f, line 1: `num.partitions` cannot be `x`: expected a number from 1 to 10000",
         "f, line 3: no setting `num.io.thread`; did you mean `num.io.threads`?",
-        "f, line 4: `listeners` cannot be `SSL://:1`: this broker has no SSL, which SSL://:1 asks for",
+        "f, line 4: `listeners` cannot be `SSL://:1`: SSL://:1 requires SSL, which is not supported",
         "f, line 5: `default.replication.factor` cannot be `3`: there is one broker, so a partition has one replica",
     ];
-    assert_eq!(wrong(file), expected);
+    assert_eq!(errors(file), expected);
 }
 
-/// Whoever has set these would miss them.
 #[test]
-fn what_only_kafka_can_do_is_refused() {
+fn unsupported_guarantees_are_rejected() {
     for pair in [
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "config.providers=env",
-        "delete.topic.enable=false",
-        "log.cleaner.delete.retention.ms=1",
-        "log.cleanup.policy=compact",
         "process.roles=controller",
         "remote.log.storage.system.enable=true",
         "transaction.state.log.replication.factor=3",
     ] {
-        let told = Settings::default().set_pair(pair, "f");
-        let told = told.expect_err(pair).to_string();
+        let error = Settings::default().set_pair(pair, "f");
+        let error = error.expect_err(pair).to_string();
         let (key, value) = pair.split_once('=').unwrap();
         let begins = format!("f: `{key}` cannot be `{value}`: ");
-        assert!(told.starts_with(&begins), "{told}");
+        assert!(error.starts_with(&begins), "{error}");
     }
 }
 
 #[test]
-fn a_setting_is_either_this_brokers_or_kafkas_alone() {
+fn each_setting_is_defined_once() {
     for key in KEYS {
-        // Those with a dot at their end cover more than they name.
-        assert!(others::names().all(|it| it != key.name), "{}", key.name);
+        assert!(
+            unsupported::names().all(|it| it != key.name),
+            "{}",
+            key.name
+        );
         let before = KEYS.iter().filter(|it| it.name == key.name).count();
         assert_eq!(before, 1, "{}", key.name);
     }
 }
 
 #[test]
-fn the_names_of_listeners_are_known_wherever_they_stand_in_a_file() {
+fn the_order_of_lines_does_not_matter() {
     let file = "advertised.listeners=OUT://a:1,RAFT://b:2\nlisteners=RAFT://:2,OUT://127.0.0.1:1\n\
         controller.listener.names=RAFT\nlistener.security.protocol.map=RAFT:SSL,OUT:PLAINTEXT\n\
         log.dirs=/first\nlog.dir=/second\n";
@@ -187,4 +183,33 @@ fn the_names_of_listeners_are_known_wherever_they_stand_in_a_file() {
     assert_eq!(settings.listen, "127.0.0.1:1".parse().unwrap());
     assert_eq!(settings.advertised, Some(("a".to_owned(), 1)));
     assert_eq!(settings.data_dir.as_deref(), Some("/first".as_ref()));
+}
+
+#[test]
+fn only_the_last_value_of_a_key_is_validated() {
+    let file = b"# comment\rnum.partitions=x\rnum.partitions=4\rqueued.max.request.bytes=-1";
+    let mut settings = Settings::default();
+    assert_eq!(settings.take_properties(file, "f"), []);
+    assert_eq!(settings.default_partitions, 4);
+    assert_eq!(settings.max_queued_bytes, 256 << 20);
+}
+
+#[test]
+fn a_malformed_escape_is_an_error_unless_the_setting_is_ignored() {
+    assert_eq!(
+        errors("ssl.keystore.location=C:\\users\nlog.dirs=C:\\users"),
+        [r"f, line 2: `log.dirs` has a malformed \uXXXX escape; write a backslash as \\"]
+    );
+}
+
+#[test]
+fn an_invalid_value_of_a_lenient_setting_is_a_warning() {
+    let mut settings = Settings::default();
+    assert_eq!(settings.set_pair("log.cleaner.backoff.ms=1s", "f"), Ok(()));
+    assert_eq!(settings.cleaner_backoff, Duration::from_secs(15));
+    let warnings: Vec<_> = settings.warnings().map(ToString::to_string).collect();
+    assert_eq!(
+        warnings,
+        ["f: `log.cleaner.backoff.ms` cannot be `1s`: expected a number of at least 0"]
+    );
 }

@@ -1,120 +1,81 @@
-//! What topics go by that do not say otherwise: Kafka's settings of the broker that stand for settings of topics.
+//! Broker settings that provide the defaults of topic configs, such as `log.retention.hours` for `retention.ms`.
 
 use std::collections::BTreeMap;
 
 use fencepost_storage::Config;
 
-/// A setting of the broker that stands for one of its topics.
-struct Stands {
-    /// Its name.
-    key: &'static str,
-    /// The topics' setting.
-    topics: &'static str,
-    /// How many of the topics' units one of its own is; 0 where it is no number.
-    unit: i64,
-    /// Its value where nobody gives any.
-    default: &'static str,
+use super::topic::{TOPIC_CONFIGS, TopicConfig};
+
+/// The topic config for which a broker setting provides the default.
+pub(super) fn topic_config_of(key: &str) -> Option<&'static TopicConfig> {
+    TOPIC_CONFIGS.iter().find(|it| it.synonyms.contains(&key))
 }
 
-const fn stands(
-    key: &'static str,
-    topics: &'static str,
-    unit: i64,
-    default: &'static str,
-) -> Stands {
-    Stands {
-        key,
-        topics,
-        unit,
-        default,
+/// Among synonyms, only the one with the lowest precedence has a default.
+pub(super) fn default_of(key: &str) -> Option<String> {
+    let config = topic_config_of(key).filter(|it| it.synonyms.last() == Some(&key))?;
+    Some(match (unit_ms(key), config.default.parse::<i64>()) {
+        (Some(unit), Ok(ms)) => (ms / unit).to_string(),
+        _ => config.default.to_owned(),
+    })
+}
+
+/// The unit of a time setting, in milliseconds.
+fn unit_ms(key: &str) -> Option<i64> {
+    match key.rsplit('.').next()? {
+        "ms" => Some(1),
+        "minutes" => Some(60_000),
+        "hours" => Some(3_600_000),
+        _ => None,
     }
 }
 
-const MINUTE_MS: i64 = 60_000;
-const HOUR_MS: i64 = 60 * MINUTE_MS;
-
-/// Of those that stand for the same one, the first that is given counts, as in Kafka.
-const ALL: &[Stands] = &[
-    stands("log.retention.ms", "retention.ms", 1, ""),
-    stands("log.retention.minutes", "retention.ms", MINUTE_MS, ""),
-    stands("log.retention.hours", "retention.ms", HOUR_MS, "168"),
-    stands("log.retention.bytes", "retention.bytes", 1, "-1"),
-    stands("log.roll.ms", "segment.ms", 1, ""),
-    stands("log.roll.hours", "segment.ms", HOUR_MS, "168"),
-    stands("log.segment.bytes", "segment.bytes", 1, "1073741824"),
-    stands("message.max.bytes", "max.message.bytes", 1, "1048588"),
-    stands(
-        "log.message.timestamp.type",
-        "message.timestamp.type",
-        0,
-        "CreateTime",
-    ),
-    stands(
-        "log.message.timestamp.before.max.ms",
-        "message.timestamp.before.max.ms",
-        1,
-        "9223372036854775807",
-    ),
-    stands(
-        "log.message.timestamp.after.max.ms",
-        "message.timestamp.after.max.ms",
-        1,
-        "3600000",
-    ),
-];
-
-fn known(key: &str) -> Option<&'static Stands> {
-    ALL.iter().find(|it| it.key == key)
-}
-
-/// Those that were given, each with its source.
+/// The configured values, each with the number of its source.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TopicDefaults {
-    given: BTreeMap<&'static str, (u32, String)>,
+    configured: BTreeMap<&'static str, (u32, String)>,
     source: u32,
 }
 
 impl TopicDefaults {
-    /// What is given from here on comes from elsewhere, and counts more: `log.retention.hours` on the command line is not
-    /// overruled by `log.retention.ms` in the file.
-    pub(super) fn change_source(&mut self) {
+    /// Starts a source with higher precedence: `log.retention.hours` on the command line overrides `log.retention.ms` in a file.
+    pub(super) fn next_source(&mut self) {
         self.source += 1;
     }
 
-    pub(super) fn set(&mut self, key: &str, value: String) {
-        let Some(one) = known(key) else { return };
-        let source = self.source;
-        self.given.retain(|other, (from, _)| {
-            *from == source || known(other).is_none_or(|it| it.topics != one.topics)
-        });
-        self.given.insert(one.key, (source, value));
+    pub(super) fn set(&mut self, key: &'static str, value: String) {
+        let synonyms = topic_config_of(key).map_or(&[][..], |it| it.synonyms);
+        self.configured
+            .retain(|other, (source, _)| *source == self.source || !synonyms.contains(other));
+        self.configured.insert(key, (self.source, value));
     }
 
-    /// The value; empty where another setting has one instead.
+    /// The value, or the empty string if there is none.
     pub(super) fn get(&self, key: &str) -> String {
-        match (self.given.get(key), known(key)) {
-            (Some((_, value)), _) => value.clone(),
-            (None, Some(one)) => one.default.to_owned(),
-            (None, None) => String::new(),
-        }
+        let configured = self.configured.get(key).map(|(_, value)| value.clone());
+        configured.or_else(|| default_of(key)).unwrap_or_default()
     }
 
-    /// The same as settings of topics.
-    pub(super) fn of_topics(&self) -> Config {
-        let mut config = Config::new();
-        // Backwards, so that the first stays.
-        for one in ALL.iter().rev() {
-            let Some((_, value)) = self.given.get(one.key) else {
-                continue;
+    /// Whether `key` has no value of its own, or lost it to a synonym from a later source.
+    pub(super) fn is_unset(&self, key: &str) -> bool {
+        topic_config_of(key).is_some() && !self.configured.contains_key(key)
+    }
+
+    /// The configured values under the names and in the units of topic configs.
+    pub(super) fn to_topic_configs(&self) -> Config {
+        let configs = TOPIC_CONFIGS.iter().filter_map(|config| {
+            let (key, (_, value)) = config
+                .synonyms
+                .iter()
+                .find_map(|it| self.configured.get_key_value(it))?;
+            let value = match (unit_ms(key), value.parse::<i64>()) {
+                // Any negative time means no limit.
+                (Some(unit), Ok(time)) => time.saturating_mul(unit).max(-1).to_string(),
+                _ => value.clone(),
             };
-            let value = match value.parse::<i64>() {
-                // Whatever is less than nothing has no limit.
-                Ok(number) if one.unit > 0 => number.saturating_mul(one.unit).max(-1).to_string(),
-                Ok(_) | Err(_) => value.clone(),
-            };
-            config.insert(one.topics.to_owned(), value);
-        }
-        config
+            Some((config.name.to_owned(), value))
+        });
+        configs.collect()
     }
 }
 
@@ -132,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn milliseconds_count_more_than_minutes_and_those_more_than_hours() {
+    fn the_finest_unit_takes_precedence() {
         const MS: &str = "log.retention.ms=1000";
         const MINUTES: &str = "log.retention.minutes=3";
         const HOURS: &str = "log.retention.hours=2";
@@ -145,11 +106,11 @@ mod tests {
         ] {
             assert_eq!(retention(&[pairs]).as_deref(), expected, "{pairs:?}");
         }
-        for nothing in ["log.retention.ms=0", "log.retention.hours=0"] {
-            let refused = Settings::default().set_pair(nothing, "--set");
-            assert!(refused.is_err(), "as in Kafka: {nothing}");
+        for zero in ["log.retention.ms=0", "log.retention.hours=0"] {
+            let rejected = Settings::default().set_pair(zero, "--set");
+            assert!(rejected.is_err(), "as in Kafka: {zero}");
         }
-        // Whoever speaks last is heard, in whatever unit.
+        // A later source wins in any unit.
         assert_eq!(retention(&[&[MS], &[HOURS]]).as_deref(), Some("7200000"));
     }
 }

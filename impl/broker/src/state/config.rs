@@ -1,5 +1,6 @@
 //! The configuration of a node.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencepost::coordinator;
@@ -10,6 +11,7 @@ use fencepost::types::TransactionVersion;
 use fencepost_storage::Config;
 
 use crate::compat::Tamper;
+use crate::settings::describe::Describer;
 
 /// The settings of a node.
 #[derive(Clone, Debug)]
@@ -61,6 +63,14 @@ pub struct NodeConfig {
     pub(crate) producer_expiry_interval: Duration,
     /// `max.partitions`: the most partitions in all user topics together.
     pub(crate) max_partitions: usize,
+    /// `delete.topic.enable`.
+    pub(crate) delete_topics: bool,
+    /// The entries of `described` that were set explicitly.
+    pub(crate) explicit: BTreeSet<&'static str>,
+    /// The configs of `__consumer_offsets` in a new cluster.
+    pub(crate) offsets_topic: Config,
+    /// The configs of `__transaction_state` in a new cluster.
+    pub(crate) transactions_topic: Config,
 }
 
 impl NodeConfig {
@@ -91,7 +101,19 @@ impl NodeConfig {
             offset_expiry_interval: Duration::from_secs(600),
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
+            delete_topics: true,
+            explicit: BTreeSet::new(),
+            offsets_topic: compacted(&[("compression.type", "producer")]),
+            transactions_topic: compacted(&[
+                ("compression.type", "uncompressed"),
+                ("min.insync.replicas", "1"),
+                ("unclean.leader.election.enable", "false"),
+            ]),
         }
+    }
+
+    pub(crate) fn describer(&self) -> Describer<'_> {
+        Describer::new(&self.described, &self.explicit, &self.topic_defaults)
     }
 
     /// The coordinator of the groups in this partition of `__consumer_offsets`.
@@ -111,4 +133,11 @@ impl NodeConfig {
             *value = version.level().to_string();
         }
     }
+}
+
+fn compacted(configs: &[(&str, &str)]) -> Config {
+    let configs = configs.iter().chain(&[("cleanup.policy", "compact")]);
+    configs
+        .map(|&(name, value)| (name.into(), value.into()))
+        .collect()
 }

@@ -20,7 +20,6 @@ pub(crate) mod store;
 mod tail_cache;
 pub(crate) mod timers;
 pub(crate) mod topic_admin;
-pub(crate) mod topic_settings;
 pub(crate) mod topics;
 mod txn_events;
 pub(crate) mod txn_log;

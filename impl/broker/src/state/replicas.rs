@@ -4,7 +4,6 @@ use fencepost::coordinator::partition_for;
 use fencepost::group::GroupCoordinator;
 use fencepost::partition::Partition;
 use fencepost::types::{GroupId, Offset, TopicPartition};
-use fencepost_storage::Config;
 
 use super::config::NodeConfig;
 use super::ids::IdGenerator;
@@ -23,10 +22,12 @@ impl Replicas {
     /// The empty internal topics of a new cluster.
     pub(crate) fn new(config: &NodeConfig, ids: &mut IdGenerator) -> Self {
         let mut topics = Topics::new(config.partition, config.topic_defaults.clone());
-        for name in [OFFSETS_TOPIC, TRANSACTIONS_TOPIC] {
-            let compacted = Config::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
-            topics.insert(ids.uuid(), name, compacted);
-        }
+        topics.insert(ids.uuid(), OFFSETS_TOPIC, config.offsets_topic.clone());
+        topics.insert(
+            ids.uuid(),
+            TRANSACTIONS_TOPIC,
+            config.transactions_topic.clone(),
+        );
         let empty = |count: i32| (0..count).map(|_| Partition::new(config.partition));
         Self {
             topics,

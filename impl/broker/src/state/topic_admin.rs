@@ -3,18 +3,40 @@
 use fencepost::types::{Offset, TopicPartition};
 use fencepost_storage::{Config, Metadata};
 use kafka_protocol::ResponseError;
-use tracing::info;
+use tracing::{info, warn};
 use uuid::Uuid;
 
 use super::config::NodeConfig;
 use super::ids::IdGenerator;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
-use super::topics::{MAX_TOPIC_NAME, Topic, Topics};
+use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
+use crate::protocol::ErrorCode;
 use crate::protocol::rejection::{ApiError, response_error};
+use crate::settings::topic;
 
 /// The most partitions in one topic.
 const MAX_TOPIC_PARTITIONS: i32 = 10_000;
+
+/// The most rejected topic creations that one request logs.
+const MAX_LOGGED_REJECTIONS: usize = 10;
+
+pub(crate) fn check_legal_name(name: &str) -> Result<(), ApiError> {
+    if !is_valid_name(name) {
+        let message = format!(
+            "Topic name '{name}' is invalid: use up to {MAX_TOPIC_NAME} ASCII letters, digits, '.', '_' and '-'."
+        );
+        return Err(ApiError::new(ResponseError::InvalidTopicException, message));
+    }
+    Ok(())
+}
+
+pub(crate) fn unknown_topic() -> ApiError {
+    ApiError::new(
+        ResponseError::UnknownTopicOrPartition,
+        "The topic does not exist.",
+    )
+}
 
 /// The parts of the node that a change to a topic touches.
 pub(crate) struct TopicAdmin<'a> {
@@ -22,6 +44,7 @@ pub(crate) struct TopicAdmin<'a> {
     pub(crate) topics: &'a mut Topics,
     store: &'a mut Store,
     ids: &'a mut IdGenerator,
+    logged_rejections: usize,
 }
 
 impl<'a> TopicAdmin<'a> {
@@ -36,20 +59,18 @@ impl<'a> TopicAdmin<'a> {
             topics: &mut replicas.topics,
             store,
             ids,
+            logged_rejections: 0,
         }
     }
 
     /// Checks that a new topic may have this name.
     pub(crate) fn check_name(&self, name: &str) -> Result<(), ApiError> {
-        let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-        if matches!(name, "" | "." | "..")
-            || name.len() > MAX_TOPIC_NAME
-            || !name.chars().all(is_legal)
-        {
-            let message = format!(
-                "Topic name '{name}' is invalid: use up to {MAX_TOPIC_NAME} ASCII letters, digits, '.', '_' and '-'."
-            );
-            return Err(ApiError::new(ResponseError::InvalidTopicException, message));
+        check_legal_name(name)?;
+        if name == "__cluster_metadata" {
+            return Err(ApiError::new(
+                ResponseError::InvalidRequest,
+                "This name is reserved for Kafka's metadata log.",
+            ));
         }
         if self.topics.topic(name).is_some() {
             return Err(ApiError::new(
@@ -57,14 +78,26 @@ impl<'a> TopicAdmin<'a> {
                 format!("Topic '{name}' already exists."),
             ));
         }
+        if let Some(existing) = self.topics.colliding(name) {
+            let message = format!(
+                "Topic '{name}' collides with '{existing}': names must differ in more than '.' and '_'."
+            );
+            return Err(ApiError::new(ResponseError::InvalidTopicException, message));
+        }
         Ok(())
     }
 
     /// Checks that a topic with `current` partitions, 0 if it is new, may grow to `count`.
     pub(crate) fn check_count(&self, current: i32, count: i32) -> Result<(), ApiError> {
         if !(1..=MAX_TOPIC_PARTITIONS).contains(&count) {
-            let message = format!("A topic must have from 1 to {MAX_TOPIC_PARTITIONS} partitions.");
-            return Err(ApiError::new(ResponseError::InvalidPartitions, message));
+            let message = format!(
+                "A topic must have from 1 to {MAX_TOPIC_PARTITIONS} partitions, not {count}."
+            );
+            let error = match count > 0 {
+                true => ResponseError::PolicyViolation,
+                false => ResponseError::InvalidPartitions,
+            };
+            return Err(ApiError::new(error, message));
         }
         if count <= current {
             return Err(ApiError::new(
@@ -83,12 +116,43 @@ impl<'a> TopicAdmin<'a> {
     }
 
     pub(crate) fn user_topic(&self, name: &str) -> Result<&Topic, ApiError> {
-        self.topics.user_topic(name).ok_or_else(|| {
-            ApiError::new(
-                ResponseError::UnknownTopicOrPartition,
-                "The topic does not exist.",
-            )
-        })
+        self.topics.user_topic(name).ok_or_else(unknown_topic)
+    }
+
+    /// Validates and normalizes the configs that a new or existing topic is to have.
+    pub(crate) fn check_config(&self, name: &str, config: Config) -> Result<Config, ApiError> {
+        let invalid = |message: &str| ApiError::new(ResponseError::InvalidConfig, message);
+        let none = Config::new();
+        let current = self.topics.topic(name).map_or(&none, |it| &it.config);
+        let config = topic::validate(config, current, &self.config.topic_defaults)
+            .map_err(|it| invalid(&it))?;
+        if is_internal(name)
+            && config
+                .get("cleanup.policy")
+                .is_none_or(|it| it != "compact")
+        {
+            return Err(invalid(
+                "An internal topic must keep cleanup.policy=compact: retention would delete coordinator state.",
+            ));
+        }
+        Ok(config)
+    }
+
+    /// Frameworks often retry a rejected creation and then report only a timeout, so the operator needs the cause.
+    pub(crate) fn log_rejection(&mut self, name: &str, rejection: &ApiError) {
+        if rejection.error != ResponseError::TopicAlreadyExists
+            && self.logged_rejections < MAX_LOGGED_REJECTIONS
+        {
+            self.logged_rejections += 1;
+            let topic = &name[..name.floor_char_boundary(MAX_TOPIC_NAME)];
+            let error = ErrorCode(rejection.error.code());
+            warn!(topic, %error, reason = rejection.message, "topic creation rejected");
+        }
+    }
+
+    /// Kafka returns a topic ID even if it only validates a creation.
+    pub(crate) fn unused_id(&mut self) -> Uuid {
+        self.ids.uuid()
     }
 
     pub(crate) fn create(
@@ -97,8 +161,9 @@ impl<'a> TopicAdmin<'a> {
         partitions: i32,
         config: Config,
     ) -> Result<Uuid, ApiError> {
-        self.check_name(name)?;
-        self.check_count(0, partitions)?;
+        self.check_name(name)
+            .and_then(|()| self.check_count(0, partitions))
+            .inspect_err(|error| self.log_rejection(name, error))?;
         let id = self.ids.uuid();
         self.store.record(Metadata::TopicCreated {
             id,
@@ -130,6 +195,22 @@ impl<'a> TopicAdmin<'a> {
         Ok(())
     }
 
+    /// Validates and replaces the configs of a topic. As in Kafka, an invalid config takes precedence over a missing topic.
+    pub(crate) fn alter(
+        &mut self,
+        name: &str,
+        config: Config,
+        validate_only: bool,
+    ) -> Result<(), ApiError> {
+        check_legal_name(name)?;
+        let config = self.check_config(name, config)?;
+        self.topics.topic(name).ok_or_else(unknown_topic)?;
+        if !validate_only {
+            self.configure(name, config);
+        }
+        Ok(())
+    }
+
     /// Replaces the configs of an existing topic with validated ones.
     pub(crate) fn configure(&mut self, name: &str, config: Config) {
         if let Some(topic) = self.topics.topic(name) {
@@ -142,6 +223,12 @@ impl<'a> TopicAdmin<'a> {
     }
 
     pub(crate) fn delete(&mut self, name: &str) -> Result<Uuid, ApiError> {
+        if !self.config.delete_topics {
+            return Err(ApiError::new(
+                ResponseError::TopicDeletionDisabled,
+                "delete.topic.enable is false.",
+            ));
+        }
         let topic = self.user_topic(name)?;
         let id = topic.id;
         for partition in 0..topic.partition_count() {

@@ -1,6 +1,6 @@
 //! The topic catalogue, and the partitions of user topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost::group;
 use fencepost::partition::{Event, Partition, PartitionConfig};
@@ -10,8 +10,8 @@ use kafka_protocol::ResponseError;
 use uuid::Uuid;
 
 use super::checks::{Checks, Writes};
-use super::topic_settings::record_rules;
 use crate::protocol::compression::CompressionConfig;
+use crate::settings::topic::record_rules;
 
 /// The internal topic of committed offsets and group metadata.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -22,6 +22,16 @@ pub(crate) const MAX_TOPIC_NAME: usize = 249;
 
 pub(crate) fn is_internal(topic: &str) -> bool {
     matches!(topic, OFFSETS_TOPIC | TRANSACTIONS_TOPIC)
+}
+
+pub(crate) fn is_valid_name(name: &str) -> bool {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    !matches!(name, "" | "." | "..") && name.len() <= MAX_TOPIC_NAME && name.chars().all(is_legal)
+}
+
+/// Kafka's metric names do not distinguish `.` from `_`, so it rejects topic names that differ only in those.
+fn collision_key(name: &str) -> String {
+    name.replace('.', "_")
 }
 
 /// A user topic or an internal topic.
@@ -54,6 +64,8 @@ pub(crate) struct Topics {
     defaults: Config,
     by_name: BTreeMap<String, Topic>,
     names: BTreeMap<Uuid, String>,
+    /// Each name, preceded by its [`collision_key`]. A data directory may hold several topics with one key.
+    collision_keys: BTreeSet<(String, String)>,
     user_partitions: usize,
     /// The group coordinators' view. It is updated in place, so that they can compare versions cheaply.
     group_view: group::Topics,
@@ -70,6 +82,7 @@ impl Topics {
             defaults,
             by_name: BTreeMap::new(),
             names: BTreeMap::new(),
+            collision_keys: BTreeSet::new(),
             user_partitions: 0,
             group_view: group::Topics::default(),
             is_group_view_stale: false,
@@ -87,6 +100,8 @@ impl Topics {
             epoch_starts: Vec::new(),
         };
         self.names.insert(id, name.to_owned());
+        self.collision_keys
+            .insert((collision_key(name), name.to_owned()));
         self.by_name.insert(name.to_owned(), topic);
         self.configure(name, config);
     }
@@ -154,6 +169,8 @@ impl Topics {
     fn take(&mut self, name: &str) -> Option<Topic> {
         let topic = self.by_name.remove(name)?;
         self.names.remove(&topic.id);
+        self.collision_keys
+            .remove(&(collision_key(name), name.to_owned()));
         self.checks.forget(name, topic.id);
         self.user_partitions -= topic.partitions.len();
         self.update_group_view(name);
@@ -190,6 +207,13 @@ impl Topics {
 
     pub(crate) fn topic(&self, name: &str) -> Option<&Topic> {
         self.by_name.get(name)
+    }
+
+    /// An existing topic whose name collides with `name`.
+    pub(crate) fn colliding(&self, name: &str) -> Option<&str> {
+        let first = (collision_key(name), String::new());
+        let (key, existing) = self.collision_keys.range(&first..).next()?;
+        (*key == first.0).then_some(existing)
     }
 
     pub(crate) fn user_topic(&self, name: &str) -> Option<&Topic> {

@@ -286,7 +286,7 @@ fn a_topic_that_is_refused_for_a_setting_is_told_which() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let setting = CreatableTopicConfig::default()
         .with_name(StrBytes::from_static_str("max.compaction.lag.ms"))
-        .with_value(Some(StrBytes::from_static_str("2")));
+        .with_value(Some(StrBytes::from_static_str("0")));
     let asked = CreatableTopic::default()
         .with_name(topic("t"))
         .with_num_partitions(1)
@@ -298,7 +298,7 @@ fn a_topic_that_is_refused_for_a_setting_is_told_which() -> Result<(), Error> {
     assert_eq!(
         why.map(StrBytes::as_str),
         Some(
-            "max.compaction.lag.ms cannot be 2 on this broker: expected 9223372036854775807, since no record has to be compacted by a certain time"
+            "Invalid value 0 for configuration max.compaction.lag.ms: expected a number of at least 1"
         )
     );
     Ok(())

@@ -1,4 +1,4 @@
-//! What a broker is told before it starts, as clients and its disk see it.
+//! Settings take effect, as observed by clients and in the data directory.
 
 use std::fs;
 use std::path::Path;
@@ -7,15 +7,19 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord};
-use fencepost::types::{Offset, Timestamp};
+use fencepost::types::{IsolationLevel, Offset, Timestamp};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use kafka_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::{
-    CreateTopicsRequest, DescribeConfigsRequest, ListOffsetsRequest, ProduceRequest,
-    UpdateFeaturesRequest,
+    ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeConfigsRequest,
+    IncrementalAlterConfigsRequest, ListOffsetsRequest, ProduceRequest, UpdateFeaturesRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -46,6 +50,16 @@ fn create(
     name: &'static str,
     setting: Option<(&'static str, &'static str)>,
 ) -> Result<(), Error> {
+    assert_eq!(try_create(connection, name, setting)?, 0);
+    Ok(())
+}
+
+/// As [`create`], but returns the error code.
+fn try_create(
+    connection: &mut Connection,
+    name: &'static str,
+    setting: Option<(&'static str, &'static str)>,
+) -> Result<i16, Error> {
     let settings = setting.into_iter().map(|(name, value)| {
         CreatableTopicConfig::default()
             .with_name(StrBytes::from_static_str(name))
@@ -57,8 +71,7 @@ fn create(
         .with_replication_factor(1)
         .with_configs(settings.collect());
     let request = CreateTopicsRequest::default().with_topics(vec![asked]);
-    assert_eq!(connection.call(7, &request)?.topics[0].error_code, 0);
-    Ok(())
+    Ok(connection.call(7, &request)?.topics[0].error_code)
 }
 
 /// Writes a record from 1970; the error, and the time that the log has set.
@@ -70,7 +83,11 @@ fn write(connection: &mut Connection, name: &'static str) -> Result<(i16, i64), 
         producer: None,
         is_transactional: false,
         is_control: false,
-        records: vec![NewRecord::new(Timestamp::from_millis(7), None, value)],
+        records: vec![NewRecord::new(
+            Timestamp::from_millis(7),
+            Some("k".into()),
+            value,
+        )],
     };
     let data = PartitionProduceData::default().with_records(Some(batch.write()?.bytes().clone()));
     let data = TopicProduceData::default()
@@ -195,5 +212,106 @@ fn the_level_that_holds_is_told_whatever_is_asked_for() -> Result<(), Error> {
     let request = UpdateFeaturesRequest::default().with_feature_updates(vec![raise]);
     assert_eq!(connection.call(1, &request)?.error_code, 0);
     assert_eq!(described(&mut connection, own, LEVEL)?, "2");
+    Ok(())
+}
+
+fn delete(connection: &mut Connection, name: &'static str) -> Result<i16, Error> {
+    let request = DeleteTopicsRequest::default().with_topic_names(vec![topic(name)]);
+    Ok(connection.call(4, &request)?.responses[0].error_code)
+}
+
+#[test]
+fn protective_settings_are_enforced() -> Result<(), Error> {
+    let data = tempfile::tempdir()?;
+    let settings = [
+        "max.connections.per.ip=1",
+        "max.partitions=1",
+        "delete.topic.enable=false",
+    ];
+    let (broker, mut connection) = start(data.path(), &settings)?;
+    create(&mut connection, "a", None)?;
+    assert_eq!(
+        try_create(&mut connection, "b", None)?,
+        ResponseError::PolicyViolation.code()
+    );
+    assert_eq!(
+        delete(&mut connection, "a")?,
+        ResponseError::TopicDeletionDisabled.code()
+    );
+    let mut second = Connection::open(broker.address())?;
+    assert!(second.call(0, &ApiVersionsRequest::default()).is_err());
+    Ok(())
+}
+
+#[test]
+fn a_name_collides_until_its_topic_is_deleted() -> Result<(), Error> {
+    let data = tempfile::tempdir()?;
+    create(&mut start(data.path(), &[])?.1, "a.b", None)?;
+    let (_broker, mut connection) = start(data.path(), &[])?;
+    assert_eq!(
+        try_create(&mut connection, "a_b", None)?,
+        ResponseError::InvalidTopicException.code()
+    );
+    assert_eq!(delete(&mut connection, "a.b")?, 0);
+    create(&mut connection, "a_b", None)
+}
+
+#[test]
+fn configs_of_an_internal_topic_survive_a_restart() -> Result<(), Error> {
+    const OFFSETS: &str = "__consumer_offsets";
+    let data = tempfile::tempdir()?;
+    let (broker, mut connection) = start(data.path(), &["offsets.topic.segment.bytes=5000"])?;
+    for (name, value, code) in [
+        ("segment.ms", "7", 0),
+        (
+            "cleanup.policy",
+            "delete",
+            ResponseError::InvalidConfig.code(),
+        ),
+    ] {
+        let change = AlterableConfig::default()
+            .with_name(name.into())
+            .with_value(Some(value.into()));
+        let resource = AlterConfigsResource::default()
+            .with_resource_type(TOPIC)
+            .with_resource_name(OFFSETS.into())
+            .with_configs(vec![change]);
+        let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
+        assert_eq!(connection.call(1, &request)?.responses[0].error_code, code);
+    }
+    drop(broker);
+    let (_broker, mut connection) = start(data.path(), &[])?;
+    for (name, value) in [
+        ("segment.ms", "7"),
+        ("segment.bytes", "5000"),
+        ("cleanup.policy", "compact"),
+    ] {
+        assert_eq!(described(&mut connection, (TOPIC, OFFSETS), name)?, value);
+    }
+    Ok(())
+}
+
+/// Without `max.compaction.lag.ms` the records would stay in the active segment, which is never compacted.
+#[test]
+fn the_maximum_compaction_lag_forces_compaction() -> Result<(), Error> {
+    let data = tempfile::tempdir()?;
+    let settings = [
+        "log.cleanup.policy=compact",
+        "log.cleaner.backoff.ms=1",
+        "log.message.timestamp.type=LogAppendTime",
+    ];
+    let (broker, mut connection) = start(data.path(), &settings)?;
+    create(&mut connection, "t", Some(("max.compaction.lag.ms", "1")))?;
+    for _ in 0..5 {
+        assert_eq!(write(&mut connection, "t")?.0, 0);
+        sleep(Duration::from_millis(5));
+    }
+    let began = Instant::now();
+    while super::reader::read(broker.address(), ("t", 0), IsolationLevel::ReadUncommitted)?.len()
+        > 2
+    {
+        assert!(began.elapsed() < PATIENCE, "the log is never compacted");
+        sleep(Duration::from_millis(50));
+    }
     Ok(())
 }

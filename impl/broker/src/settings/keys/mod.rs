@@ -1,0 +1,39 @@
+//! Every broker setting that takes effect, one file per area.
+
+mod groups;
+mod log;
+mod network;
+mod topics;
+mod transactions;
+
+use super::key::{Definition, Key};
+
+const AREAS: [&[Definition]; 5] = [
+    network::ALL,
+    log::ALL,
+    topics::ALL,
+    transactions::ALL,
+    groups::ALL,
+];
+const COUNT: usize =
+    AREAS[0].len() + AREAS[1].len() + AREAS[2].len() + AREAS[3].len() + AREAS[4].len();
+
+/// Every setting that takes effect.
+pub const KEYS: &[Key] = &{
+    let mut keys = [AREAS[0][0].key; COUNT];
+    let (mut area, mut filled) = (0, 0);
+    while area < AREAS.len() {
+        let mut index = 0;
+        while index < AREAS[area].len() {
+            keys[filled + index] = AREAS[area][index].key;
+            index += 1;
+        }
+        filled += index;
+        area += 1;
+    }
+    keys
+};
+
+pub(super) fn find(name: &str) -> Option<&'static Definition> {
+    AREAS.into_iter().flatten().find(|it| it.key.name == name)
+}

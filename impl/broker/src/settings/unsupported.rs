@@ -1,0 +1,194 @@
+//! Kafka settings that this broker does not implement.
+//!
+//! Most are ignored with a warning, so that a `server.properties` written for Kafka works. A value is rejected if ignoring it
+//! would drop a guarantee that the operator relies on.
+
+use super::value::Type;
+
+/// Constants that DescribeConfigs reports, because clients and tools look them up.
+pub(super) const REPORTED: &[(&str, Type, &str)] = &[
+    ("authorizer.class.name", Type::String, ""),
+    ("broker.id", Type::Int, "1"),
+    ("default.replication.factor", Type::Int, "1"),
+    ("node.id", Type::Int, "1"),
+    ("offsets.topic.compression.codec", Type::Int, "0"),
+    ("offsets.topic.replication.factor", Type::Short, "1"),
+    ("process.roles", Type::List, "broker,controller"),
+    ("remote.log.storage.system.enable", Type::Boolean, "false"),
+    ("transaction.state.log.min.isr", Type::Int, "1"),
+    ("transaction.state.log.replication.factor", Type::Short, "1"),
+];
+
+/// Settings that are accepted only with a value that matches this broker's behaviour.
+struct Restricted {
+    names: &'static [&'static str],
+    accepts: fn(&str) -> bool,
+    reason: &'static str,
+}
+
+const RESTRICTED: &[Restricted] = &[
+    Restricted {
+        names: &[
+            "default.replication.factor",
+            "offsets.topic.replication.factor",
+            "share.coordinator.state.topic.min.isr",
+            "share.coordinator.state.topic.replication.factor",
+            "transaction.state.log.min.isr",
+            "transaction.state.log.replication.factor",
+        ],
+        accepts: |it| it == "1",
+        reason: "there is one broker, so a partition has one replica",
+    },
+    Restricted {
+        names: &[
+            "alter.config.policy.class.name",
+            "authorizer.class.name",
+            "client.quota.callback.class",
+            "create.topic.policy.class.name",
+        ],
+        accepts: str::is_empty,
+        reason: "authorizers, policies and client quotas are not supported",
+    },
+    Restricted {
+        names: &["process.roles"],
+        accepts: |it| it.split(',').any(|role| role.trim() == "broker"),
+        reason: "the roles must include broker",
+    },
+    Restricted {
+        names: &["config.providers"],
+        accepts: str::is_empty,
+        reason: "config providers are not supported",
+    },
+    Restricted {
+        names: &["remote.log.storage.system.enable"],
+        accepts: |it| it.eq_ignore_ascii_case("false"),
+        reason: "tiered storage is not supported",
+    },
+    Restricted {
+        names: &["log.message.timestamp.difference.max.ms"],
+        accepts: |it| it == "9223372036854775807",
+        reason: "Kafka 4 replaced it with log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms",
+    },
+];
+
+/// Settings of Kafka 3.9 and 4 that are ignored with any value. A name that ends in a dot is a prefix, which covers the
+/// settings that [`KEYS`](super::KEYS) lacks.
+const IGNORED: &[&str] = &[
+    "add.partitions.to.txn.",
+    "allow.everyone.if.no.acl.found",
+    "alter.log.dirs.",
+    "auto.include.jmx.reporter",
+    "auto.leader.rebalance.enable",
+    "background.threads",
+    "broker.heartbeat.interval.ms",
+    "broker.id",
+    "broker.id.generation.enable",
+    "broker.rack",
+    "broker.session.timeout.ms",
+    "compression.",
+    "config.providers.",
+    "connection.failed.authentication.delay.ms",
+    "connections.max.reauth.ms",
+    "control.plane.listener.name",
+    "controlled.shutdown.",
+    "controller.",
+    "cordoned.log.dirs",
+    "delegation.token.",
+    "delete.records.purgatory.purge.interval.requests",
+    "early.start.listeners",
+    "eligible.leader.replicas.enable",
+    "errors.deadletterqueue.",
+    "fetch.purgatory.purge.interval.requests",
+    "follower.fetch.last.tiered.offset.enable",
+    "group.consumer.",
+    "group.coordinator.",
+    "group.share.",
+    "group.streams.",
+    "initial.broker.registration.timeout.ms",
+    "inter.broker.listener.name",
+    "inter.broker.protocol.version",
+    "internal.metadata.",
+    "kafka.metrics.polling.interval.secs",
+    "kafka.metrics.reporters",
+    "leader.imbalance.",
+    "listener.name.",
+    "log.cleaner.",
+    "log.dir.failure.timeout.ms",
+    "log.flush.",
+    "log.index.",
+    "log.initial.task.delay.ms",
+    "log.local.retention.",
+    "log.message.downconversion.enable",
+    "log.message.format.version",
+    "log.preallocate",
+    "log.remote.",
+    "log.roll.jitter.",
+    "log.segment.delete.delay.ms",
+    "max.request.partition.size.limit",
+    "metadata.",
+    "metric.reporters",
+    "metrics.num.samples",
+    "metrics.recording.level",
+    "metrics.sample.window.ms",
+    "min.insync.replicas",
+    "node.id",
+    "num.io.threads",
+    "num.recovery.threads.per.data.dir",
+    "num.replica.alter.log.dirs.threads",
+    "num.replica.fetchers",
+    "offsets.commit.required.acks",
+    "offsets.commit.timeout.ms",
+    "offsets.load.buffer.size",
+    "offsets.topic.compression.codec",
+    "password.encoder.",
+    "principal.builder.class",
+    "producer.purgatory.purge.interval.requests",
+    "queued.max.requests",
+    "quota.window.",
+    "remote.",
+    "replica.",
+    "replication.quota.",
+    "request.timeout.ms",
+    "reserved.broker.max.id",
+    "rlmm.config.",
+    "rsm.config.",
+    "sasl.",
+    "security.inter.broker.protocol",
+    "security.providers",
+    "server.max.startup.time.ms",
+    "share.coordinator.",
+    "share.fetch.purgatory.purge.interval.requests",
+    "socket.connection.setup.timeout.max.ms",
+    "socket.connection.setup.timeout.ms",
+    "ssl.",
+    "super.users",
+    "telemetry.max.bytes",
+    "transaction.state.log.load.buffer.size",
+    "unclean.leader.election.enable",
+    "unclean.leader.election.interval.ms",
+    "unstable.api.versions.enable",
+    "unstable.feature.versions.enable",
+    "zookeeper.",
+];
+
+/// Whether a setting can be ignored, or else the reason to reject it. `None` if Kafka has no such setting either.
+pub(super) fn check(key: &str, value: &str) -> Option<Result<(), &'static str>> {
+    if let Some(restricted) = RESTRICTED.iter().find(|it| it.names.contains(&key)) {
+        return Some(
+            (restricted.accepts)(value)
+                .then_some(())
+                .ok_or(restricted.reason),
+        );
+    }
+    let covers = |name: &&str| *name == key || (name.ends_with('.') && key.starts_with(*name));
+    IGNORED.iter().any(covers).then_some(Ok(()))
+}
+
+/// The complete names, for spelling suggestions.
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    let restricted = RESTRICTED.iter().flat_map(|it| it.names);
+    restricted
+        .chain(IGNORED)
+        .copied()
+        .filter(|it| !it.ends_with('.'))
+}
