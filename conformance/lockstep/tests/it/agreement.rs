@@ -478,3 +478,13 @@ fn every_fault_is_caught_with_a_trace_that_replays() {
         assert_eq!(replayed.map(|it| it.actions.len()), Ok(divergence.steps));
     }
 }
+
+#[test]
+fn an_application_that_never_rewinds_agrees() {
+    let cases = [RuleSet::Tv1, RuleSet::Tv2].map(|rules| Case {
+        scenario: "inputs-read-on",
+        rules,
+    });
+    let runs = run(&cases, Options::default());
+    assert!(runs.ok && runs.runs.len() == 2, "{}", report(&runs));
+}

@@ -74,10 +74,11 @@ impl Running {
             if self.ending && matches!(state, State::Ready | State::Initializing) {
                 self.ended();
                 // An application that never fetches its offset moves on to the next input, even after an abort.
-                if place.workload.inputs > 0 && !place.workload.items.contains(&Item::FetchOffset) {
-                    self.position.0 += 1;
-                }
-                if self.txn >= place.workload.transactions {
+                let workload = place.workload;
+                let reads_on = workload.inputs > 0 && !workload.items.contains(&Item::FetchOffset);
+                self.position.0 += u8::from(reads_on);
+                let is_exhausted = reads_on && self.position.0 >= workload.inputs;
+                if is_exhausted || self.txn >= workload.transactions {
                     if state == State::Initializing {
                         said.messages
                             .retain(|it| !matches!(it, Message::InitProducerId(_)));
