@@ -8,10 +8,11 @@ use crate::output::{bold, say, say_json};
 use crate::select;
 use crate::traces;
 use fencepost_conformance::cases::{self, CaseResult, OwnReport};
-use fencepost_conformance::lockstep::{self, Options, Run};
+use fencepost_conformance::lockstep::{self, Options, Report, Run};
 use fencepost_spec::fault::Fault;
+use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::pairs::{self, Cast, Strike};
-use fencepost_spec::scenario::{CATALOGUE, Profile};
+use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
 use serde::Serialize;
 use std::fmt::Write;
 use std::path::Path;
@@ -65,7 +66,7 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return Err(Failure::Usage(message.to_owned()));
     }
     let told = Mutex::new(Ok(()));
-    let report = lockstep::run_all(&selected(args)?, Options::default(), &|run| {
+    let print = |run: &Run| {
         let said = if json { Ok(()) } else { say(&text(run)) };
         let saved = save(args.traces.as_deref(), run);
         if let Ok(mut told) = told.lock()
@@ -73,7 +74,15 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         {
             *told = said.and(saved);
         }
-    });
+    };
+    let mut runs = lockstep::run_all(&selected(args)?, Options::default(), &print).runs;
+    let of_offsets = selected_offsets(args)?.into_iter();
+    runs.extend(
+        of_offsets
+            .map(|(entry, rules)| lockstep::run_offsets_case(entry, rules))
+            .inspect(print),
+    );
+    let report = Report::of(runs);
     told.into_inner().unwrap_or(Ok(()))?;
     let beside = asks_for_more(args);
     let walks = beside.then(walks);
@@ -148,7 +157,9 @@ fn save(directory: Option<&Path>, run: &Run) -> Result<(), Failure> {
 
 fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
     if !args.names.is_empty() {
-        return select::runs(&args.names, args.rules).map_err(of_a_broker);
+        let mut names = args.names.clone();
+        names.retain(|name| offsets::find(name).is_none());
+        return select::runs(&names, args.rules).map_err(of_a_broker);
     }
     let sets = args.rules.sets();
     let named = |cases: &[lockstep::Case]| {
@@ -173,6 +184,31 @@ fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
             .flat_map(|entry| select::runs_of(entry, args.rules))
             .collect()),
     }
+}
+
+/// The selected scenarios of the offsets model.
+fn selected_offsets(args: &Conform) -> Result<Vec<(&'static offsets::Entry, RuleSet)>, Failure> {
+    let sets = args.rules.sets();
+    let runs_of = |entry: &'static offsets::Entry| {
+        let runs = entry.runs.iter().map(move |(rules, _)| (entry, *rules));
+        runs.filter(|(_, rules)| sets.contains(rules))
+    };
+    if args.names.is_empty() {
+        return Ok(match args.profile {
+            ConformProfile::Default | ConformProfile::Nightly => {
+                offsets::CATALOGUE.iter().flat_map(runs_of).collect()
+            }
+            ConformProfile::Mutation | ConformProfile::Pairs => Vec::new(),
+        });
+    }
+    let named = args.names.iter().filter_map(|name| offsets::find(name));
+    if let Some(entry) = named.clone().find(|it| runs_of(it).next().is_none()) {
+        return Err(Failure::Usage(format!(
+            "scenario `{}` has no run under these rules",
+            entry.name
+        )));
+    }
+    Ok(named.flat_map(runs_of).collect())
 }
 
 /// A name that is no scenario may be that of cases, which are asked of a broker.
