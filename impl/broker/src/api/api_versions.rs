@@ -15,7 +15,10 @@ use crate::state::config::NodeConfig;
 use crate::state::controller::Controller;
 use crate::state::topics::Topics;
 
-pub(super) const FEATURE: &str = "transaction.version";
+pub(super) const TRANSACTION_VERSION: &str = "transaction.version";
+pub(super) const GROUP_VERSION: &str = "group.version";
+/// The consumer protocol of KIP-848 is always enabled.
+pub(super) const GROUP_LEVEL: i16 = 1;
 /// The first version with client software names (KIP-511) and features.
 const FEATURES_VERSION: i16 = 3;
 
@@ -35,22 +38,34 @@ pub(super) fn handle(
     {
         return cx.respond(&response.with_error_code(ResponseError::InvalidRequest.code()));
     }
-    let level = config.transaction_version.level();
-    let finalized = FinalizedFeatureKey::default()
-        .with_name(FEATURE.into())
-        .with_min_version_level(level)
-        .with_max_version_level(level);
+    let levels = [
+        (TRANSACTION_VERSION, config.transaction_version.level()),
+        (GROUP_VERSION, GROUP_LEVEL),
+    ];
+    let finalized = levels.map(|(name, level)| {
+        FinalizedFeatureKey::default()
+            .with_name(name.into())
+            .with_min_version_level(level)
+            .with_max_version_level(level)
+    });
     let mut response = response
         .with_api_keys(advertised())
         .with_finalized_features_epoch(controller.features_epoch(topics.leader_epoch))
-        .with_finalized_features(vec![finalized]);
+        .with_finalized_features(finalized.into());
     // KAFKA-17011: clients of version 3 cannot read a feature whose lowest level is 0.
     if cx.version() > FEATURES_VERSION {
-        response.supported_features.push(
-            SupportedFeatureKey::default()
-                .with_name(FEATURE.into())
-                .with_max_version(TransactionVersion::V2.level()),
-        );
+        let ranges = [
+            (TRANSACTION_VERSION, 0, TransactionVersion::V2.level()),
+            (GROUP_VERSION, GROUP_LEVEL, GROUP_LEVEL),
+        ];
+        response
+            .supported_features
+            .extend(ranges.map(|(name, min, max)| {
+                SupportedFeatureKey::default()
+                    .with_name(name.into())
+                    .with_min_version(min)
+                    .with_max_version(max)
+            }));
     }
     cx.respond(&response)
 }

@@ -5,6 +5,7 @@ use fencepost::group::consumer::{
     ConsumerGroupDescription, ConsumerMemberDescription, NamedPartitions,
 };
 use fencepost::types::GroupId;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::consumer_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
 };
@@ -22,6 +23,9 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let request: ConsumerGroupDescribeRequest = cx.decode()?;
     limit_repeats(&request.group_ids)?;
     let described = request.group_ids.into_iter().map(|name| {
+        if name.is_empty() {
+            return DescribedGroup::default().with_error_code(ResponseError::InvalidGroupId.code());
+        }
         let id = GroupId::new(&name);
         let group = match groups.coordinator_of(&id).describe_consumer_group(&id) {
             Ok(group) if request.include_authorized_operations => {

@@ -9,7 +9,7 @@ use fencepost::types::{
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::StrBytes;
 
-use crate::protocol::rejection::ApiError;
+use crate::protocol::rejection::{ApiError, RequestError};
 use crate::state::pending::Outcome;
 
 /// The partitions of a request by topic, in request order.
@@ -26,10 +26,13 @@ pub(super) fn claim(producer_id: i64, producer_epoch: i16) -> Claim {
     }
 }
 
-pub(super) fn isolation_level(level: i8) -> IsolationLevel {
+pub(super) fn isolation_level(level: i8) -> Result<IsolationLevel, RequestError> {
     match level {
-        1 => IsolationLevel::ReadCommitted,
-        _ => IsolationLevel::ReadUncommitted,
+        0 => Ok(IsolationLevel::ReadUncommitted),
+        1 => Ok(IsolationLevel::ReadCommitted),
+        _ => Err(RequestError::Malformed(format!(
+            "unknown isolation level {level}"
+        ))),
     }
 }
 

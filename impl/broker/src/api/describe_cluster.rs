@@ -10,8 +10,9 @@ use super::convert::text;
 use crate::state::config::NodeConfig;
 use crate::state::controller::{BROKER_ID, Controller};
 
-/// The endpoint type of brokers, as opposed to controllers (KIP-919).
+/// Endpoint types (KIP-919).
 const BROKERS: i8 = 1;
+const CONTROLLERS: i8 = 2;
 
 pub(super) fn handle(
     cx: RequestContext<'_>,
@@ -21,7 +22,11 @@ pub(super) fn handle(
     let request: DescribeClusterRequest = cx.decode()?;
     let mut response = DescribeClusterResponse::default();
     if request.endpoint_type != BROKERS {
-        return cx.respond(&response.with_error_code(ResponseError::MismatchedEndpointType.code()));
+        let error = match request.endpoint_type {
+            CONTROLLERS => ResponseError::MismatchedEndpointType,
+            _ => ResponseError::UnsupportedEndpointType,
+        };
+        return cx.respond(&response.with_error_code(error.code()));
     }
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = CLUSTER_OPERATIONS;

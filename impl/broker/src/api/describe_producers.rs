@@ -12,6 +12,7 @@ use kafka_protocol::messages::{DescribeProducersRequest, DescribeProducersRespon
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::{by_topic, topic_partitions};
 use crate::state::replicas::Replicas;
+use crate::state::topics::is_valid_name;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let request: DescribeProducersRequest = cx.decode()?;
@@ -22,7 +23,12 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
         .collect();
     limit_repeats(topic_partitions(&topics))?;
     let found = topic_partitions(&topics)
-        .map(|at| replicas.get(&at))
+        .map(|at| match is_valid_name(at.topic.as_str()) {
+            true => replicas
+                .get(&at)
+                .ok_or(ResponseError::UnknownTopicOrPartition),
+            false => Err(ResponseError::InvalidTopicException),
+        })
         .collect_vec();
     let topics = by_topic(topics, found, describe, |name, partitions| {
         TopicResponse::default()
@@ -32,10 +38,11 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     cx.respond(&DescribeProducersResponse::default().with_topics(topics))
 }
 
-fn describe(index: i32, replica: Option<&Partition>) -> PartitionResponse {
+fn describe(index: i32, replica: Result<&Partition, ResponseError>) -> PartitionResponse {
     let response = PartitionResponse::default().with_partition_index(index);
-    let Some(replica) = replica else {
-        return response.with_error_code(ResponseError::UnknownTopicOrPartition.code());
+    let replica = match replica {
+        Ok(replica) => replica,
+        Err(error) => return response.with_error_code(error.code()),
     };
     let producers = replica.producers().iter().map(|(id, state)| {
         ProducerState::default()

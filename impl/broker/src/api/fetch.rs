@@ -26,6 +26,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
         let name = types::TopicName::new(&topic.topic);
         let resolved = topics
             .resolve(&topic.topic, topic.topic_id)
+            .filter(|_| cx.version() < TOPIC_ID_VERSION || !topic.topic_id.is_nil())
             .map(types::TopicName::new);
         for it in &topic.partitions {
             let partition = it.partition;
@@ -41,6 +42,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
                 offset: it.fetch_offset,
                 max_bytes: bytes(it.partition_max_bytes),
                 leader_epoch: it.current_leader_epoch,
+                last_fetched_epoch: it.last_fetched_epoch,
             };
             partitions.insert(key, wanted);
         }
@@ -61,7 +63,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
         partitions,
         forgotten: forgotten.collect(),
         limits: FetchLimits {
-            isolation: isolation_level(request.isolation_level),
+            isolation: isolation_level(request.isolation_level)?,
             min_bytes: bytes(request.min_bytes),
             max_bytes: bytes(request.max_bytes),
         },

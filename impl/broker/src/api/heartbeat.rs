@@ -1,22 +1,23 @@
 //! Heartbeat, of the classic group protocol.
 
 use fencepost::group::{Event, Heartbeat};
-use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{HeartbeatRequest, HeartbeatResponse};
 
+use super::classic_member;
 use super::context::{Handled, RequestContext};
 use super::convert::member_identity;
+use crate::state::replicas::Groups;
 
-pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
+pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let request: HeartbeatRequest = cx.decode()?;
     let member = member_identity(
         request.generation_id,
         &request.member_id,
         request.group_instance_id.as_deref(),
     );
-    match member.generation {
-        None => cx.reject(ResponseError::IllegalGeneration),
-        Some(generation) => cx.submit_to_group(&request.group_id, |request, group| {
+    match classic_member::generation(groups, &request.group_id, &member) {
+        Err(error) => cx.reject(error),
+        Ok(generation) => cx.submit_to_group(&request.group_id, |request, group| {
             Event::Heartbeat(Heartbeat {
                 request,
                 group,

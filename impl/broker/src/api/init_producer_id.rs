@@ -3,6 +3,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use fencepost::coordinator::{Answer, InitProducerId, InitializedProducer, Request};
 use fencepost::types::{ProducerEpoch, ProducerId, TransactionalId};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use kafka_protocol::protocol::StrBytes;
 
@@ -20,17 +21,22 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         TWO_PHASE_VERSION => decode_two_phase(Reader::new(cx.body.clone()))?,
         _ => cx.decode()?,
     };
-    cx.submit_to_coordinator(Request::InitProducerId(InitProducerId {
-        version,
-        transactional_id: request.transactional_id.map(|id| TransactionalId::new(&id)),
-        transaction_timeout_ms: request.transaction_timeout_ms,
-        expected_producer_id: ProducerId::from_wire(request.producer_id.0),
-        expected_producer_epoch: ProducerEpoch::from_wire(request.producer_epoch),
-        enable_2pc: request.enable_2_pc,
-        keep_prepared_txn: request.keep_prepared_txn,
-        authorization: cx.rights().all,
-        two_phase_commit_authorization: cx.rights().two_phase,
-    }));
+    // Only -1 means none. Reading another negative value as none would fence the current producer.
+    if request.producer_id.0 < -1 || request.producer_epoch < -1 {
+        cx.reject(ResponseError::InvalidRequest);
+    } else {
+        cx.submit_to_coordinator(Request::InitProducerId(InitProducerId {
+            version,
+            transactional_id: request.transactional_id.map(|id| TransactionalId::new(&id)),
+            transaction_timeout_ms: request.transaction_timeout_ms,
+            expected_producer_id: ProducerId::from_wire(request.producer_id.0),
+            expected_producer_epoch: ProducerEpoch::from_wire(request.producer_epoch),
+            enable_2pc: request.enable_2_pc,
+            keep_prepared_txn: request.keep_prepared_txn,
+            authorization: cx.rights().all,
+            two_phase_commit_authorization: cx.rights().two_phase,
+        }));
+    }
     cx.respond_encoded(move |outcomes| {
         let code = outcomes[0].code();
         let initialized = match outcomes[0] {

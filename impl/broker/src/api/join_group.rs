@@ -15,6 +15,8 @@ use crate::state::pending::Outcome;
 use crate::state::queue::Work;
 use crate::state::replicas::Groups;
 
+/// The first version in which a rejection has a null protocol name (KIP-559).
+const NULLABLE_PROTOCOL_VERSION: i16 = 7;
 /// The first version that tells a returning static leader to skip the assignment (KIP-814).
 const SKIP_ASSIGNMENT_VERSION: i16 = 9;
 
@@ -65,11 +67,11 @@ pub(super) fn handle(
             Event::JoinGroup(JoinGroup { request, ..join })
         });
     }
-    cx.respond_to_one(|outcome| {
+    cx.respond_to_one(move |outcome| {
         let rejected = JoinGroupResponse::default()
             .with_error_code(outcome.code())
             .with_generation_id(-1)
-            .with_protocol_name(Some(text("")));
+            .with_protocol_name((version < NULLABLE_PROTOCOL_VERSION).then(|| text("")));
         let Outcome::Group(Response::Classic(Answer::JoinGroup(result))) = outcome else {
             return rejected;
         };

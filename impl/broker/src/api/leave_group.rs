@@ -2,6 +2,7 @@
 
 use fencepost::group::{Event, LeaveGroup};
 use fencepost::types::{GroupInstanceId, MemberId};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::leave_group_response::MemberResponse;
 use kafka_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
@@ -12,6 +13,11 @@ const BATCHED_VERSION: i16 = 3;
 
 pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     let (request, version): (LeaveGroupRequest, _) = (cx.decode()?, cx.version());
+    if request.group_id.is_empty() {
+        return cx.respond(
+            &LeaveGroupResponse::default().with_error_code(ResponseError::InvalidGroupId.code()),
+        );
+    }
     let mut leave = |member_id: &str, instance_id: Option<&str>| {
         cx.submit_to_group(&request.group_id, |request, group| {
             Event::LeaveGroup(LeaveGroup {

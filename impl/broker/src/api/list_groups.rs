@@ -12,8 +12,16 @@ use crate::state::replicas::Groups;
 
 pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let request: ListGroupsRequest = cx.decode()?;
-    let [states, types] = [&request.states_filter, &request.types_filter].map(|filter| {
-        let filter: HashSet<String> = filter.iter().map(|it| it.to_ascii_lowercase()).collect();
+    // Kafka trims states, but not types.
+    let states = request
+        .states_filter
+        .iter()
+        .map(|it| it.trim().to_ascii_lowercase());
+    let types = request
+        .types_filter
+        .iter()
+        .map(|it| it.to_ascii_lowercase());
+    let [states, types] = [states.collect(), types.collect()].map(|filter: HashSet<String>| {
         move |value: &str| filter.is_empty() || filter.contains(&value.to_ascii_lowercase())
     });
     let mut response = ListGroupsResponse::default();

@@ -1,11 +1,15 @@
 //! ListOffsets. The lookup is in `state::offset_search`.
 
+use std::collections::HashSet;
+
+use itertools::Itertools;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
 use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
-use super::context::{Handled, RequestContext, limit_repeats};
+use super::context::{Handled, RequestContext};
 use super::convert::{by_topic, isolation_level, topic_partitions};
 use crate::state::jobs::{Job, Task};
 use crate::state::offset_search::{FoundOffset, Lookup, OffsetQuery};
@@ -34,19 +38,25 @@ pub(super) fn handle(
             )
         })
         .collect();
-    limit_repeats(topic_partitions(&topics))?;
+    let isolation = isolation_level(request.isolation_level)?;
+    let repeated: HashSet<_> = topic_partitions(&topics).duplicates().collect();
     let requested = request.topics.iter().flat_map(|it| &it.partitions);
     for (at, it) in topic_partitions(&topics).zip(requested) {
         let query = OffsetQuery {
             at,
-            isolation: isolation_level(request.isolation_level),
+            isolation,
             timestamp: it.timestamp,
         };
-        match replicas
-            .topics
-            .check_leader_epoch(it.current_leader_epoch)
-            .and_then(|()| query.look_up(replicas, store))
-        {
+        let valid = if repeated.contains(&query.at) {
+            Err(ResponseError::InvalidRequest)
+        } else if !query.is_supported_in(version) {
+            Err(ResponseError::UnsupportedVersion)
+        } else if replicas.get(&query.at).is_none() {
+            Err(ResponseError::UnknownTopicOrPartition)
+        } else {
+            replicas.topics.check_leader_epoch(it.current_leader_epoch)
+        };
+        match valid.and_then(|()| query.look_up(replicas, store)) {
             Ok(Lookup::Found(found)) => cx.complete(Outcome::Offset(found)),
             Ok(Lookup::Search(search)) => jobs.push(Job(Task::Search(cx.defer(), search))),
             Err(error) => cx.reject(error),

@@ -1,14 +1,17 @@
-//! ListTransactions (KIP-664, KIP-994).
+//! ListTransactions (KIP-664, KIP-994, KIP-1152).
 
 use fencepost::coordinator::{Answer, ListTransactions, Request, TransactionState as State};
 use fencepost::types::ProducerId;
 use itertools::Itertools;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::list_transactions_response::TransactionState;
 use kafka_protocol::messages::{ListTransactionsRequest, ListTransactionsResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::pattern::error::PatternError;
+use crate::pattern::matcher::{Budget, Pattern};
 use crate::state::pending::Outcome;
 
 const STATES: [State; 8] = [
@@ -44,7 +47,8 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         }),
         longer_than_ms: (request.duration_filter >= 0).then_some(request.duration_filter),
     }));
-    cx.respond_to_one(|outcome| {
+    let pattern = request.transactional_id_pattern.clone().unwrap_or_default();
+    cx.respond_to_one(move |outcome| {
         let response = ListTransactionsResponse::default()
             .with_error_code(outcome.code())
             .with_unknown_state_filters(unknown);
@@ -57,6 +61,28 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
                 .with_producer_id(it.producer_id.get().into())
                 .with_transaction_state(text(it.state.name()))
         });
-        response.with_transaction_states(states.collect())
+        match matching(&pattern, states) {
+            Ok(states) => response.with_transaction_states(states),
+            Err(_) => ListTransactionsResponse::default()
+                .with_error_code(ResponseError::InvalidRegularExpression.code()),
+        }
     })
+}
+
+/// The transactions whose whole ID matches. An empty pattern matches all.
+fn matching(
+    pattern: &str,
+    all: impl Iterator<Item = TransactionState>,
+) -> Result<Vec<TransactionState>, PatternError> {
+    if pattern.is_empty() {
+        return Ok(all.collect());
+    }
+    let (mut pattern, mut budget) = (Pattern::new(pattern)?, Budget::default());
+    let mut matches = Vec::new();
+    for state in all {
+        if pattern.matches(state.transactional_id.as_str(), &mut budget)? {
+            matches.push(state);
+        }
+    }
+    Ok(matches)
 }

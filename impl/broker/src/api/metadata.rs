@@ -14,8 +14,10 @@ use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::state::controller::{BROKER_ID, Controller};
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::topics::{Topics, is_internal};
+use crate::state::topics::{Topics, is_internal, is_valid_name};
 
+/// The first version that looks topics up by ID. Versions 10 and 11 have the field, but their responses require a name.
+const TOPIC_ID_VERSION: i16 = 12;
 /// The most topics that one request creates. Clients retry for the rest.
 const MAX_AUTO_CREATED: usize = 10_000;
 
@@ -25,6 +27,16 @@ pub(super) fn handle(
     controller: &Controller,
 ) -> Handled {
     let (request, version): (MetadataRequest, _) = (cx.decode()?, cx.version());
+    let requested = || request.topics.iter().flatten();
+    if version < TOPIC_ID_VERSION
+        && requested().any(|it| it.name.is_none() || !it.topic_id.is_nil())
+    {
+        let topics = requested().map(|it| {
+            rejected(it, ResponseError::InvalidRequest)
+                .with_name(Some(it.name.clone().unwrap_or_default()))
+        });
+        return cx.respond(&MetadataResponse::default().with_topics(topics.collect()));
+    }
     let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
     let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
     // Version 0 cannot encode null, so there an empty list means all topics.
@@ -53,7 +65,10 @@ pub(super) fn handle(
             .collect(),
     };
     if request.include_topic_authorized_operations {
-        for topic in topics.iter_mut().filter(|it| it.error_code == 0) {
+        for topic in topics
+            .iter_mut()
+            .filter(|it| it.error_code != ResponseError::UnknownTopicId.code())
+        {
             topic.topic_authorized_operations = TOPIC_OPERATIONS;
         }
     }
@@ -89,7 +104,9 @@ fn find_or_create(
             .ok_or(ResponseError::UnknownTopicId);
     };
     if admin.topics.topic(name).is_none() {
-        admin.check_name(name).map_err(|it| it.error)?;
+        if !is_valid_name(name) {
+            return Err(ResponseError::InvalidTopicException);
+        }
         if *creations_left > 0 {
             *creations_left -= 1;
             admin

@@ -6,14 +6,18 @@
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
 mod alter_configs;
+mod alter_partition_reassignments;
 mod api_versions;
 mod authorized_operations;
+mod classic_member;
 mod consumer_group_describe;
 mod consumer_group_heartbeat;
 mod context;
 mod convert;
+mod create_acls;
 mod create_partitions;
 mod create_topics;
+mod delete_acls;
 mod delete_groups;
 mod delete_records;
 mod delete_topics;
@@ -155,11 +159,11 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             TopicAdmin::new(config, replicas, store, ids),
             controller,
         ),
-        ApiKey::OffsetCommit => offset_commit::handle(cx, &replicas.groups),
+        ApiKey::OffsetCommit => offset_commit::handle(cx, replicas),
         ApiKey::OffsetFetch => offset_fetch::handle(cx, &replicas.groups),
         ApiKey::FindCoordinator => find_coordinator::handle(cx, config),
         ApiKey::JoinGroup => join_group::handle(cx, config, &replicas.groups, ids),
-        ApiKey::Heartbeat => heartbeat::handle(cx),
+        ApiKey::Heartbeat => heartbeat::handle(cx, &replicas.groups),
         ApiKey::LeaveGroup => leave_group::handle(cx),
         ApiKey::SyncGroup => sync_group::handle(cx, &replicas.groups),
         ApiKey::DescribeGroups => describe_groups::handle(cx, &replicas.groups),
@@ -182,6 +186,8 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::EndTxn => end_txn::handle(cx),
         ApiKey::WriteTxnMarkers => write_txn_markers::handle(cx, replicas),
         ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx),
+        ApiKey::CreateAcls => create_acls::handle(cx),
+        ApiKey::DeleteAcls => delete_acls::handle(cx),
         ApiKey::DescribeAcls => describe_acls::handle(cx),
         ApiKey::DescribeConfigs => describe_configs::handle(cx, config, &replicas.topics),
         ApiKey::AlterConfigs => {
@@ -196,6 +202,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::IncrementalAlterConfigs => {
             incremental_alter_configs::handle(cx, TopicAdmin::new(config, replicas, store, ids))
         }
+        ApiKey::AlterPartitionReassignments => alter_partition_reassignments::handle(cx, replicas),
         ApiKey::ListPartitionReassignments => list_partition_reassignments::handle(cx),
         ApiKey::OffsetDelete => offset_delete::handle(cx, replicas),
         ApiKey::UpdateFeatures => update_features::handle(cx, config, controller, store),

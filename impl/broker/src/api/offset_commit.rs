@@ -9,13 +9,13 @@ use kafka_protocol::messages::offset_commit_response::{
 use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 
 use super::context::{Handled, RequestContext};
-use super::convert::{codes_by_topic, member_identity, offset_to_commit};
-use crate::state::replicas::Groups;
+use super::convert::{by_topic, member_identity, offset_to_commit};
+use crate::state::replicas::Replicas;
 
 /// The first version with member epochs (KIP-848) and GROUP_ID_NOT_FOUND.
 const MEMBER_EPOCH_VERSION: i16 = 9;
 
-pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
+pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let (request, version): (OffsetCommitRequest, _) = (cx.decode()?, cx.version());
     let (mut topics, mut offsets) = (Vec::new(), Vec::new());
     for topic in request.topics {
@@ -36,20 +36,22 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
                 .collect(),
         ));
     }
+    let exists: Vec<_> = offsets
+        .iter()
+        .map(|it| replicas.get(&it.partition).is_some())
+        .collect();
     let member = member_identity(
         request.generation_id_or_member_epoch,
         &request.member_id,
         request.group_instance_id.as_deref(),
     );
     let group = GroupId::new(&request.group_id);
-    let coordinator = groups.coordinator_of(&group);
+    let coordinator = replicas.groups.coordinator_of(&group);
     let consumer = coordinator
         .consumer_group(&group)
         .and_then(|it| it.member(&member.member_id));
     let has_epoch = consumer.is_some_and(|it| !it.speaks_classic());
-    let is_unknown = coordinator.status() == Status::Serving
-        && !group.as_str().is_empty()
-        && !coordinator.has_group(&group);
+    let is_unknown = coordinator.status() == Status::Serving && !coordinator.has_group(&group);
     if version < MEMBER_EPOCH_VERSION && has_epoch {
         cx.reject(ResponseError::UnsupportedVersion);
     } else if version >= MEMBER_EPOCH_VERSION && member.generation.is_some() && is_unknown {
@@ -66,8 +68,10 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
             retention_ms,
         });
     }
-    let partition = move |index, mut code| {
-        if has_epoch && code == ResponseError::IllegalGeneration.code() {
+    let partition = move |index, (mut code, exists): (i16, bool)| {
+        if !exists {
+            code = ResponseError::UnknownTopicOrPartition.code();
+        } else if has_epoch && code == ResponseError::IllegalGeneration.code() {
             code = ResponseError::StaleMemberEpoch.code();
         }
         OffsetCommitResponsePartition::default()
@@ -80,7 +84,10 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
             .with_partitions(partitions)
     };
     cx.respond_to_one(move |outcome| {
-        OffsetCommitResponse::default()
-            .with_topics(codes_by_topic(topics, &outcome, partition, topic))
+        let codes = outcome
+            .partition_codes(exists.len())
+            .into_iter()
+            .zip(exists);
+        OffsetCommitResponse::default().with_topics(by_topic(topics, codes, partition, topic))
     })
 }

@@ -15,6 +15,11 @@ use crate::state::replicas::Replicas;
 
 pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let request: OffsetDeleteRequest = cx.decode()?;
+    if request.group_id.is_empty() {
+        return cx.respond(
+            &OffsetDeleteResponse::default().with_error_code(ResponseError::InvalidGroupId.code()),
+        );
+    }
     let topics = request
         .topics
         .into_iter()

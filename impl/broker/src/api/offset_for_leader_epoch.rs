@@ -9,6 +9,7 @@ use kafka_protocol::messages::offset_for_leader_epoch_response::{
 use kafka_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::context::{Handled, RequestContext};
+use crate::state::fetches::leader_epochs::epoch_end_offset;
 use crate::state::replicas::Replicas;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
@@ -44,16 +45,10 @@ fn end_offset(
     requested: &OffsetForLeaderPartition,
 ) -> Result<Option<Offset>, ResponseError> {
     replicas
-        .topics
-        .check_leader_epoch(requested.current_leader_epoch)?;
-    let replica = replicas
         .get(at)
         .ok_or(ResponseError::UnknownTopicOrPartition)?;
-    let current = replicas.topics.leader_epoch.get();
-    Ok(match requested.leader_epoch {
-        epoch if epoch == current => Some(replica.log().end_offset()),
-        // Only this broker has led, and it truncates nothing that a consumer has seen, so one bound serves all earlier epochs.
-        epoch if (0..current).contains(&epoch) => replicas.topics.epoch_start(at),
-        _ => None,
-    })
+    replicas
+        .topics
+        .check_leader_epoch(requested.current_leader_epoch)?;
+    Ok(epoch_end_offset(replicas, at, requested.leader_epoch))
 }

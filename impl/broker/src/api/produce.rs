@@ -18,6 +18,9 @@ use crate::state::queue::Work;
 use crate::state::store::Store;
 use crate::state::topics::{Topics, is_internal};
 
+/// The first version that identifies topics by ID (KIP-516).
+const TOPIC_ID_VERSION: i16 = 13;
+
 /// A batch that may go to its partition.
 struct Admitted {
     at: TopicPartition,
@@ -34,7 +37,9 @@ pub(super) fn handle(mut cx: RequestContext<'_>, topics: &Topics, store: &mut St
     store.check_health();
     let (mut batches, mut layout) = (Vec::new(), Vec::new());
     for topic in request.topic_data {
-        let name = topics.resolve(&topic.name, topic.topic_id);
+        let name = topics
+            .resolve(&topic.name, topic.topic_id)
+            .filter(|_| cx.version() < TOPIC_ID_VERSION || !topic.topic_id.is_nil());
         let indexes = topic.partition_data.iter().map(|it| it.index).collect_vec();
         for (index, checked) in indexes.iter().zip(&mut checked) {
             let at = name.map(|name| TopicPartition::new(name, *index));

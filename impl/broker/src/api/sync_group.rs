@@ -7,6 +7,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use super::classic_member;
 use super::context::{Handled, RequestContext};
 use super::convert::{member_identity, text};
 use crate::state::pending::Outcome;
@@ -26,16 +27,16 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let differs = |sent: &Option<StrBytes>, actual: &Option<StrBytes>| {
         sent.is_some() && actual.is_some() && sent != actual
     };
-    match member.generation {
-        None => cx.reject(ResponseError::IllegalGeneration),
+    match classic_member::generation(groups, &request.group_id, &member) {
+        Err(error) => cx.reject(error),
         // KIP-559.
-        Some(_)
+        Ok(_)
             if differs(&request.protocol_type, &protocol_type)
                 || differs(&request.protocol_name, &protocol_name) =>
         {
             cx.reject(ResponseError::InconsistentGroupProtocol)
         }
-        Some(generation) => {
+        Ok(generation) => {
             let assignments = request.assignments.iter().map(|it| {
                 (
                     MemberId::new(&it.member_id),

@@ -17,9 +17,6 @@ use crate::state::pending::Outcome;
 use crate::state::queue::Work;
 use crate::state::replicas::Replicas;
 
-/// The coordinator epoch of an admin client that knows none.
-const NO_COORDINATOR_EPOCH: i32 = -1;
-
 pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let mut markers = Vec::new();
     for mut marker in read_markers(cx.version(), cx.body.clone())? {
@@ -74,19 +71,9 @@ fn validate(
     replicas: &Replicas,
 ) -> Result<WriteTxnMarker, ResponseError> {
     let marker = from_wire(wire).ok_or(ResponseError::InvalidRequest)?;
-    let replica = replicas
+    replicas
         .get(at)
         .ok_or(ResponseError::UnknownTopicOrPartition)?;
-    // Epoch -1 is older than any coordinator that has written a marker for this producer. If none has, it counts as epoch 0.
-    if wire.coordinator_epoch == NO_COORDINATOR_EPOCH
-        && let Some(producer) = replica.producers().get(marker.producer_id)
-        && producer.coordinator_epoch.is_some()
-    {
-        return Err(match marker.producer_epoch < producer.epoch {
-            true => ResponseError::InvalidProducerEpoch,
-            false => ResponseError::TransactionCoordinatorFenced,
-        });
-    }
     Ok(marker)
 }
 
@@ -96,10 +83,7 @@ fn from_wire(marker: &AskedMarker) -> Option<WriteTxnMarker> {
         producer_id: ProducerId::from_wire(marker.producer_id)?,
         producer_epoch: ProducerEpoch::from_wire(marker.producer_epoch)?,
         result: transaction_result(marker.committed),
-        coordinator_epoch: match marker.coordinator_epoch {
-            NO_COORDINATOR_EPOCH => CoordinatorEpoch::new(0),
-            epoch => CoordinatorEpoch::from_wire(epoch)?,
-        },
+        coordinator_epoch: CoordinatorEpoch::of_marker(marker.coordinator_epoch)?,
         transaction_version: TransactionVersion::from_level(i16::from(marker.transaction_version))?,
     })
 }

@@ -55,6 +55,8 @@ pub(crate) static APIS: &[Api] = &[
     api(WriteTxnMarkers, 1..=2, &WRITE_TXN_MARKERS),
     api(TxnOffsetCommit, 0..=5, &TXN_OFFSET_COMMIT),
     api(DescribeAcls, 1..=3, &DESCRIBE_ACLS),
+    api(CreateAcls, 1..=3, &ACLS),
+    api(DeleteAcls, 1..=3, &ACLS),
     api(DescribeConfigs, 1..=4, &DESCRIBE_CONFIGS),
     api(AlterConfigs, 0..=2, &ALTER_CONFIGS),
     api(DescribeLogDirs, 1..=4, &DESCRIBE_LOG_DIRS),
@@ -62,6 +64,11 @@ pub(crate) static APIS: &[Api] = &[
     api(DeleteGroups, 0..=2, &DELETE_GROUPS),
     api(ElectLeaders, 0..=2, &ELECT_LEADERS),
     api(IncrementalAlterConfigs, 0..=1, &INCREMENTAL_ALTER_CONFIGS),
+    api(
+        AlterPartitionReassignments,
+        0..=1,
+        &ALTER_PARTITION_REASSIGNMENTS,
+    ),
     api(
         ListPartitionReassignments,
         0..=0,

@@ -358,7 +358,13 @@ pub static OFFSET_DELETE: Shape = shape(i16::MAX, &[TEXT, PARTITIONS]);
 /// No version is flexible.
 pub static SASL_HANDSHAKE: Shape = shape(i16::MAX, &[TEXT]);
 
-pub static DESCRIBE_ACLS: Shape = shape(2, &[INT8, TEXT, INT8, TEXT, TEXT, INT8, INT8]);
+/// An ACL binding, or a filter for bindings.
+const ACL: &[Field] = &[INT8, TEXT, INT8, TEXT, TEXT, INT8, INT8];
+
+pub static DESCRIBE_ACLS: Shape = shape(2, ACL);
+
+/// CreateAcls and DeleteAcls.
+pub static ACLS: Shape = shape(2, &[Field::always(Array(ACL))]);
 
 pub static ALTER_CONFIGS: Shape = shape(
     2,
@@ -369,6 +375,18 @@ pub static ALTER_CONFIGS: Shape = shape(
 );
 
 pub static ELECT_LEADERS: Shape = shape(2, &[Field::since(1, Fixed(1)), PARTITIONS, INT32]);
+
+pub static ALTER_PARTITION_REASSIGNMENTS: Shape = shape(
+    0,
+    &[
+        INT32,
+        Field::since(1, Fixed(1)),
+        Field::always(Array(&[
+            TEXT,
+            Field::always(Array(&[INT32, Field::always(Values(4))])),
+        ])),
+    ],
+);
 
 pub static LIST_PARTITION_REASSIGNMENTS: Shape = shape(0, &[INT32, PARTITIONS]);
 

@@ -3,12 +3,12 @@
 use fencepost::batch::RecordBatch;
 use fencepost::partition::Log;
 use fencepost::types::{IsolationLevel, LeaderEpoch, Offset, Timestamp, TopicPartition};
+use fencepost_storage::compression::KafkaCodecs;
 use fencepost_storage::{PartitionId, Reader};
 use kafka_protocol::ResponseError;
 
 use super::replicas::Replicas;
 use super::store::Store;
-use crate::protocol::compression;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -52,6 +52,17 @@ pub(crate) enum Lookup {
 }
 
 impl OffsetQuery {
+    /// Whether this version of ListOffsets defines the timestamp.
+    pub(crate) fn is_supported_in(&self, version: i16) -> bool {
+        match self.timestamp {
+            EARLIEST.. => true,
+            MAX_TIMESTAMP => version >= 7,
+            EARLIEST_LOCAL => version >= 8,
+            LATEST_TIERED => version >= 9,
+            _ => false,
+        }
+    }
+
     pub(crate) fn look_up(
         self,
         replicas: &Replicas,
@@ -198,12 +209,16 @@ impl Search {
 
 /// The first matching record of a batch. As in Kafka, markers count.
 fn first_in(batch: &RecordBatch, start: Offset, time: i64) -> Option<FoundOffset> {
-    let opened = batch.open(&compression::decompress).ok()?;
-    let mut records = opened.iter().flatten();
-    let found = records.find(|it| it.offset >= start && it.timestamp.as_millis() >= time)?;
+    let mut found = None;
+    let visited = batch.visit_records(&KafkaCodecs::for_log(), usize::MAX, |it| {
+        if found.is_none() && it.offset >= Some(start) && it.timestamp.as_millis() >= time {
+            found = Some(it);
+        }
+    });
+    let found = visited.ok().and(found)?;
     Some(FoundOffset {
         timestamp: found.timestamp.as_millis(),
-        offset: found.offset.get(),
+        offset: found.offset?.get(),
         leader_epoch: LeaderEpoch::to_wire(batch.header().leader_epoch),
     })
 }

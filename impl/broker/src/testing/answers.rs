@@ -252,15 +252,14 @@ fn the_epoch_of_the_features_rises_with_a_change_and_with_a_restart() -> Result<
 #[test]
 fn features_are_changed_all_or_none() -> Result<(), Error> {
     let broker = TestBroker::start()?;
-    let updates = [("transaction.version", 2), ("group.version", 1)].map(|(name, level)| {
+    let updates = [("transaction.version", 2), ("group.version", 2)].map(|(name, level)| {
         FeatureUpdateKey::default()
             .with_feature(StrBytes::from_static_str(name))
             .with_max_version_level(level)
     });
     let request = UpdateFeaturesRequest::default().with_feature_updates(updates.into());
     let answer = Connection::open(broker.address())?.call(1, &request)?;
-    let codes: Vec<i16> = answer.results.iter().map(|it| it.error_code).collect();
-    assert_eq!(codes, [95, 95]);
+    assert_eq!((answer.error_code, answer.results.len()), (95, 0));
     Ok(())
 }
 

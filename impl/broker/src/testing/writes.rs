@@ -201,13 +201,13 @@ fn a_client_adds_no_partition_of_the_coordinators() -> Result<(), Error> {
 fn a_feature_that_old_clients_cannot_read_is_left_out() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
-    for (version, supported) in [(3, 0), (4, 1)] {
+    for (version, supported) in [(3, 0), (4, 2)] {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("test"))
             .with_client_software_version(StrBytes::from_static_str("0"));
         let answer = connection.call(version, &request)?;
         assert_eq!(answer.supported_features.len(), supported);
-        assert_eq!(answer.finalized_features.len(), 1);
+        assert_eq!(answer.finalized_features.len(), 2);
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! Fetch requests that wait for data. A fetch is evaluated when it arrives, when one of its partitions changes, and at its deadline.
 
+pub(crate) mod leader_epochs;
 pub(crate) mod read;
 pub(crate) mod sessions;
 

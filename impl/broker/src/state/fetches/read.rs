@@ -7,8 +7,9 @@ use fencepost::error_code::ErrorCode;
 use fencepost::partition::{Fetched, Partition, Read};
 use fencepost::types::{IsolationLevel, Offset};
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::fetch_response::{AbortedTransaction, PartitionData};
+use kafka_protocol::messages::fetch_response::{AbortedTransaction, EpochEndOffset, PartitionData};
 
+use super::leader_epochs::epoch_end_offset;
 use super::sessions::{Key, Partitions, Wanted, has_records};
 use crate::protocol::rejection::response_error;
 use crate::state::hooks::Hooks;
@@ -60,6 +61,8 @@ enum Found {
     /// The data, and the bytes that count towards the limits.
     Data(Fetched, usize),
     InSegments(SegmentRange),
+    /// The fetch offset is beyond the end of the epoch that the client last read (KIP-595).
+    Diverged(Box<PartitionData>),
 }
 
 impl Draft {
@@ -102,6 +105,10 @@ impl Draft {
                     self.bytes += bytes;
                     partition_data(fetched)
                 }
+                Ok(Found::Diverged(data)) => {
+                    self.is_final = true;
+                    *data
+                }
                 Err(error) => PartitionData::default()
                     .with_error_code(error.code())
                     .with_high_watermark(-1)
@@ -135,6 +142,17 @@ impl Draft {
         }
         topics.check_leader_epoch(wanted.leader_epoch)?;
         let from = Offset::from_wire(wanted.offset).ok_or(ResponseError::OffsetOutOfRange)?;
+        if wanted.last_fetched_epoch >= 0 {
+            let end = epoch_end_offset(logs.replicas, at, wanted.last_fetched_epoch)
+                .ok_or(ResponseError::OffsetOutOfRange)?;
+            if end < from {
+                return Ok(Found::Diverged(Box::new(diverged(
+                    replica,
+                    wanted.last_fetched_epoch,
+                    end,
+                ))));
+            }
+        }
         let max_bytes = wanted
             .max_bytes
             .min(self.limits.max_bytes.saturating_sub(self.bytes));
@@ -181,6 +199,18 @@ fn revalidate(read: SegmentRead, replica: &Partition) -> Result<Read, ErrorCode>
         Some(io::ErrorKind::InvalidData) => Err(ErrorCode::CorruptMessage),
         Some(_) => Err(ErrorCode::KafkaStorageError),
     }
+}
+
+fn diverged(replica: &Partition, epoch: i32, end: Offset) -> PartitionData {
+    PartitionData::default()
+        .with_high_watermark(replica.fetch_bound(IsolationLevel::ReadUncommitted).get())
+        .with_last_stable_offset(replica.fetch_bound(IsolationLevel::ReadCommitted).get())
+        .with_log_start_offset(replica.log().start_offset().get())
+        .with_diverging_epoch(
+            EpochEndOffset::default()
+                .with_epoch(epoch)
+                .with_end_offset(end.get()),
+        )
 }
 
 fn partition_data(fetched: Fetched) -> PartitionData {

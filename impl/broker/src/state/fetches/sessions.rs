@@ -48,6 +48,8 @@ pub(crate) struct Wanted {
     pub(crate) offset: i64,
     pub(crate) max_bytes: usize,
     pub(crate) leader_epoch: i32,
+    /// Negative if the client does not check for truncation.
+    pub(crate) last_fetched_epoch: i32,
 }
 
 /// Partitions in the order in which they are read.
@@ -106,6 +108,7 @@ impl Cached {
         std::mem::replace(&mut self.reported, offsets) != offsets
             || offsets.is_none()
             || has_records(data)
+            || data.diverging_epoch.epoch >= 0
     }
 }
 

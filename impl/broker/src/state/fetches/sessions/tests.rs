@@ -25,6 +25,7 @@ fn wanted(offsets: &[(i32, i64)]) -> Partitions {
                 offset: *offset,
                 max_bytes: 0,
                 leader_epoch: -1,
+                last_fetched_epoch: -1,
             },
         )
     };

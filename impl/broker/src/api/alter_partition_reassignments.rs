@@ -1,0 +1,47 @@
+//! AlterPartitionReassignments (KIP-455). With one broker, the only valid assignment is the current one.
+
+use fencepost::types::TopicPartition;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::alter_partition_reassignments_response::{
+    ReassignablePartitionResponse, ReassignableTopicResponse,
+};
+use kafka_protocol::messages::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, BrokerId,
+};
+
+use super::context::{Handled, RequestContext};
+use crate::state::controller::BROKER_ID;
+use crate::state::replicas::Replicas;
+
+pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
+    let request: AlterPartitionReassignmentsRequest = cx.decode()?;
+    let topics = request.topics.into_iter().map(|topic| {
+        let name = fencepost::types::TopicName::new(&topic.name);
+        let partitions = topic.partitions.iter().map(|it| {
+            let at = TopicPartition {
+                topic: name.clone(),
+                partition: it.partition_index,
+            };
+            let code = match (replicas.get(&at), it.replicas.as_deref()) {
+                (None, _) => ResponseError::UnknownTopicOrPartition.code(),
+                // Null cancels a reassignment.
+                (Some(_), None) => ResponseError::NoReassignmentInProgress.code(),
+                (Some(_), Some([BrokerId(BROKER_ID)])) => 0,
+                (Some(_), Some(_)) => ResponseError::InvalidReplicaAssignment.code(),
+            };
+            ReassignablePartitionResponse::default()
+                .with_partition_index(at.partition)
+                .with_error_code(code)
+                .with_error_message(None)
+        });
+        ReassignableTopicResponse::default()
+            .with_partitions(partitions.collect())
+            .with_name(topic.name)
+    });
+    cx.respond(
+        &AlterPartitionReassignmentsResponse::default()
+            .with_allow_replication_factor_change(request.allow_replication_factor_change)
+            .with_error_message(None)
+            .with_responses(topics.collect()),
+    )
+}
