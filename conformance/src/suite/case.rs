@@ -1,11 +1,9 @@
 //! What a case is: a stable id, what it needs, where the rule comes from, and its steps.
 
+use std::panic::RefUnwindSafe;
+
 use super::judge::Configuration;
 use super::stage::{Outcome, Stage};
-use super::tour::{Command, Tour};
-use super::traced;
-use super::walk;
-use crate::suite::wire::VersionRange;
 
 /// How strongly the rule binds a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -94,7 +92,7 @@ pub enum Need {
         key: i16,
         /// Kafka's name of the request.
         name: &'static str,
-        /// The version that the case sends, or one with the same rules ([`spoken`]).
+        /// The version that the case sends, or one with the same rules.
         version: i16,
     },
     /// A cluster whose finalized `transaction.version` is at least this.
@@ -122,18 +120,10 @@ impl std::fmt::Display for Need {
     }
 }
 
-/// The version to send to a broker that speaks `range` where a case says `version`: that one, or
-/// the highest one below it that has the same rules, but for the words of refusals.
-pub fn spoken(key: i16, version: i16, range: VersionRange) -> Option<i16> {
-    let lowest_alike = match (key, version) {
-        // Produce, until it adds its partition by itself.
-        (0, 3..=11) => 3,
-        // AddPartitionsToTxn of clients, AddOffsetsToTxn, EndTxn without an identity in its answer.
-        (24, 0..=3) | (25, 0..=4) | (26, 0..=4) => 0,
-        _ => version,
-    };
-    let sent = version.min(range.max);
-    (sent >= lowest_alike.max(range.min)).then_some(sent)
+/// Steps that are held as data.
+pub trait Script: std::fmt::Debug + Sync + RefUnwindSafe {
+    /// Runs the steps.
+    fn play(&self, stage: &mut Stage) -> Outcome;
 }
 
 /// The steps of a case.
@@ -141,12 +131,10 @@ pub fn spoken(key: i16, version: i16, range: VersionRange) -> Option<i16> {
 pub enum Body {
     /// Written by hand.
     Written(fn(&mut Stage) -> Outcome),
-    /// A way of the tour.
-    Toured(&'static Tour),
-    /// A random walk of this seed.
-    Walk(u64),
-    /// The requests of a trace.
-    Traced(&'static [Command]),
+    /// A random walk, and its seed.
+    Seeded(fn(&mut Stage, u64) -> Outcome, u64),
+    /// A path of the transition tour, or the requests of a trace.
+    Scripted(&'static dyn Script),
 }
 
 impl Body {
@@ -154,9 +142,8 @@ impl Body {
     pub(super) fn play(self, stage: &mut Stage) -> Outcome {
         match self {
             Self::Written(steps) => steps(stage),
-            Self::Toured(tour) => tour.play(stage),
-            Self::Walk(seed) => walk::play(stage, seed),
-            Self::Traced(commands) => traced::play(stage, commands),
+            Self::Seeded(steps, seed) => steps(stage, seed),
+            Self::Scripted(script) => script.play(stage),
         }
     }
 }

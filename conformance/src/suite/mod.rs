@@ -9,6 +9,7 @@
 //! of its own, so that no answer of a broker can stop the suite.
 
 mod case;
+mod error;
 mod glob;
 mod judge;
 pub mod kafka_server;
@@ -17,6 +18,7 @@ mod listing;
 pub mod loopback;
 mod our_own;
 mod played;
+mod prefix;
 mod probe;
 mod program;
 mod report;
@@ -30,10 +32,12 @@ mod table;
 mod together;
 mod tour;
 mod traced;
+mod versions;
 mod walk;
 pub mod wire;
 
 pub use case::{Case, Level, Need, Requirement};
+pub use error::SuiteError;
 pub use judge::{Configuration, Judge};
 pub use known_failures::{KnownFailures, UnreadableLine};
 pub use listing::{CaseRow, Listing, UndrivenRow, list};
@@ -42,7 +46,7 @@ pub use probe::{LevelRow, Probe, Probed, lacks_transactions, probe, probed};
 pub use program::judge_program;
 pub use report::{Format, UnknownFormat};
 pub use result::{CaseResult, Report, Verdict};
-pub use runner::{Options, SuiteError, other_levels, run, run_together};
+pub use runner::{Options, other_levels, run, run_together};
 pub use serve::Serve;
 pub use stage::Exchange;
 pub use tour::{Command, UNDRIVEN, Undriven, is_toured};

@@ -12,9 +12,10 @@ use fencepost::types::TransactionVersion;
 use serde::Serialize;
 
 use super::Level;
+use super::error::SuiteError;
 use super::judge::{Configuration, Judge};
 use super::result::{CaseResult, Report};
-use super::runner::{Options, SuiteError, chosen, matching, run_cases};
+use super::runner::{Options, chosen, matching, run_cases};
 use super::table::ours;
 use super::walk::Walks;
 use crate::suite::loopback::{Loopback, LoopbackConfig, Tamper};

@@ -5,11 +5,13 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use super::case::{Case, Level, Need, spoken};
+use super::case::{Case, Level, Need};
+use super::error::SuiteError;
 use super::judge::Configuration;
+use super::prefix::fresh_prefix;
 use super::route::Route;
-use super::runner::{SuiteError, fresh_prefix};
 use super::stage::{TRANSIENT, lacks_two_phase};
+use super::versions::negotiate;
 use crate::suite::wire::{
     ApiVersionsAnswer, Connection, CoordinatorKey, ErrorCode, InitProducerId, WireError,
 };
@@ -211,7 +213,7 @@ fn no_transactions(answer: &ApiVersionsAnswer) -> Option<String> {
 
 fn lacks_request(answer: &ApiVersionsAnswer, key: i16, version: i16) -> bool {
     let range = answer.apis.get(&key);
-    range.is_none_or(|range| spoken(key, version, *range).is_none())
+    range.is_none_or(|range| negotiate(key, version, *range).is_none())
 }
 
 /// ApiVersions of a broker.

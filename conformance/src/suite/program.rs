@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::case::{Case, Need};
+use super::error::SuiteError;
 use super::judge::{Configuration, Judge};
 use super::result::{CaseResult, Report};
-use super::runner::{Options, SuiteError, chosen, run_cases};
+use super::runner::{Options, chosen, run_cases};
 use super::walk::Walks;
 
 /// Starts `program`, which takes what `fencepost serve` takes, and runs the chosen cases, so many at the same time.

@@ -1,15 +1,17 @@
 //! Runs cases against a broker and says what each of them found.
 
 use std::net::SocketAddr;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use fencepost_spec::rules::Rules;
 
 use super::case::{Case, Level, Requirement};
+use super::error::SuiteError;
 use super::glob;
 use super::judge::Judge;
 use super::known_failures::KnownFailures;
 use super::played::{Played, played};
+use super::prefix::fresh_prefix;
 use super::probe::{api_versions, lacks};
 use super::result::{CaseResult, Report, Verdict};
 use super::silence::{GIVEN_UP, Silence};
@@ -17,7 +19,7 @@ use super::stage::{Setting, Stop, rules_of};
 use super::table::ours;
 use super::together::{self, Pace};
 use super::walk::{self, Walks};
-use crate::suite::wire::{ApiVersionsAnswer, WireError};
+use crate::suite::wire::ApiVersionsAnswer;
 
 /// What is run, and how long it may take.
 #[derive(Clone, Debug)]
@@ -59,23 +61,6 @@ impl Default for Options {
             walks: Walks::default(),
             to_the_first: false,
         }
-    }
-}
-
-/// Why there is no report.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SuiteError {
-    /// No broker answers (exit code 3).
-    #[error("no broker: {0}")]
-    NoBroker(String),
-    /// No case matches (exit code 2).
-    #[error("no case matches {0}")]
-    NoCase(String),
-}
-
-impl SuiteError {
-    pub(super) fn unreachable(bootstrap: SocketAddr, error: &WireError) -> Self {
-        Self::NoBroker(format!("{bootstrap}: {error}"))
     }
 }
 
@@ -288,14 +273,6 @@ fn summed(setting: &Setting, cases: Vec<CaseResult>, taken: Duration) -> Report 
         left: cases.iter().flat_map(|case| case.left.clone()).collect(),
         cases,
     }
-}
-
-/// A prefix that no other run has: the clock's nanoseconds and the process.
-pub(super) fn fresh_prefix() -> String {
-    let now = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_nanos());
-    format!("fencepost-{:x}-{now:x}", std::process::id())
 }
 
 #[cfg(test)]

@@ -9,9 +9,10 @@ use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{TransactionVersion, TransactionalId};
 use fencepost_spec::world::{Action, Seed};
 
-use super::case::{Body, Case, Level, Need, Requirement};
+use super::case::{Body, Case, Level, Need, Requirement, Script};
+use super::error::SuiteError;
 use super::result::{CaseResult, Report};
-use super::runner::{self, Options, SuiteError};
+use super::runner::{self, Options};
 use super::stage::{Manner, Outcome, Stage};
 use super::tour::{Command, Place};
 
@@ -205,21 +206,23 @@ pub fn replay(
         needs: if tv2 { NEEDS_TV2 } else { NEEDS },
         source: "a trace of the model",
         title: Box::leak(file.story.clone().into_boxed_str()),
-        body: Body::Traced(Box::leak(commands.into_boxed_slice())),
+        body: Body::Scripted(Box::leak(Box::new(commands))),
     };
     runner::run_cases(bootstrap, vec![case], options, 1, progress)
 }
 
-/// Plays the requests, then compares everything that can be read.
-pub fn play(stage: &mut Stage, commands: &[Command]) -> Outcome {
-    stage.put(Manner::Once);
-    for command in commands {
-        stage.drive(*command)?;
+impl Script for Vec<Command> {
+    /// Plays the requests, then compares everything that can be read.
+    fn play(&self, stage: &mut Stage) -> Outcome {
+        stage.put(Manner::Once);
+        for command in self {
+            stage.drive(*command)?;
+        }
+        stage.put(Manner::Insisting);
+        stage.settle_if_busy()?;
+        if self.contains(&Command::DeleteTopic) {
+            return Ok(());
+        }
+        stage.compare_all()
     }
-    stage.put(Manner::Insisting);
-    stage.settle_if_busy()?;
-    if commands.contains(&Command::DeleteTopic) {
-        return Ok(());
-    }
-    stage.compare_all()
 }

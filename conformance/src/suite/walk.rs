@@ -2,6 +2,7 @@
 //! the broker has finished what came before. The model's set of answers judges each of them.
 
 use fencepost_spec::types::*;
+use fencepost_storage::Random;
 
 use super::case::{Body, Case, Level, Need, Requirement};
 use super::stage::{Manner, Outcome, Stage};
@@ -80,7 +81,7 @@ pub fn case(seed: u64) -> Case {
         needs: NEEDS,
         source: "the model",
         title: "Whatever is asked next, the answer is one that the model allows.",
-        body: Body::Walk(seed),
+        body: Body::Seeded(play, seed),
     }
 }
 
@@ -91,8 +92,8 @@ pub fn named(id: &str) -> Option<Case> {
 }
 
 /// Walks.
-pub fn play(stage: &mut Stage, seed: u64) -> Outcome {
-    let mut random = Random(seed);
+fn play(stage: &mut Stage, seed: u64) -> Outcome {
+    let mut random = Random::new(seed);
     stage.init()?;
     let produces = match stage.is_tv2() && random.below(4) > 0 {
         true => TransactionVersion::Tv2,
@@ -197,23 +198,5 @@ fn sequence(stage: &Stage, at: Place, random: &mut Random) -> i32 {
         7 => (next - 1).max(0),
         8 => next + 3,
         _ => 0,
-    }
-}
-
-/// SplitMix64.
-struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
-    }
-
-    /// A number from 0 to `end`, without `end`.
-    fn below(&mut self, end: u64) -> u64 {
-        self.next() % end
     }
 }

@@ -33,9 +33,9 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
 use serde::Serialize;
 
-use super::case::spoken;
 use super::judge::Judge;
 use super::route::{Route, waited};
+use super::versions::negotiate;
 use crate::oracle::{Allowed, ModelAnswer, Oracle};
 use crate::suite::wire::{
     ErrorCode, GroupMember, Producer, TopicPartition, VersionRange, WireError,
@@ -295,7 +295,7 @@ impl Stage {
         let Some(range) = self.apis.get(&key) else {
             return Err(Stop::Skip(format!("the broker does not speak {name}")));
         };
-        spoken(key, version, *range).ok_or_else(|| {
+        negotiate(key, version, *range).ok_or_else(|| {
             Stop::Skip(format!(
                 "{name} v{version} is needed, the broker speaks {} to {}",
                 range.min, range.max

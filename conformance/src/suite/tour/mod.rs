@@ -15,7 +15,7 @@ mod ways;
 
 pub use command::{Command, Place};
 pub use undriven::{UNDRIVEN, Undriven};
-pub use ways::{Tour, cases, is_toured};
+pub use ways::{cases, is_toured};
 
 use super::stage::FAR_EPOCH as FAR;
 

@@ -9,7 +9,7 @@ use fencepost_spec::types::TransactionVersion;
 use super::cell_id::cell_id;
 use super::command::{Command, UnreadableCommand};
 use super::trouble;
-use crate::suite::case::{Body, Case, Level, Need, Requirement};
+use crate::suite::case::{Body, Case, Level, Need, Requirement, Script};
 use crate::suite::judge::Configuration;
 use crate::suite::stage::{Manner, Outcome, Stage, Stop};
 
@@ -56,26 +56,13 @@ fn case(tour: &'static Tour) -> Case {
         needs: &tour.needs,
         source: "the model's decision tables",
         title: &tour.title,
-        body: Body::Toured(tour),
+        body: Body::Scripted(tour),
     }
 }
 
-impl Tour {
-    fn way(&self, version: TransactionVersion) -> &[Command] {
-        match version {
-            TransactionVersion::Tv1 => &self.tv1,
-            TransactionVersion::Tv2 => &self.tv2,
-        }
-    }
-
-    fn ways(&self) -> impl Iterator<Item = &[Command]> {
-        [self.tv1.as_slice(), self.tv2.as_slice()]
-            .into_iter()
-            .filter(|way| !way.is_empty())
-    }
-
+impl Script for Tour {
     /// Goes the way on a stage; the last answer must come from the cell.
-    pub fn play(&self, stage: &mut Stage) -> Outcome {
+    fn play(&self, stage: &mut Stage) -> Outcome {
         let version = if stage.is_tv2() {
             TransactionVersion::Tv2
         } else {
@@ -104,6 +91,21 @@ impl Tour {
         stage.settle_if_busy()?;
         let gone = way.contains(&Command::DeleteTopic);
         if gone { Ok(()) } else { stage.compare_all() }
+    }
+}
+
+impl Tour {
+    fn way(&self, version: TransactionVersion) -> &[Command] {
+        match version {
+            TransactionVersion::Tv1 => &self.tv1,
+            TransactionVersion::Tv2 => &self.tv2,
+        }
+    }
+
+    fn ways(&self) -> impl Iterator<Item = &[Command]> {
+        [self.tv1.as_slice(), self.tv2.as_slice()]
+            .into_iter()
+            .filter(|way| !way.is_empty())
     }
 
     /// `unanswered` holds for the next request alone.

@@ -1,0 +1,22 @@
+//! Errors that prevent a run of the suite.
+
+use std::net::SocketAddr;
+
+use super::wire::WireError;
+
+/// Why there is no report.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SuiteError {
+    /// No broker answers (exit code 3).
+    #[error("no broker: {0}")]
+    NoBroker(String),
+    /// No case matches (exit code 2).
+    #[error("no case matches {0}")]
+    NoCase(String),
+}
+
+impl SuiteError {
+    pub(super) fn unreachable(bootstrap: SocketAddr, error: &WireError) -> Self {
+        Self::NoBroker(format!("{bootstrap}: {error}"))
+    }
+}

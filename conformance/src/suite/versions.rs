@@ -1,0 +1,16 @@
+//! Which version of a request the suite sends to a broker.
+
+use super::wire::VersionRange;
+
+/// The highest version in `range`, up to `version`, that has the same semantics apart from error codes.
+pub fn negotiate(key: i16, version: i16, range: VersionRange) -> Option<i16> {
+    let lowest_alike = match (key, version) {
+        // Produce, until it adds its partition by itself.
+        (0, 3..=11) => 3,
+        // AddPartitionsToTxn of clients, AddOffsetsToTxn, EndTxn without a producer ID and epoch in its response.
+        (24, 0..=3) | (25, 0..=4) | (26, 0..=4) => 0,
+        _ => version,
+    };
+    let sent = version.min(range.max);
+    (sent >= lowest_alike.max(range.min)).then_some(sent)
+}

@@ -1,0 +1,95 @@
+//! The request sequences. An action writes its request once, with the fields of all versions; the session picks the version.
+
+mod cleanup;
+mod cluster;
+mod consumer_groups;
+mod fixture;
+mod groups;
+mod log;
+mod offsets;
+mod topics;
+mod transactions;
+
+use fixture::{Action, Fixture};
+
+use crate::session::{Session, Step};
+
+pub struct Workload {
+    pub name: &'static str,
+    /// How many seeds the short run uses.
+    pub sequences: u64,
+    pub run: fn(&mut Session, u64) -> Step,
+}
+
+const fn workload(
+    name: &'static str,
+    sequences: u64,
+    run: fn(&mut Session, u64) -> Step,
+) -> Workload {
+    Workload {
+        name,
+        sequences,
+        run,
+    }
+}
+
+pub const WORKLOADS: &[Workload] = &[
+    workload("versions", 15, versions),
+    workload("cluster", 1, |s, _| random(s, 150, &[cluster::ACTIONS])),
+    workload("topics", 3, |s, _| random(s, 40, &[topics::ACTIONS])),
+    workload("log", 5, |s, _| random(s, 150, &[log::ACTIONS])),
+    workload("transactions", 5, |s, _| {
+        random(s, 150, &[transactions::ACTIONS])
+    }),
+    workload("groups", 5, |s, _| {
+        random(s, 100, &[groups::ACTIONS, offsets::ACTIONS])
+    }),
+    workload("consumers", 5, |s, _| {
+        random(s, 100, &[consumer_groups::ACTIONS, offsets::ACTIONS])
+    }),
+    workload("compaction", 1, |s, _| cleanup::compaction(s)),
+    workload("retention", 2, cleanup::retention),
+    workload("restart", 1, |s, _| restart(s)),
+];
+
+/// Every action once, with every API in its nth version.
+fn versions(s: &mut Session, nth: u64) -> Step {
+    s.nth_version = Some(nth as usize);
+    let mut fixture = Fixture::new(s)?;
+    let all = [
+        cluster::ACTIONS,
+        log::ACTIONS,
+        transactions::ACTIONS,
+        groups::ACTIONS,
+        offsets::ACTIONS,
+        consumer_groups::ACTIONS,
+        topics::ACTIONS,
+    ];
+    all.concat()
+        .iter()
+        .try_for_each(|(_, action)| action(s, &mut fixture))
+}
+
+fn random(s: &mut Session, steps: usize, actions: &[&[Action]]) -> Step {
+    let mut fixture = Fixture::new(s)?;
+    s.boundary_percent = 30;
+    walk(s, &mut fixture, steps, actions)
+}
+
+fn restart(s: &mut Session) -> Step {
+    let actions = [log::ACTIONS, transactions::ACTIONS, offsets::ACTIONS];
+    let mut fixture = Fixture::new(s)?;
+    walk(s, &mut fixture, 200, &actions)?;
+    s.restart()?;
+    fixture.refresh(s)?;
+    walk(s, &mut fixture, 200, &actions)
+}
+
+fn walk(s: &mut Session, fixture: &mut Fixture, steps: usize, actions: &[&[Action]]) -> Step {
+    let weighted: Vec<_> = actions
+        .concat()
+        .into_iter()
+        .flat_map(|(weight, action)| vec![action; weight])
+        .collect();
+    (0..steps).try_for_each(|_| s.pick(&weighted)(s, fixture))
+}
