@@ -213,18 +213,18 @@ pub struct Find {
 /// `fencepost explain`.
 #[derive(Debug, Args)]
 pub struct Explain {
-    /// A file of `fencepost record`, or what `kafka-transactions.sh` or `kafka-dump-log.sh` printed.
+    /// A recording, or the output of kafka-transactions.sh, kafka-dump-log.sh or TransactionLogMessageFormatter; `-` for stdin.
     pub file: PathBuf,
-    /// Where to look: scenarios by name; by default all of the default profile, those with the fewest faults first.
+    /// The scenarios to search; by default those of the default profile, fewest faults first.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
     /// The rule set.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
-    /// Scenarios and rules of one's own.
+    /// Custom scenarios and rules.
     #[command(flatten)]
     pub own: Own,
-    /// The bounds; without any a run is stopped at 50,000 states.
+    /// The search limits; by default 50,000 states per scenario.
     #[command(flatten)]
     pub limits: Limits,
     /// Print every step.
@@ -388,13 +388,13 @@ pub struct Replay {
 /// `fencepost record`.
 #[derive(Debug, Args)]
 pub struct Record {
-    /// The broker.
+    /// The bootstrap broker of the cluster to record. Plaintext only.
     #[arg(long, value_name = "HOST:PORT")]
     pub bootstrap: String,
-    /// Where clients connect. Port 0 takes a free one.
+    /// The bootstrap address for clients; port 0 picks a free port. Each further broker gets a free port.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:0")]
     pub listen: String,
-    /// The recording: one event a line, as JSON.
+    /// The output file: one JSON event per line, without record keys or values.
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
 }
@@ -402,11 +402,15 @@ pub struct Record {
 /// `fencepost validate`.
 #[derive(Debug, Args)]
 pub struct Validate {
-    /// A file of `fencepost record`.
+    /// A recording written by `fencepost record`; `-` for stdin.
     pub recording: PathBuf,
     /// The cluster's finalized `transaction.version`.
     #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(u8).range(0..=2))]
     pub transaction_version: u8,
+    /// Accept that idle transactional IDs and committed offsets expire, and that compaction removes batches. Recordings have
+    /// no timestamps or keys, so this also accepts a broker that loses them.
+    #[arg(long)]
+    pub allow_expiry: bool,
 }
 
 /// What to export to.

@@ -4,8 +4,11 @@ use crate::exit::Failure;
 use crate::file_kind::begins_trace;
 use crate::input;
 use fencepost_conformance::observed::Event;
-use std::io::BufRead;
+use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
+
+/// A 50 MiB Fetch response of minimal batches is an event of about 100 MiB.
+const MAX_LINE_BYTES: u64 = 128 << 20;
 
 /// A recording that is read event by event.
 pub struct Recording {
@@ -38,11 +41,19 @@ impl Recording {
         let mut bytes = Vec::new();
         loop {
             bytes.clear();
-            let read = self.lines.read_until(b'\n', &mut bytes);
+            let read = (&mut self.lines)
+                .take(MAX_LINE_BYTES)
+                .read_until(b'\n', &mut bytes);
             if read.map_err(|source| input::failure(&self.path, source))? == 0 {
                 return Ok(None);
             }
             self.line += 1;
+            if bytes.len() as u64 == MAX_LINE_BYTES {
+                let (file, line, limit) = (self.path.display(), self.line, MAX_LINE_BYTES >> 20);
+                return Err(Failure::Usage(format!(
+                    "{file}: line {line} exceeds the limit of {limit} MiB per event"
+                )));
+            }
             // An editor may leave an empty line at the end.
             if bytes.trim_ascii().is_empty() {
                 continue;
@@ -73,8 +84,10 @@ impl Recording {
         let number = self.line;
         // The position within the line is the only one that serde_json knows.
         let error = error.to_string().replace("line 1 column", "column");
+        // It quotes the offending value, which may be of any length.
+        let error: String = error.chars().take(300).collect();
         Failure::Usage(format!(
-            "{shown}: line {number}: {error}; expected an event of `fencepost record`, one a line"
+            "{shown}: line {number}: {error}; expected one JSON event per line, as `fencepost record` writes"
         ))
     }
 }

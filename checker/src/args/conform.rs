@@ -1,4 +1,4 @@
-//! `fencepost conform`, and the words with which it is asked for cases, brokers and reports.
+//! The arguments of `fencepost conform`.
 
 use super::RulesArg;
 use clap::{Args, ValueEnum};
@@ -8,63 +8,63 @@ use std::path::PathBuf;
 /// Which scenarios `conform` takes where none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum ConformProfile {
-    /// The named list.
+    /// The default scenarios.
     Default,
-    /// A few small scenarios that meet every kind of step, walks through large ones, and the cases of `--list` and more
-    /// against our own cores.
+    /// A few small scenarios that cover every action, random walks through large ones, and the wire-level cases against
+    /// an in-process broker.
     Mutation,
     /// Every scenario of `check`.
     Nightly,
-    /// Every pair of faults that strikes one producer.
+    /// Every pair of faults on one producer.
     Pairs,
 }
 
 /// `fencepost conform`.
 #[derive(Debug, Args)]
 pub struct Conform {
-    /// Scenarios by name; with a broker or --list, case ids, areas or patterns, as in 'end/1?' or 'tour/*': `*` is any
-    /// text, `?` any character, and the quotes keep both from the shell.
+    /// Scenario names. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
-    /// Under which rules, in process.
+    /// The rule set of in-process runs.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
-    /// Which set of scenarios, in process.
+    /// The scenario set of in-process runs.
     #[arg(long, ignore_case = true, default_value = "default")]
     pub profile: ConformProfile,
     /// Write a JUnit report.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Save the trace of each divergence of the runs in process here, as a regression trace.
+    /// Save each in-process divergence as a trace in this directory.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
-    /// Judge this broker, case by case. Of a list with commas the first that answers.
-    #[arg(long, value_name = "HOST:PORT", conflicts_with_all = ["list", "probe"])]
+    /// Test this broker, or the first reachable one of a comma-separated list. Plaintext only. Exits 2 if every case is skipped.
+    #[arg(long, group = "broker", value_name = "HOST:PORT", conflicts_with_all = ["list", "probe"])]
     pub bootstrap: Option<String>,
-    /// Start Apache Kafka (java and Maven) and judge it: one-node, two-brokers or replicated-log.
-    #[arg(long, value_name = "CONFIGURATION", value_parser = configuration, group = "started",
+    /// Start Apache Kafka (needs Java and Maven) and test it: one-node, two-brokers or replicated-log.
+    #[arg(long, value_name = "CONFIGURATION", value_parser = configuration, group = "broker",
           conflicts_with_all = ["bootstrap", "list", "probe"])]
     pub kafka: Option<Configuration>,
-    /// Start `fencepost serve` and judge it: cases kill it, and start it again on its data.
-    #[arg(long, group = "started", conflicts_with_all = ["bootstrap", "list", "probe"])]
+    /// Start `fencepost serve` and test it, including the cases that kill and restart it.
+    #[arg(long, group = "broker", conflicts_with_all = ["bootstrap", "list", "probe"])]
     pub serve: bool,
-    /// The `transaction.version` of the broker that --serve or --kafka starts.
-    #[arg(long, value_name = "N", default_value = "2", requires = "started",
+    /// The `transaction.version` of the broker that --serve or --kafka starts (default 2). With --bootstrap, exit 2 unless the
+    /// broker has this version.
+    #[arg(long, value_name = "N", requires = "broker",
           value_parser = clap::value_parser!(i16).range(0..=2))]
-    pub transaction_version: i16,
-    /// Walk the model at random against the broker, for at least this many exchanges.
+    pub transaction_version: Option<i16>,
+    /// Run random walks of the model against the broker, for at least this many requests.
     #[arg(long, value_name = "EXCHANGES")]
     pub walk: Option<u32>,
-    /// The first walk's seed; the next ones follow it.
+    /// The seed of the first walk; later walks increment it.
     #[arg(long, value_name = "N", default_value = "1", requires = "walk")]
     pub seed: u64,
-    /// Cases and walks at the same time; without it 4 walks, and one case after the other.
+    /// How many cases and walks run concurrently; by default 1 case and 4 walks.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub parallel: Option<u16>,
     /// Which cases to run against the broker: core, full, admin, fault, 2pc or slow.
     #[arg(long, value_name = "LEVEL", value_parser = level)]
     pub level: Option<Level>,
-    /// Failures that are known: `ID  # reason`, one a line.
+    /// Expected failures, one `ID  # reason` per line. A listed case that passes fails the run.
     #[arg(long, value_name = "FILE")]
     pub known_failures: Option<PathBuf>,
     /// Write a report of the cases: junit, json, csv, html or text.
@@ -73,7 +73,7 @@ pub struct Conform {
     /// List the cases.
     #[arg(long, conflicts_with = "probe")]
     pub list: bool,
-    /// Say which levels this broker can run, and why not.
+    /// Report which levels this broker can run, and what it lacks for the others.
     #[arg(long, value_name = "HOST:PORT")]
     pub probe: Option<String>,
 }

@@ -1,7 +1,7 @@
 //! What the file itself holds, in words: who has which partition open, since when, and what to do about it.
 
-use super::TWO_PHASE_TIMEOUT_MS;
 use super::incident::{Fate, Held, Incident, Transaction, is_named};
+use super::question::TWO_PHASE_TIMEOUT_MS;
 use crate::numbers::{several, utc};
 use serde::Serialize;
 use std::fmt::Write;
@@ -74,7 +74,7 @@ pub(super) fn told(open: &[Open], refused: &[String]) -> String {
         }
     }
     if open.is_empty() && refused.is_empty() {
-        text += "Nothing is open.\n";
+        text += "The file shows no open transaction.\n";
     }
     text += &more(open.len());
     for it in refused.iter().take(SHOWN) {
@@ -97,9 +97,9 @@ fn held(held: &Held, fate: Fate<'_>) -> Open {
         Fate::Hangs(of) => (true, of),
         Fate::Known(_) | Fate::Unknown => (false, None),
     };
-    let name = of.map(|it| shown(&it.id));
+    let name = of.map(|it| printable(&it.id));
     let who = producer(held.producer, name.clone(), held.epoch);
-    let mut says = format!("{} is held open by {who}", shown(&held.partition));
+    let mut says = format!("{} is held open by {who}", printable(&held.partition));
     if let Some(offset) = held.from {
         let _ = write!(says, " from offset {offset}");
     }
@@ -123,18 +123,18 @@ fn held(held: &Held, fate: Fate<'_>) -> Open {
     }
     let (advice, commands) = match hangs {
         true => {
-            says += ", and consumers with read_committed stop there.";
+            says += ", and read_committed consumers stop there.";
+            if of.is_some_and(|it| it.state.ends_with("Commit")) {
+                says += " If its commit marker was lost (KAFKA-20734), an abort discards committed records.";
+            }
             (
-                "Either aborts it; the first makes sure that it still hangs:",
+                "To abort it (the first command checks the live cluster before it does):",
                 vec![HANGING.to_owned(), kafkas_abort(held)],
             )
         }
         false => {
-            says += "\n  Whether its coordinator will end it, the file does not say.";
-            (
-                "This does, and with --abort it aborts what none will end:",
-                vec![LOOK.to_owned()],
-            )
+            says += "\n  The file does not show whether its coordinator will end it.";
+            ("To check the live cluster:", vec![LOOK.to_owned()])
         }
     };
     Open {
@@ -160,11 +160,13 @@ fn held(held: &Held, fate: Fate<'_>) -> Open {
 /// What a coordinator has open, with the offsets where partitions tell them.
 fn transaction(it: &Transaction, held: &[&Held]) -> Open {
     let listed = it.partitions.iter().flatten();
+    // An unnamed partition can only be the transaction's sole one.
+    let is_sole = listed.clone().count() == 1 && held.len() == 1;
     let place = |partition: &String| Place {
         partition: partition.clone(),
         start_offset: held
             .iter()
-            .find(|it| it.partition == *partition)
+            .find(|it| is_sole || it.partition == *partition)
             .and_then(|it| it.from),
     };
     let mut places: Vec<Place> = listed.map(place).collect();
@@ -172,7 +174,7 @@ fn transaction(it: &Transaction, held: &[&Held]) -> Open {
         places.extend(held.iter().map(|it| place(&it.partition)));
     }
     let who = producer(it.producer, None, it.epoch);
-    let mut says = format!("{} is {}", shown(&it.id), it.state);
+    let mut says = format!("{} is {}", printable(&it.id), it.state);
     let (began, lasts) = match it.state.as_str() {
         "Ongoing" => (" since", ", for"),
         // No tool says when it was decided.
@@ -187,7 +189,7 @@ fn transaction(it: &Transaction, held: &[&Held]) -> Open {
     let _ = write!(says, ": {who}");
     let place = |it: &Place| {
         let offset = it.start_offset.map(|it| format!(" from offset {it}"));
-        shown(&it.partition) + &offset.unwrap_or_default()
+        printable(&it.partition) + &offset.unwrap_or_default()
     };
     let few: Vec<_> = places.iter().take(SHOWN).map(place).collect();
     if !few.is_empty() {
@@ -210,8 +212,8 @@ fn transaction(it: &Transaction, held: &[&Held]) -> Open {
         times_out_ms: end(it),
         says: format!("{says}.\n  {}", times_out(it)),
         advice: match commands.len() {
-            1 => "How it is now:",
-            _ => "To look at it, and to abort it now:",
+            1 => "To see its current state:",
+            _ => "To inspect it, or to abort it now:",
         },
         commands,
     }
@@ -242,7 +244,7 @@ fn commands(it: &Transaction) -> Vec<String> {
     all.into_iter().take(many).collect()
 }
 
-/// Whether its producer or a time-out may still end it either way.
+/// Whether its producer or a timeout may still end it either way.
 fn is_free(it: &Transaction) -> bool {
     it.state == "Ongoing" && it.timeout_ms != Some(TWO_PHASE_TIMEOUT_MS)
 }
@@ -258,7 +260,7 @@ fn times_out(it: &Transaction) -> String {
         return "It is decided, and stays so until its coordinator has written a marker to each partition.".to_owned();
     }
     if it.timeout_ms == Some(TWO_PHASE_TIMEOUT_MS) {
-        return "It has no time-out: an external transaction manager decides it (KIP-939)."
+        return "It has no timeout: an external transaction manager decides it (KIP-939)."
             .to_owned();
     }
     match (end(it).and_then(utc), it.timeout_ms.map(span)) {
@@ -273,10 +275,8 @@ fn times_out(it: &Transaction) -> String {
         (None, Some(timeout)) => {
             format!("Its coordinator aborts it after {timeout} if its producer does not end it.")
         }
-        (_, None) => {
-            "Its coordinator aborts it after its time-out if its producer does not end it."
-                .to_owned()
-        }
+        (_, None) => "Its coordinator aborts it after its timeout if its producer does not end it."
+            .to_owned(),
     }
 }
 
@@ -290,13 +290,13 @@ fn producer(id: Option<i64>, name: Option<String>, epoch: Option<i64>) -> String
     }
 }
 
-/// A name as it can be shown in a terminal: it is its client's text.
-pub(super) fn shown(name: &str) -> String {
-    let sign = |it: char| match it.is_control() {
+/// Escapes control characters: clients choose their transactional IDs freely.
+pub fn printable(text: &str) -> String {
+    let escape = |it: char| match it.is_control() {
         true => it.escape_default().to_string(),
         false => it.to_string(),
     };
-    name.chars().map(sign).collect()
+    text.chars().map(escape).collect()
 }
 
 /// A name as a word of a shell.
@@ -304,7 +304,7 @@ fn quoted(name: &str) -> String {
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "._-/:@+,=".contains(it);
     match !name.is_empty() && name.chars().all(is_plain) {
         true => name.to_owned(),
-        false => format!("'{}'", shown(name).replace('\'', "'\\''")),
+        false => format!("'{}'", printable(name).replace('\'', "'\\''")),
     }
 }
 

@@ -64,6 +64,18 @@ pub(super) struct Held {
     pub open_for_ms: Option<i64>,
     /// Whether `find-hanging` has found it.
     pub is_hanging: bool,
+    pub source: Source,
+}
+
+/// Where an open transaction was seen, the most reliable first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Source {
+    #[default]
+    Broker,
+    /// The partition's name is that of a directory, to which the file may have been copied.
+    Segment,
+    /// As for a segment; also, it shows the state when a segment was rolled or the broker stopped.
+    Snapshot,
 }
 
 /// What becomes of a transaction that a partition has open.
@@ -87,8 +99,6 @@ pub(super) struct Incident {
     pub markers: Vec<(String, bool)>,
     /// Requests that were refused for good, in words.
     pub refused: Vec<String>,
-    /// How many lines of tables fit no head.
-    pub unread: usize,
 }
 
 /// Whether this is the name of a partition. No topic's has a blank.
@@ -139,6 +149,7 @@ impl Incident {
         old.epoch = old.epoch.or(new.epoch);
         old.written_ms = old.written_ms.or(new.written_ms);
         old.open_for_ms = old.open_for_ms.or(new.open_for_ms);
+        old.source = old.source.min(new.source);
         old.is_hanging |= new.is_hanging;
     }
 
@@ -160,13 +171,37 @@ impl Incident {
                 false => Fate::Unknown,
             };
         };
-        // A coordinator writes markers only to the partitions that it knows of.
-        let partitions = transaction.partitions.as_ref();
-        let is_left_out = is_named(&held.partition)
-            && partitions.is_some_and(|all| !all.contains(&held.partition));
-        match held.is_hanging || !transaction.is_open() || is_left_out {
-            true => Fate::Hangs(Some(transaction)),
-            false => Fate::Known(transaction),
+        if held.is_hanging {
+            return Fate::Hangs(Some(transaction));
         }
+        let epochs = held.epoch.zip(transaction.epoch);
+        let is_older = epochs.is_some_and(|(held, current)| held < current);
+        let is_newer = epochs.is_some_and(|(held, current)| held > current);
+        // A coordinator writes markers only to the partitions that were added.
+        let partitions = transaction.partitions.as_ref();
+        let is_included = match is_named(&held.partition) {
+            true => partitions.is_none_or(|all| all.contains(&held.partition)),
+            false if is_older && transaction.state == "Ongoing" => return Fate::Unknown,
+            false => true,
+        };
+        match (transaction.is_open(), held.source) {
+            // The coordinator's output is out of date.
+            _ if is_newer => Fate::Unknown,
+            (true, _) if is_included => Fate::Known(transaction),
+            (_, Source::Snapshot) => Fate::Unknown,
+            (true, Source::Segment) if !is_older && !self.has_topic_of(&held.partition) => {
+                Fate::Unknown
+            }
+            (_, Source::Broker | Source::Segment) => Fate::Hangs(Some(transaction)),
+        }
+    }
+
+    /// Whether a coordinator confirms that the partition's topic exists.
+    fn has_topic_of(&self, partition: &str) -> bool {
+        fn topic(partition: &str) -> Option<&str> {
+            Some(partition.rsplit_once('-')?.0)
+        }
+        let lists = self.transactions.values().flat_map(|it| &it.partitions);
+        lists.flatten().any(|it| topic(it) == topic(partition))
     }
 }

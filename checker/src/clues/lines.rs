@@ -66,3 +66,27 @@ pub(super) fn joined(lines: &[&str], width: usize) -> String {
     }
     whole
 }
+
+/// Whether a line carries no data: blank, a rule, a prompt, a command, or a tool's own chatter.
+pub(super) fn is_noise(line: &str) -> bool {
+    let line = line.trim();
+    let is_command = line.contains("kafka-") && (line.contains(" --") || line.contains(".sh "));
+    let starts = ["$ ", "--", "```", "SLF4J", "Processed a total of "];
+    !line.contains(char::is_alphanumeric)
+        || is_command
+        || line.ends_with(['$', '#'])
+        || starts.iter().any(|it| line.starts_with(it))
+}
+
+/// The text after the first occurrence of a field's name.
+pub(super) fn value<'a>(line: &'a str, name: &str) -> Option<&'a str> {
+    line.split_once(name).map(|(_, rest)| rest.trim_start())
+}
+
+/// The integer after the first occurrence of a field's name.
+pub(super) fn number(line: &str, name: &str) -> Option<i64> {
+    let rest = value(line, name)?;
+    let is_digit = |it: char| it.is_ascii_digit() || it == '-';
+    let end = rest.find(|it| !is_digit(it)).unwrap_or(rest.len());
+    rest[..end].parse().ok()
+}

@@ -1,8 +1,9 @@
-//! What a file from an incident says: what it holds itself, and a question to the model. It may have tables of
-//! `kafka-transactions.sh`, lines of `kafka-dump-log.sh`, several of them, or a recording.
+//! Incident evidence: reads the output of Kafka's tools or a recording, reports the open transactions, and derives a condition
+//! to search the model for.
 
 mod account;
 mod dump;
+mod entries;
 mod incident;
 mod lines;
 mod outputs;
@@ -23,20 +24,27 @@ use incident::Incident;
 use outputs::{Output, outputs};
 use std::path::Path;
 
-pub use account::Open;
+pub use account::{Open, printable};
 pub use incident::is_open;
 pub use question::Clues;
-use question::{TWO_PHASE_TIMEOUT_MS, Weight};
 
-/// What was read.
+/// How many ranges of skipped lines are printed.
+const RANGES_SHOWN: usize = 10;
+
+const RECORDED_WELL: &str = "it shows nothing of a transaction that is open or was rejected; `fencepost validate` checks the responses";
+const WRAPPED: &str = "a table's lines are wrapped and cannot all be rejoined; redirect the output: `kafka-transactions.sh ... > FILE`";
+const MISMATCH: &str =
+    "a table's rows do not match its header; expected both as `kafka-transactions.sh` prints them";
+
+/// What a file shows.
 pub struct Evidence {
-    /// What is open.
+    /// The open transactions.
     pub open: Vec<Open>,
-    /// What was refused for good.
+    /// The requests that failed with a non-retriable error.
     pub refused: Vec<String>,
-    /// How many lines of tables could not be read.
-    unread: usize,
-    /// What the model is asked; none where the file shows that all is well, as the text says.
+    /// The numbers of the lines that were not parsed, from 1.
+    pub skipped: Vec<usize>,
+    /// What to search the model for, or the all-clear if there is nothing to explain.
     pub clues: Result<Clues, String>,
 }
 
@@ -44,106 +52,119 @@ impl Evidence {
     /// Reads a file.
     ///
     /// # Errors
-    /// A file that cannot be read, or that says nothing of a transaction.
+    /// A file that cannot be read or is inconclusive. An all-clear requires that every line was parsed.
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let text = input::text(path)?;
-        let mut incident = Incident::default();
-        let refused = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
-        let (clues, well) = if begins_recording(&text) {
-            let mut clues = Clues::default();
-            recorded::read(path, &mut clues, &mut incident)?;
-            if clues.is_empty() {
-                let seen = clues.seen;
-                clues = Clues::of(&incident);
-                clues.seen = seen;
-            }
-            (clues, None)
-        } else {
-            let outputs = outputs(&text);
-            let well = read(&outputs, &mut incident).map_err(refused)?;
-            (Clues::of(&incident), well)
+        let inconclusive =
+            |why: String| Failure::Usage(format!("{}: inconclusive: {why}", path.display()));
+        if begins_recording(&text) {
+            return Self::of_recording(path)?.ok_or_else(|| inconclusive(RECORDED_WELL.to_owned()));
+        }
+        let parsed = parse(&text).map_err(inconclusive)?;
+        let clues = Clues::of(&parsed.incident);
+        let clues = match parsed.all_clear {
+            _ if !clues.is_empty() => Ok(clues),
+            Some(all_clear) => Err(all_clear),
+            None if is_scenario(&text) => return Err(Failure::Usage(scenario_goes(path))),
+            None => return Err(inconclusive(strangers::named(&text))),
         };
-        let open = account::open(&incident);
-        let clues = match clues.is_empty() {
-            false => Ok(clues),
-            true if incident.unread > 0 => return Err(refused(UNLIKE.to_owned())),
-            true if begins_recording(&text) => return Err(refused(RECORDED_WELL.to_owned())),
-            true if is_scenario(&text) => return Err(Failure::Usage(scenario_goes(path))),
-            true => Err(well.ok_or_else(|| refused(strangers::named(&text)))?),
-        };
-        Ok(Self {
-            open,
-            refused: incident.refused,
-            unread: incident.unread,
+        let evidence = Self {
+            open: account::open(&parsed.incident),
+            refused: Vec::new(),
+            skipped: parsed.skipped.iter().map(|index| index + 1).collect(),
             clues,
-        })
+        };
+        match evidence.note() {
+            Some(note) if evidence.open.is_empty() => Err(inconclusive(format!(
+                "the parsed lines show no open transaction. {note}"
+            ))),
+            _ => Ok(evidence),
+        }
     }
 
-    /// What is open, in words.
-    pub fn told(&self) -> String {
+    fn of_recording(path: &Path) -> Result<Option<Self>, Failure> {
+        let (mut clues, mut incident) = (Clues::default(), Incident::default());
+        let truncated = recorded::read(path, &mut clues, &mut incident)?;
+        if clues.is_empty() {
+            let seen = clues.seen;
+            clues = Clues::of(&incident);
+            clues.seen = seen;
+        }
+        Ok((!clues.is_empty()).then(|| Self {
+            open: account::open(&incident),
+            refused: incident.refused,
+            skipped: truncated.map(|line| line as usize).into_iter().collect(),
+            clues: Ok(clues),
+        }))
+    }
+
+    /// The open transactions and rejected requests, as text.
+    pub fn text(&self) -> String {
         account::told(&self.open, &self.refused)
     }
 
-    /// What was left out, in words.
+    /// A sentence that names the skipped lines, if there are any.
     pub fn note(&self) -> Option<String> {
-        let lines = several(self.unread, "line");
-        (self.unread > 0)
-            .then(|| format!("Left out, since they fit no head line of a table: {lines}."))
+        let runs = self.skipped.chunk_by(|a, b| a + 1 == *b);
+        let ranges = runs.take(RANGES_SHOWN + 1).enumerate().map(|it| match it {
+            (RANGES_SHOWN, _) => "and more".to_owned(),
+            (_, [first, .., last]) => format!("{first}-{last}"),
+            (_, single) => single[0].to_string(),
+        });
+        let ranges = ranges.collect::<Vec<_>>().join(", ");
+        let count = several(self.skipped.len(), "line");
+        (!self.skipped.is_empty())
+            .then(|| format!("Skipped {count} that could not be parsed: {ranges}."))
     }
 }
 
-const RECORDED_WELL: &str = "it says nothing of a transaction that is open or was refused: all were ended. Whether the answers were \
-                             right, `fencepost validate` checks";
+/// The tool outputs of a file, combined.
+struct Parsed {
+    incident: Incident,
+    /// Line indexes, ascending.
+    skipped: Vec<usize>,
+    /// What to report if nothing is open; `None` if no output could have shown an open transaction.
+    all_clear: Option<String>,
+}
 
-/// Puts together what the outputs say. Returns what can be said if nothing is open or decided; nothing without any output.
-///
-/// # Errors
-/// Wrapped lines that cannot be joined again, and a log whose records are not decoded.
-fn read(outputs: &[Output], incident: &mut Incident) -> Result<Option<String>, String> {
-    let mut well = Vec::new();
-    let mut unnamed = 0;
-    for output in outputs {
+fn parse(text: &str) -> Result<Parsed, String> {
+    let (mut incident, mut skipped) = (Incident::default(), Vec::new());
+    let (mut all_clear, mut unnamed) = (Vec::new(), 0);
+    for output in outputs(text, &mut skipped) {
         match output {
             Output::Table {
-                kind,
-                rows,
-                asked,
-                is_wrapped,
-                unread,
+                unread: 1..,
+                is_wrapped: true,
+                ..
+            } => return Err(WRAPPED.to_owned()),
+            Output::Table {
+                unread: 1.., rows, ..
+            } if rows.is_empty() => return Err(MISMATCH.to_owned()),
+            Output::Table {
+                kind, rows, asked, ..
             } => {
-                if *unread > 0 && (*is_wrapped || rows.is_empty()) {
-                    let why = if *is_wrapped { WRAPPED } else { UNLIKE };
-                    return Err(why.to_owned());
-                }
-                incident.unread += unread;
-                let partition = asked.clone().unwrap_or_else(|| {
-                    unnamed += usize::from(*kind == rows::Kind::Producers);
+                let partition = asked.unwrap_or_else(|| {
+                    unnamed += usize::from(kind == rows::Kind::Producers);
                     match unnamed {
                         0 | 1 => "the described partition".to_owned(),
                         many => format!("described partition {many}"),
                     }
                 });
-                table::read(rows, &partition, incident);
-                well.push(kind.without_any());
+                table::read(&rows, &partition, &mut incident);
+                all_clear.push(kind.without_any());
             }
-            Output::Log(lines) => {
-                dump::read(lines, incident);
-                let is_coded =
-                    |it: &String| it.starts_with("Dumping ") && it.contains("__transaction_state-");
-                let has_records = lines.iter().any(|it| it.starts_with("baseOffset: "));
-                if lines.iter().any(is_coded) && has_records && incident.transactions.is_empty() {
-                    return Err(CODED.to_owned());
+            Output::Log(entries) => {
+                if dump::read(&entries, &mut incident, &mut skipped)? {
+                    all_clear.push("The dumped files show no open transaction.");
                 }
-                well.push("The dumped log has no batch of a transaction.");
             }
         }
     }
-    well.dedup();
-    Ok((!well.is_empty()).then(|| well.join("\n")))
+    all_clear.dedup();
+    skipped.sort_unstable();
+    Ok(Parsed {
+        incident,
+        skipped,
+        all_clear: (!all_clear.is_empty()).then(|| all_clear.join("\n")),
+    })
 }
-
-const WRAPPED: &str = "its lines are wrapped, and not all rows can be put together again; expected every row on a line of its own, \
-                       as `kafka-transactions.sh ... > FILE` writes it";
-const UNLIKE: &str = "the rows of a table do not fit its head line; expected both as `kafka-transactions.sh` prints them";
-const CODED: &str = "the records of the transaction log are not decoded; expected what `kafka-dump-log.sh --transaction-log-decoder` \
-                     prints";

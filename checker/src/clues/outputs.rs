@@ -1,7 +1,8 @@
 //! The outputs in a file, each told by its own beginning: tables of `kafka-transactions.sh` by their heads, and what
 //! `kafka-dump-log.sh` prints by its lines.
 
-use super::lines::{Prefix, joined, plain};
+use super::entries::{self, Entry, entries};
+use super::lines::{Prefix, is_noise, joined, plain};
 use super::rows::{Columns, Kind, Row};
 
 /// One output.
@@ -18,15 +19,15 @@ pub(super) enum Output {
         /// How many lines with numbers fit the head in no way.
         unread: usize,
     },
-    /// Batches and records, each a line.
-    Log(Vec<String>),
+    /// Dumped files, or formatted records.
+    Log(Vec<Entry>),
 }
 
 /// A row of a wrapped table takes so many lines at most.
 const MOST_LINES: usize = 12;
 
-/// All of them, in their order.
-pub(super) fn outputs(text: &str) -> Vec<Output> {
+/// The outputs in order. The indexes of lines that belong to none are added to `skipped`.
+pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
     // Old spreadsheets end lines so.
     let end = if text.contains('\n') { '\n' } else { '\r' };
     let lines: Vec<String> = text.split(end).map(plain).collect();
@@ -34,17 +35,29 @@ pub(super) fn outputs(text: &str) -> Vec<Output> {
     let mut outputs = Vec::new();
     let (mut at, mut asked) = (0, None);
     while at < lines.len() {
-        if let Some(start) = log_start(lines[at]) {
+        if let Some((start, _)) = entries::start(lines[at]) {
             let prefix = Prefix::of(&lines[at][..start]);
-            let (log, taken) = log(&lines[at..], prefix);
-            outputs.push(Output::Log(log));
-            at += taken;
+            let is_table = |at: &usize| {
+                entries::start(lines[*at]).is_none() && Head::at(&lines[*at..]).is_some()
+            };
+            let end = (at..lines.len()).find(is_table).unwrap_or(lines.len());
+            outputs.push(Output::Log(entries(&lines[at..end], at, prefix)));
+            asked = lines[at..end].iter().rev().find_map(|it| partition_of(it));
+            at = end;
         } else if let Some(head) = Head::at(&lines[at..]) {
             at += head.lines;
-            let is_other =
-                |at: &usize| log_start(lines[*at]).is_some() || Head::at(&lines[*at..]).is_some();
+            let is_other = |at: &usize| {
+                entries::start(lines[*at]).is_some() || Head::at(&lines[*at..]).is_some()
+            };
             let end = (at..lines.len()).find(is_other).unwrap_or(lines.len());
-            let (rows, unread) = head.rows(&lines[at..end]);
+            let (rows, others) = head.rows(&lines[at..end]);
+            let others = others.iter().map(|index| at + index);
+            let text = |index: &usize| head.prefix.cut(lines[*index]);
+            let unread = others
+                .clone()
+                .filter(|it| head.columns.is_like_a_row(text(it)))
+                .count();
+            skipped.extend(others.filter(|it| !is_noise(text(it))));
             outputs.push(Output::Table {
                 kind: head.columns.kind(),
                 rows,
@@ -57,41 +70,11 @@ pub(super) fn outputs(text: &str) -> Vec<Output> {
             at = end;
         } else {
             asked = partition_of(lines[at]).or(asked);
+            skipped.extend((!is_noise(lines[at])).then_some(at));
             at += 1;
         }
     }
     outputs
-}
-
-/// Where a line of a dumped log begins.
-fn log_start(line: &str) -> Option<usize> {
-    let dumping = line.find("Dumping ");
-    let dumping = dumping.filter(|at| line[*at..].contains(['/', '\\']));
-    let marks = ["baseOffset: ", "| offset: ", "Log starting offset: "];
-    marks
-        .iter()
-        .filter_map(|mark| line.find(mark))
-        .chain(dumping)
-        .min()
-}
-
-/// The lines of a dumped log, and how many of the file they are. What begins like none of them goes on the one before: it was
-/// wrapped, or a payload has several lines.
-fn log(lines: &[&str], prefix: Prefix) -> (Vec<String>, usize) {
-    let mut log: Vec<Vec<&str>> = Vec::new();
-    let mut taken = 0;
-    for (at, line) in lines.iter().enumerate() {
-        match (log_start(line), log.last_mut()) {
-            (Some(start), _) => log.push(vec![&line[start..]]),
-            (None, _) if Head::at(&lines[at..]).is_some() => break,
-            (None, Some(last)) => last.push(prefix.cut(line)),
-            (None, None) => {}
-        }
-        taken += 1;
-    }
-    let width = lines[..taken].iter().map(|it| it.chars().count()).max();
-    let whole = log.iter().map(|parts| joined(parts, width.unwrap_or(0)));
-    (whole.collect(), taken)
 }
 
 /// The partition that a command line with `describe-producers` asks about.
@@ -146,7 +129,7 @@ impl Head {
 
     /// The rows of a wrapped table whose columns stand below each other: each takes as many lines as the head. Blanks at the
     /// ends of lines may be lost.
-    fn aligned(&self, lines: &[&str]) -> Option<(Vec<Row>, usize)> {
+    fn aligned(&self, lines: &[&str]) -> Option<(Vec<Row>, Vec<usize>)> {
         let is_blank = |line: &&&str| line.trim().is_empty();
         let taken = self.lines + lines.iter().take_while(is_blank).count();
         let head: Vec<&str> = self.parts.iter().map(String::as_str).collect();
@@ -166,14 +149,13 @@ impl Head {
             let rows = below.chunks(taken);
             let rows = rows.map_while(|parts| self.columns.row_at(&starts, &padded(parts)));
             let rows: Vec<_> = rows.collect();
-            let rest = below.iter().skip(rows.len() * taken);
-            let unread = rest.filter(|it| self.columns.is_like_a_row(it)).count();
-            (!rows.is_empty()).then_some((rows, unread))
+            let rest = taken - self.lines + rows.len() * taken..lines.len();
+            (!rows.is_empty()).then(|| (rows, rest.collect()))
         })
     }
 
-    /// The rows below it, and how many lines were meant as rows and are none.
-    fn rows(&self, lines: &[&str]) -> (Vec<Row>, usize) {
+    /// The rows below it, and the indexes of the other lines.
+    fn rows(&self, lines: &[&str]) -> (Vec<Row>, Vec<usize>) {
         let lines: Vec<&str> = lines.iter().map(|it| self.prefix.cut(it)).collect();
         if self.lines > 1
             && let Some(read) = self.aligned(&lines)
@@ -194,7 +176,7 @@ impl Head {
             })
         };
         let mut rows: Vec<String> = Vec::new();
-        let (mut at, mut last, mut unread) = (0, 0, 0);
+        let (mut at, mut last, mut others) = (0, 0, Vec::new());
         while at < lines.len() {
             let Some((row, end)) = row_at(at) else {
                 // The last column may be longer than a line.
@@ -203,7 +185,7 @@ impl Head {
                         *row = joined(&[row, lines[at]], 0);
                         last += 1;
                     }
-                    _ => unread += usize::from(self.columns.is_like_a_row(lines[at])),
+                    _ => others.push(at),
                 }
                 at += 1;
                 continue;
@@ -212,6 +194,6 @@ impl Head {
             (at, last) = (end, end);
         }
         let rows = rows.iter().filter_map(|row| self.columns.row(row));
-        (rows.collect(), unread)
+        (rows.collect(), others)
     }
 }

@@ -76,14 +76,20 @@ impl Clues {
         clues
     }
 
-    /// All of it as one question.
+    /// The conditions to search for, in order: all facts, then those of the first ID and partition, then those of the hanging
+    /// partition alone. Few scenarios have the fault budget for two incidents at once.
     ///
     /// # Errors
-    /// [`Failure::Internal`] for a clue that is no question.
-    pub fn condition(&self) -> Result<Condition, Failure> {
-        let text = self.facts().join(" and ");
-        text.parse()
-            .map_err(|error| Failure::Internal(format!("{text}: {error}")))
+    /// [`Failure::Internal`] for a fact that does not parse.
+    pub fn conditions(&self) -> Result<Vec<Condition>, Failure> {
+        let narrowest = self.facts_of(usize::from(!self.hangs), 1);
+        let mut all = vec![self.facts(), self.facts_of(1, 1), narrowest];
+        all.dedup();
+        let parse = |text: String| {
+            text.parse()
+                .map_err(|error| Failure::Internal(format!("{text}: {error}")))
+        };
+        all.iter().map(|facts| parse(facts.join(" and "))).collect()
     }
 
     /// What the file says of the producers.
@@ -142,9 +148,13 @@ impl Clues {
 
     /// Each in the words of a question.
     pub(super) fn facts(&self) -> Vec<String> {
+        self.facts_of(MOST, MOST)
+    }
+
+    fn facts_of(&self, ids: usize, partitions: usize) -> Vec<String> {
         let mut facts = Vec::new();
-        for (kind, among) in [("id ", &self.ids), ("p", &self.partitions)] {
-            for (i, subject) in self.chosen(among).into_iter().enumerate() {
+        for (kind, among, most) in [("id ", &self.ids, ids), ("p", &self.partitions, partitions)] {
+            for (i, subject) in self.chosen(among).into_iter().take(most).enumerate() {
                 facts.extend(subject.facts.iter().map(|it| format!("{kind}{i} {it}")));
             }
         }

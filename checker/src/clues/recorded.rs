@@ -1,8 +1,8 @@
 //! A recording: which requests were refused for good, what was left open, and how far readers came in the end.
 
-use super::account::shown;
+use super::account::printable;
 use super::incident::{Held, Incident, Transaction};
-use super::{Clues, Weight};
+use super::question::{Clues, Weight};
 use crate::causes::Seen;
 use crate::exit::Failure;
 use crate::recording::Recording;
@@ -51,7 +51,12 @@ struct Begun {
     partitions: BTreeMap<Place, Option<i64>>,
 }
 
-pub(super) fn read(path: &Path, clues: &mut Clues, incident: &mut Incident) -> Result<(), Failure> {
+/// Returns the number of the last line if it is truncated.
+pub(super) fn read(
+    path: &Path,
+    clues: &mut Clues,
+    incident: &mut Incident,
+) -> Result<Option<u64>, Failure> {
     let mut recording = Recording::open(path)?;
     let mut run = Run::default();
     while let Some(event) = recording.next()? {
@@ -123,7 +128,7 @@ pub(super) fn read(path: &Path, clues: &mut Clues, incident: &mut Incident) -> R
         });
     }
     run.tell(incident);
-    Ok(())
+    Ok(recording.cut_off())
 }
 
 fn named((topic, partition): &Place) -> String {
@@ -275,9 +280,9 @@ fn refusals(request: &Asked, word: &str, answer: &Answered) -> Vec<String> {
         | Asked::TxnOffsetCommit { id, .. } => Some(id.as_str()),
         _ => None,
     };
-    let who = shown(id.unwrap_or("a producer without an id"));
+    let who = printable(id.unwrap_or("a producer without an id"));
     let told = |place: Option<&Place>, error: i16| {
-        let to = place.map(|at| format!(" to {}", shown(&named(at))));
+        let to = place.map(|at| format!(" to {}", printable(&named(at))));
         let (to, error) = (to.unwrap_or_default(), refusal(error)?.name());
         Some(format!("{who}: {word}{to} was answered {error}"))
     };

@@ -95,10 +95,10 @@ impl Kind {
     /// What it means that nothing in it is open or decided.
     pub(super) fn without_any(self) -> &'static str {
         match self {
-            Self::Ids => "The list has no transactional id.",
+            Self::Ids => "The table has no open transaction.",
             Self::Producers => "No transaction is open on the described partition.",
             Self::Hanging => {
-                "find-hanging has found nothing: every transaction that was open will be ended by its coordinator."
+                "find-hanging has found nothing. It ignores transactions younger than its --max-transaction-timeout."
             }
         }
     }
@@ -168,7 +168,9 @@ impl Columns {
         while names.last().is_some_and(String::is_empty) {
             names.pop();
         }
-        let is_head = names.iter().any(|it| HEADS.contains(&it.as_str()));
+        let has = |name: &str| names.iter().any(|it| it == name);
+        let is_head =
+            HEADS.into_iter().any(has) && (has("TransactionalId") || !has("TransactionState"));
         is_head.then_some(Self { names, between })
     }
 
@@ -211,6 +213,7 @@ impl Columns {
         }
         let all = self.names.iter().zip(&cells);
         let fits = all.clone().all(|(name, cell)| match name.as_str() {
+            "TransactionalId" => !cell.is_empty(),
             "TransactionState" => STATES.contains(&cell.as_str()),
             it if EXACT.contains(&it) => cell == "None" || whole(cell).is_some(),
             // A spreadsheet may have written a time as 1.8E+12.

@@ -2,8 +2,8 @@
 
 use crate::file_kind::begins_trace;
 
-const EXPECTED: &str = "expected a file of `fencepost record`, or what `kafka-transactions.sh` or \
-                        `kafka-dump-log.sh --print-data-log` prints, with its head line";
+const EXPECTED: &str = "expected a recording, a table of `kafka-transactions.sh` with its header, `kafka-dump-log.sh` output \
+                        for a .log or .snapshot file, or TransactionLogMessageFormatter output";
 
 /// Marks of a log that a program writes about itself, with what such a program is. A broker's come first: it has
 /// clients inside.
@@ -36,11 +36,11 @@ pub(super) fn named(text: &str) -> String {
             None => "list".to_owned(),
         };
         return format!(
-            "it is what {whose} logs, which is not read here; expected what `kafka-transactions.sh --bootstrap-server HOST:PORT \
-             {ask}` prints, or a file of `fencepost record`"
+            "it is the application log of {whose}; expected the output of `kafka-transactions.sh --bootstrap-server HOST:PORT \
+             {ask}`, or a recording"
         );
     }
-    format!("it says nothing of a transaction that is open, decided or refused; {EXPECTED}")
+    format!("no line with transaction state could be parsed; {EXPECTED}")
 }
 
 /// The transactional id that a client's log is about; none where there are several.

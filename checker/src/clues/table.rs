@@ -8,7 +8,6 @@ use super::rows::Row;
 pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
     for row in rows {
         let number = |name| row.number(name);
-        let is_of_id = row.text("TransactionState").is_some();
         if let (Some(id), Some(state)) = (row.text("TransactionalId"), row.text("TransactionState"))
         {
             // What was wrapped may have something else behind it.
@@ -32,7 +31,6 @@ pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
                 partitions: row.text("TopicPartitions").map(partitions),
             });
         }
-        incident.unread += usize::from(is_of_id && row.text("TransactionalId").is_none());
         let mut held = Held {
             partition: asked.to_owned(),
             producer: number("ProducerId"),
@@ -40,7 +38,7 @@ pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
             from: number("CurrentTransactionStartOffset").or(number("StartOffset")),
             written_ms: number("LastTimestamp"),
             open_for_ms: number("Duration(min)").map(|it| it.saturating_mul(60_000)),
-            is_hanging: false,
+            ..Held::default()
         };
         if let (Some(topic), Some(partition)) = (row.text("Topic"), row.text("Partition")) {
             held.partition = format!("{topic}-{partition}");

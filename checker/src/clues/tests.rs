@@ -4,13 +4,13 @@ use super::*;
 
 mod saved;
 mod together;
+mod versions;
 
 /// What the outputs in a text say.
 fn incident(text: &str) -> Incident {
-    let mut incident = Incident::default();
-    let read = read(&outputs(text), &mut incident);
-    assert!(read.is_ok(), "{read:?}: {text}");
-    incident
+    parse(text)
+        .unwrap_or_else(|why| panic!("{why}: {text}"))
+        .incident
 }
 
 fn clues(text: &str) -> Clues {

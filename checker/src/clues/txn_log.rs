@@ -1,40 +1,68 @@
-//! A record of `__transaction_state`, as `kafka-dump-log.sh --transaction-log-decoder` prints it: names and values up to
-//! Kafka 4.0, JSON since 4.1.
+//! Records of `__transaction_state`, as `kafka-dump-log.sh --transaction-log-decoder` and TransactionLogMessageFormatter print
+//! them: `name=value` pairs in older releases, JSON in newer ones. Each reader returns `None` for text that it cannot parse.
 
-use super::dump::number;
 use super::incident::{Incident, Transaction};
+use super::lines::{number, value};
 use super::rows::STATES;
-use serde_json::Value;
+use serde_json::{Deserializer, Value};
 
-const KEY: &str = " key: ";
-const PAYLOAD: &str = " payload: ";
-const ID: &str = "transaction_metadata::transactionalId=";
-
-/// Reads a line; whether it is such a record.
-pub(super) fn read(line: &str, incident: &mut Incident) -> bool {
-    let record = line.split_once(KEY).map(|(_, record)| record);
-    let Some((key, payload)) = record.and_then(|it| it.split_once(PAYLOAD)) else {
-        return false;
-    };
-    let (id, read) = match key.trim().strip_prefix(ID) {
-        Some(id) => (id.to_owned(), named(payload)),
-        None => match id(key) {
-            Some(id) => (id, json(payload)),
-            None => return false,
-        },
-    };
-    match read {
-        Some(transaction) => incident.is(Transaction { id, ..transaction }),
-        // Nothing is left of an id that has expired. A record that was cut off says nothing.
-        None if ["null", "NULL", "<DELETE>", ""].contains(&payload.trim()) => incident.forgets(&id),
-        None => {}
-    }
-    true
+/// Whether a dumped record was decoded as one of the transaction log.
+pub(super) fn is_dumped(record: &str) -> bool {
+    id_and_payload(record).is_some()
 }
 
-/// The id in a key of JSON. Keys of other logs have other fields.
-fn id(key: &str) -> Option<String> {
-    let key: Value = parsed(key)?;
+fn id_and_payload(record: &str) -> Option<(String, &str)> {
+    let record = value(record, " key: ")?;
+    let (key, payload) = record.split_once(" payload: ").unwrap_or((record, ""));
+    let key = key.trim().trim_start_matches("transaction_metadata::");
+    let id = key.strip_prefix("transactionalId=").map(str::to_owned);
+    Some((id.or_else(|| json_id(&parsed(key)?))?, payload.trim()))
+}
+
+pub(super) fn read_dumped(record: &str, incident: &mut Incident) -> Option<()> {
+    let (id, payload) = id_and_payload(record)?;
+    let size = number(record, "valueSize:").or(number(record, "valuesize:"));
+    if size == Some(-1) || ["null", "NULL", "<DELETE>"].contains(&payload) {
+        incident.forgets(&id);
+        return Some(());
+    }
+    add(
+        id,
+        pairs(payload).or_else(|| json(&parsed(payload)?))?,
+        incident,
+    )
+}
+
+pub(super) fn read_metadata(record: &str, incident: &mut Incident) -> Option<()> {
+    if let Some(id) = record.trim_end().strip_suffix("::NULL") {
+        // The formatter of `__consumer_offsets` prints its tombstones as `[group,topic,0]::NULL`.
+        return (!id.starts_with('[')).then(|| incident.forgets(id));
+    }
+    let record = value(record, "(transactionalId=")?;
+    let (id, fields) = record.split_at(record.rfind(", producerId=")?);
+    add(id.to_owned(), pairs(fields)?, incident)
+}
+
+pub(super) fn read_json(records: &str, incident: &mut Incident) -> Option<()> {
+    // The formatter writes no line breaks, so the console consumer's summary follows on the same line.
+    let records = records.split("Processed a total of ").next()?;
+    for record in Deserializer::from_str(records).into_iter::<Value>() {
+        let record = record.ok()?;
+        let id = json_id(&record["key"])?;
+        match record.get("value")? {
+            Value::Null => incident.forgets(&id),
+            value => add(id, json(value)?, incident)?,
+        }
+    }
+    Some(())
+}
+
+fn add(id: String, transaction: Transaction, incident: &mut Incident) -> Option<()> {
+    let is_known = STATES.contains(&transaction.state.as_str());
+    is_known.then(|| incident.is(Transaction { id, ..transaction }))
+}
+
+fn json_id(key: &Value) -> Option<String> {
     Some(key["data"]["transactionalId"].as_str()?.to_owned())
 }
 
@@ -44,8 +72,7 @@ fn parsed(text: &str) -> Option<Value> {
     whole.or_else(|| serde_json::from_str(&text.replace(' ', "")).ok())
 }
 
-fn json(payload: &str) -> Option<Transaction> {
-    let payload = parsed(payload)?;
+fn json(payload: &Value) -> Option<Transaction> {
     let data = payload.get("data")?;
     let number = |name: &str| data[name].as_i64();
     let state = match &data["transactionStatus"] {
@@ -74,18 +101,25 @@ fn json(payload: &str) -> Option<Transaction> {
     })
 }
 
-fn named(payload: &str) -> Option<Transaction> {
+fn pairs(payload: &str) -> Option<Transaction> {
     let (_, state) = payload.split_once("state=")?;
     let (state, _) = state.split_once(',')?;
-    let partitions = payload.split_once("partitions=[")?.1.split_once(']')?.0;
+    // `[a-0]`, `Set(a-0)` or `HashSet(a-0)`.
+    let partitions = value(payload, "partitions=").or(value(payload, "topicPartitions="))?;
+    let partitions = partitions
+        .split_once(['[', '('])?
+        .1
+        .split_once([']', ')'])?
+        .0;
     let partitions = partitions.split(',').map(str::trim);
     let partitions = partitions.filter(|it| !it.is_empty()).map(str::to_owned);
     Some(Transaction {
         state: state.trim().to_owned(),
-        producer: number(payload, "producerId:"),
-        epoch: number(payload, "producerEpoch:"),
+        producer: number(payload, "producerId:").or(number(payload, "producerId=")),
+        epoch: number(payload, "producerEpoch:").or(number(payload, "producerEpoch=")),
         timeout_ms: number(payload, "txnTimeoutMs="),
-        // The start is not printed; each partition that joins is an update.
+        started_ms: number(payload, "txnStartTimestamp=").filter(|it| *it >= 0),
+        // A dump prints no start time; the first update of a transaction stands in for it.
         updated_ms: number(payload, "txnLastUpdateTimestamp="),
         partitions: Some(partitions.collect()),
         ..Transaction::default()

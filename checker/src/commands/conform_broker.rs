@@ -9,6 +9,7 @@ use fencepost_conformance::cases::{
     self, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report, SuiteError,
     Walks,
 };
+use fencepost_conformance::wire::Connection;
 use fencepost_spec::trace::TraceFile;
 use std::env;
 use std::fmt::Write;
@@ -16,10 +17,12 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::path::Path;
 use std::time::Duration;
 
-/// A broker that does not take a connection by then does not answer.
-pub const PATIENCE: Duration = Duration::from_secs(3);
-/// How many walks go on at the same time where nobody says.
+/// A broker that accepts no connection within this time counts as unreachable.
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The default number of concurrent random walks.
 const WALKS_AT_ONCE: usize = 4;
+/// The default `transaction.version` of a broker that the suite starts.
+const TRANSACTION_VERSION: i16 = 2;
 
 /// Lists the cases.
 pub fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
@@ -43,10 +46,10 @@ pub fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
         };
         let _ = writeln!(
             text,
-            "not driven: {} in {}: {}: {}",
+            "not covered: {} in {}: {}: {}",
             every(&row.requests, "request"),
             every(&row.states, "state"),
-            every(&row.answers, "answer"),
+            every(&row.answers, "response"),
             row.reason
         );
     }
@@ -92,7 +95,8 @@ pub fn judge_kafka(
     configuration: Configuration,
     json: bool,
 ) -> Result<Exit, Failure> {
-    let judge = Judge::start(configuration, args.transaction_version)
+    let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
+    let judge = Judge::start(configuration, version)
         .map_err(|error| Failure::Unreachable(error.to_string()))?;
     let bootstrap = judge.bootstrap().to_string();
     judge_with(args, &bootstrap, Some(judge), json)
@@ -100,6 +104,17 @@ pub fn judge_kafka(
 
 /// Judges a broker.
 pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
+    if let Some(required) = args.transaction_version {
+        let versions = Connection::open(address(bootstrap)?, Options::default().timeout)
+            .and_then(|mut broker| broker.api_versions())
+            .map_err(|error| Failure::Unreachable(format!("{bootstrap}: {error}")))?;
+        let actual = versions.transaction_version();
+        if actual != required {
+            return Err(Failure::Usage(format!(
+                "{bootstrap} has transaction.version {actual}, but --transaction-version requires {required}; no case was run"
+            )));
+        }
+    }
     judge_with(args, bootstrap, None, json)
 }
 
@@ -107,10 +122,10 @@ pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failur
 pub fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
     let options = options(args, None)?;
-    let version = args.transaction_version;
+    let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
     let report = cases::judge_program(&program, version, &options, at_once(args), told(json));
     let report = report.map_err(failure)?;
-    say_report(args, &report, cases::other_levels(&options), json)
+    say_report(args, report, cases::other_levels(&options), json)
 }
 
 fn judge_with(
@@ -126,7 +141,7 @@ fn judge_with(
     // Whoever has gone away meanwhile is in the report.
     let lacks = cases::lacks_transactions(bootstrap, options.timeout);
     let notes = cases::other_levels(&options).into_iter();
-    say_report(args, &report, notes.chain(lacks.ok().flatten()), json)
+    say_report(args, report, notes.chain(lacks.ok().flatten()), json)
 }
 
 /// How many cases run at the same time.
@@ -136,7 +151,8 @@ fn at_once(args: &Conform) -> usize {
 
 fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
     if args.rules != RulesArg::All {
-        let message = "--rules does not go with a broker: it says itself under which it runs";
+        let message =
+            "--rules applies only to in-process runs; with a broker, use --transaction-version";
         return Err(Failure::Usage(message.to_owned()));
     }
     let known_failures = match &args.known_failures {
@@ -170,10 +186,11 @@ fn told(json: bool) -> impl FnMut(&CaseResult) {
 /// The report, and for people what its sums do not say.
 fn say_report(
     args: &Conform,
-    report: &Report,
+    mut report: Report,
     notes: impl IntoIterator<Item = String>,
     json: bool,
 ) -> Result<Exit, Failure> {
+    let exit = conclude(&mut report);
     for file in &args.report {
         traces::write(&file.path, &report.render(file.format))?;
     }
@@ -186,27 +203,35 @@ fn say_report(
         let notes = notes.into_iter().map(|note| format!("{note}\n"));
         say(&(report.told() + &notes.collect::<String>()))?;
     }
-    Ok(Exit::of_report(report.ok))
+    Ok(exit)
 }
 
-/// Drives a trace's requests and judges the answers; a trace that no client can cause is said to be
-/// so, and is no finding.
+/// A run that executed no case is inconclusive, not a pass.
+fn conclude(report: &mut Report) -> Exit {
+    if report.skipped == report.cases.len() {
+        report.ok = false;
+        return Exit::Usage;
+    }
+    Exit::of_report(report.ok)
+}
+
+/// Sends a trace's requests and checks the responses. A trace with a step that no client can cause is inconclusive.
 pub fn replay(path: &Path, file: &TraceFile, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
     let commands = match cases::plan(file) {
         Ok(commands) => commands,
         Err(reason) => {
             if json {
                 say_json(
-                    true,
+                    false,
                     &serde_json::json!({ "trace": path, "not_drivable": reason.to_string(), "step": reason.step }),
                 )?;
             } else {
                 say(&format!(
-                    "{}: {reason}\nNothing was judged. `fencepost replay --list` marks those that can be driven.\n",
+                    "{}: {reason}\nInconclusive: nothing was checked. `fencepost replay --list` marks the traces that run against a broker.\n",
                     path.display()
                 ))?;
             }
-            return Ok(Exit::AsExpected);
+            return Ok(Exit::Usage);
         }
     };
     let options = Options::default();
@@ -216,6 +241,7 @@ pub fn replay(path: &Path, file: &TraceFile, bootstrap: &str, json: bool) -> Res
         // A trace is no case of the suite: it is run again from its file.
         case.reproduce = format!("fencepost replay {} --bootstrap {address}", path.display());
     }
+    let exit = conclude(&mut report);
     if json {
         say(&report.render(Format::Json))?;
     } else {
@@ -223,7 +249,7 @@ pub fn replay(path: &Path, file: &TraceFile, bootstrap: &str, json: bool) -> Res
         say(&lines.collect::<String>())?;
         say(&report.told())?;
     }
-    Ok(Exit::of_report(report.ok))
+    Ok(exit)
 }
 
 fn known(path: &Path) -> Result<KnownFailures, Failure> {
@@ -239,7 +265,7 @@ fn known(path: &Path) -> Result<KnownFailures, Failure> {
 pub fn address(bootstrap: &str) -> Result<SocketAddr, Failure> {
     let addresses = addresses(bootstrap)?;
     if addresses.len() > 1 {
-        let answers = |it: &SocketAddr| TcpStream::connect_timeout(it, PATIENCE).is_ok();
+        let answers = |it: &SocketAddr| TcpStream::connect_timeout(it, CONNECT_TIMEOUT).is_ok();
         // Where none answers, whoever asks the first says so.
         let first = addresses.iter().position(answers).unwrap_or(0);
         return Ok(addresses[first]);
@@ -262,12 +288,22 @@ pub fn addresses(bootstrap: &str) -> Result<Vec<SocketAddr>, Failure> {
 /// [`Failure::Usage`] for a text that is none, or a host that is not known.
 pub fn resolved(text: &str) -> Result<Vec<SocketAddr>, Failure> {
     let text = text.trim();
+    let text = match text.split_once("://") {
+        None => text,
+        Some((protocol, address)) if protocol.eq_ignore_ascii_case("PLAINTEXT") => address,
+        Some(_) => {
+            let expected = "expected the HOST:PORT of a plaintext listener";
+            return Err(Failure::Usage(format!(
+                "`{text}`: TLS and SASL are not supported; {expected}"
+            )));
+        }
+    };
     let resolved = text
         .to_socket_addrs()
         .map_err(|error| Failure::Usage(format!("`{text}` is not HOST:PORT: {error}")))?;
     let addresses: Vec<_> = resolved.collect();
     match addresses.is_empty() {
-        true => Err(Failure::Usage(format!("`{text}` names no address"))),
+        true => Err(Failure::Usage(format!("`{text}` resolves to no address"))),
         false => Ok(addresses),
     }
 }

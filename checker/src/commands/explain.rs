@@ -1,9 +1,9 @@
-//! `fencepost explain`: how it can have come to what a file from an incident shows.
+//! `fencepost explain`: finds a model trace that explains a recording or Kafka tool output.
 
 use super::find::{runs, told};
 use crate::args::Explain;
 use crate::causes::{Cause, Causes, causes};
-use crate::clues::{Evidence, Open};
+use crate::clues::{Clues, Evidence, Open, printable};
 use crate::exit::{Exit, Failure};
 use crate::numbers::{count, several};
 use crate::output::{bold, say, say_json};
@@ -13,18 +13,20 @@ use fencepost_spec::fault::Fault;
 use serde::Serialize;
 use std::fmt::Write;
 
-/// So many states of each run are searched where no bound is given: what happens to people is seldom far from a start.
+/// The default state limit per scenario: the traces of real incidents are short.
 const STATES: u64 = 50_000;
-/// So many other causes are told.
+/// How many alternative causes are printed.
 const OTHERS: usize = 4;
 
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct Explained {
     file: String,
     /// What the file itself holds.
     open: Vec<Open>,
     /// Which requests were refused for good.
     refused: Vec<String>,
+    /// The numbers of the lines that could not be parsed.
+    skipped_lines: Vec<usize>,
     /// Which name of the file stands for which of the model.
     names: Vec<String>,
     /// How many ids and partitions are not asked about: others are worse off.
@@ -58,97 +60,123 @@ struct Other {
     says: &'static str,
 }
 
-const OVERDUE: &str = "Its time has passed. A coordinator aborts such a transaction within seconds: its log may say why this \
-                       one does not.";
-const LASTS: &str = "Nothing in the model stays so. Look for what holds the brokers up: a partition without a leader, a broker \
-                     that does not answer, a full disk.";
+const OVERDUE: &str = "The transaction is past its timeout. A coordinator normally aborts it within seconds: check the \
+                       coordinator's log.";
+const STUCK: &str = "Check what may block the brokers: a partition without a leader, an unresponsive broker, a full disk.";
+const NOT_FOUND: &str =
+    "None of the searched scenarios reaches this state. Other workloads or more faults may.";
+const INCONCLUSIVE: &str =
+    "Inconclusive: no trace was found, but a search stopped at its limit or no scenario applies.";
 
 /// Runs it.
 pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> {
     let evidence = Evidence::read(&args.file)?;
-    let mut text = evidence.told();
-    let left_out = evidence.note();
-    let file = args.file.display().to_string();
-    let clues = match evidence.clues {
-        Ok(clues) => clues,
-        Err(well) => {
-            let nothing = Explained {
-                file,
-                open: evidence.open,
-                refused: evidence.refused,
-                names: Vec::new(),
-                left_out: 0,
-                ways: Vec::new(),
-                notes: vec![well.clone()],
-                max_states: None,
-            };
-            match json {
-                true => say_json(true, &nothing)?,
-                false => say(&format!("{well}\n"))?,
-            }
-            return Ok(Exit::AsExpected);
+    let mut text = evidence.text();
+    let mut report = Explained {
+        file: args.file.display().to_string(),
+        notes: evidence.note().into_iter().collect(),
+        open: evidence.open,
+        refused: evidence.refused,
+        skipped_lines: evidence.skipped,
+        ..Explained::default()
+    };
+    text.extend(report.notes.iter().map(|it| format!("{it}\n")));
+    let exit = match evidence.clues {
+        Ok(clues) => {
+            search(args, &clues, progress, &mut report, &mut text)?;
+            conclude(&clues, &mut report, &mut text)
+        }
+        Err(all_clear) => {
+            text = format!("{all_clear}\n");
+            report.notes.push(all_clear);
+            Exit::AsExpected
         }
     };
-    let condition = clues.condition()?;
+    match json {
+        true => say_json(exit == Exit::AsExpected, &report)?,
+        false => say(&text)?,
+    }
+    Ok(exit)
+}
+
+/// Searches each rule set for the first of the conditions that it can reach.
+fn search(
+    args: &Explain,
+    clues: &Clues,
+    progress: bool,
+    report: &mut Explained,
+    text: &mut String,
+) -> Result<(), Failure> {
+    let conditions = clues.conditions()?;
     let mut limits = args.limits.clone();
     if !limits.bound_anything() {
         limits.max_states = Some(STATES);
     }
-    let all = runs(&args.scenarios, args.rules, &args.own)?;
-    let _ = writeln!(text, "\n{}", bold("How the model comes to it"));
-    text.extend(clues.names().iter().map(|it| format!("{it}\n")));
-    if clues.left_out() > 0 {
-        // A string takes every write.
+    report.max_states = limits.max_states;
+    report.names = clues.names();
+    report.left_out = clues.left_out();
+    let _ = writeln!(text, "\n{}", bold("Possible causes in the model"));
+    text.extend(report.names.iter().map(|it| printable(it) + "\n"));
+    if report.left_out > 0 {
         let _ = writeln!(
             text,
-            "Left out, since others are worse off: {}",
-            clues.left_out()
+            "Further IDs and partitions, not searched for: {}",
+            report.left_out
         );
     }
-    let mut ways = Vec::new();
+    let all = runs(&args.scenarios, args.rules, &args.own)?;
     for set in args.rules.sets() {
         let runs = all.iter().copied().filter(|(_, rules)| *rules == set);
         if runs.clone().next().is_none() {
             continue;
         }
-        let causes = causes(&condition, runs, clues.seen(), &limits, progress)?;
+        let find = |condition| causes(condition, runs.clone(), clues.seen(), &limits, progress);
+        let (mut condition, mut found) = (&conditions[0], find(&conditions[0])?);
+        for narrower in &conditions[1..] {
+            if found.causes.is_empty()
+                && let partial = find(narrower)?
+                && !partial.causes.is_empty()
+            {
+                (condition, found) = (narrower, partial);
+                let note = format!(
+                    "No {} trace was found for all facts together; this one explains a part.",
+                    set.name()
+                );
+                let _ = writeln!(text, "\n{note}");
+                report.notes.push(note);
+            }
+        }
         let _ = write!(text, "\n{}: ", set.name());
-        ways.push(way(&condition, causes, args.verbose, &mut text));
+        report.ways.push(way(condition, found, args.verbose, text));
     }
-    let ok = ways.iter().any(|way| way.report.steps.is_some());
-    let notes = [(clues.is_overdue(), OVERDUE), (!ok && clues.lasts(), LASTS)];
-    let notes = notes
+    Ok(())
+}
+
+fn conclude(clues: &Clues, report: &mut Explained, text: &mut String) -> Exit {
+    let any = |test: fn(&Report) -> bool| report.ways.iter().any(|way| test(&way.report));
+    let (exit, verdict) = if any(|it| it.steps.is_some()) {
+        (Exit::AsExpected, None)
+    } else if any(|it| !it.incomplete.is_empty()) || !any(|it| it.searched > 0) {
+        (Exit::Usage, Some(INCONCLUSIVE))
+    } else {
+        (Exit::Finding, Some(NOT_FOUND))
+    };
+    let stuck = (verdict.is_some() && clues.lasts()).then_some(STUCK);
+    for note in [clues.is_overdue().then_some(OVERDUE), verdict, stuck]
         .into_iter()
-        .filter(|(is_so, _)| *is_so)
-        .map(|(_, note)| note.to_owned())
-        .chain(left_out);
-    let notes: Vec<_> = notes.collect();
-    for note in &notes {
+        .flatten()
+    {
         let _ = writeln!(text, "\n{note}");
+        report.notes.push(note.to_owned());
     }
-    if let Some(states) = limits.max_states {
+    if let Some(states) = report.max_states {
         let _ = writeln!(
             text,
-            "\nNo run was searched beyond {} states. --max-states N looks further.",
+            "\nEach search was limited to {} states; --max-states N raises the limit.",
             count(states)
         );
     }
-    if json {
-        let explained = Explained {
-            file,
-            open: evidence.open,
-            refused: evidence.refused,
-            names: clues.names(),
-            left_out: clues.left_out(),
-            ways,
-            notes,
-            max_states: limits.max_states,
-        };
-        say_json(ok, &explained)?;
-    } else {
-        say(&text)?;
-    }
-    Ok(Exit::of_report(ok))
+    exit
 }
 
 /// The likeliest way, which is told, and the others beside it.
@@ -170,7 +198,7 @@ fn way(condition: &Condition, all: Causes, verbose: bool, text: &mut String) -> 
     };
     *text += &told(&report, found.as_ref(), verbose);
     if let Some(wrong) = wrong {
-        let _ = writeln!(text, "What goes wrong:  {wrong}");
+        let _ = writeln!(text, "  Faults:  {wrong}");
     }
     for it in others.iter().take(OTHERS) {
         let _ = writeln!(
@@ -195,11 +223,11 @@ fn names(faults: &[Fault]) -> Vec<&'static str> {
 
 /// What goes wrong on a way, in words.
 fn wrong(cause: &Cause) -> String {
-    const RIVAL: &str = "another instance takes the id over";
+    const RIVAL: &str = "another instance takes over the transactional ID";
     let faults = names(&cause.faults).join(", ");
     match (faults.is_empty(), cause.has_rival) {
-        (true, true) => format!("nothing, {RIVAL}"),
-        (true, false) => "nothing, it also comes to this in good order".to_owned(),
+        (true, true) => format!("none; {RIVAL}"),
+        (true, false) => "none; normal operation reaches this state".to_owned(),
         (false, true) => format!("{faults}, and {RIVAL}"),
         (false, false) => faults,
     }

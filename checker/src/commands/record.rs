@@ -1,6 +1,6 @@
-//! `fencepost record`: a proxy before a broker that writes down what clients and broker say.
+//! `fencepost record`: a proxy that records the requests and responses between clients and a cluster.
 
-use super::conform_broker::{PATIENCE, address, resolved};
+use super::conform_broker::{CONNECT_TIMEOUT, address, resolved};
 use crate::args::Record;
 use crate::exit::{Exit, Failure};
 use crate::output::say;
@@ -32,18 +32,17 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
     let proxy = Proxy::on(listener, bootstrap, Box::new(file)).map_err(no_listener)?;
     let has_input = ended.recv_timeout(ENDED_BEFORE) == Err(RecvTimeoutError::Timeout);
     let end = match has_input {
-        true => "Ctrl-C, or the end of its input (Ctrl-D), ends it.",
-        false => "It has no input that could end: stop the process to end it.",
+        true => "Point clients at this address. Stop with Ctrl-C or by closing stdin (Ctrl-D).",
+        false => "Point clients at this address. Stdin is closed: stop the process with a signal.",
     };
     say(&format!(
         "recording {} into {shown}\n{end}\n",
         proxy.address()
     ))?;
-    if let Err(error) = TcpStream::connect_timeout(&bootstrap, PATIENCE) {
-        // Nobody is there to read it where it cannot be written.
+    if let Err(error) = TcpStream::connect_timeout(&bootstrap, CONNECT_TIMEOUT) {
         let _ = writeln!(
             io::stderr(),
-            "warning: no broker answers at {bootstrap} ({error}); until one does, clients are not served"
+            "warning: cannot connect to {bootstrap} ({error}); client connections are closed until it is reachable"
         );
     }
     if !has_input {

@@ -1,7 +1,9 @@
-//! `fencepost validate`: is what the broker said in a recorded run a behaviour of the model?
+//! `fencepost validate`: checks the responses in a recording against the model.
 
 use crate::args::Validate;
+use crate::clues::printable;
 use crate::exit::{Exit, Failure};
+use crate::numbers::several;
 use crate::output::{say, say_json};
 use crate::recording::Recording;
 use fencepost_conformance::observed::{GivenUp, Refusal, Summary, Validator, Warning};
@@ -19,11 +21,11 @@ struct Report {
     begun: u64,
     refusals: u64,
     refused: Option<Refusal>,
-    /// The ids that were given up, each with the event and the reason.
+    /// The transactional IDs that could not be checked to the end, each with the event and the reason.
     given_up_ids: Vec<GivenUp>,
-    /// What clients did that no answer is to blame for.
+    /// Client mistakes, which do not affect the verdict.
     warnings: Vec<Warning>,
-    /// The line that was cut off, and was left out.
+    /// The last line, if it was truncated and skipped.
     cut_off: Option<u64>,
     seconds: f64,
     events_per_minute: f64,
@@ -36,7 +38,7 @@ pub fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         _ => TransactionVersion::Tv1,
     };
     let mut recording = Recording::open(&args.recording)?;
-    let mut validator = Validator::new(Rules::kafka(version));
+    let mut validator = Validator::new(Rules::kafka(version)).with_expiry(args.allow_expiry);
     let begun = Instant::now();
     let mut refused = None;
     while let Some(event) = recording.next()? {
@@ -60,93 +62,91 @@ pub fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         seconds,
         events_per_minute: summary.events as f64 / seconds.max(1e-9) * 60.0,
     };
-    let judged = report.refused.is_some() || summary.judged > 0;
-    let ok = report.refused.is_none() && judged;
+    let exit = match (&report.refused, summary.judged, summary.given_up) {
+        (Some(_), _, _) => Exit::Finding,
+        (None, 1.., 0) => Exit::AsExpected,
+        (None, 0, _) | (None, _, 1..) => Exit::Usage,
+    };
     if json {
-        say_json(ok, &report)?;
+        say_json(exit == Exit::AsExpected, &report)?;
     }
-    if !judged {
-        return Err(Failure::Usage(nothing_judged(&report)));
+    if exit == Exit::Usage && summary.given_up == 0 {
+        return Err(Failure::Usage(nothing_checked(&report)));
     }
     if !json {
-        say(&text(&report))?;
+        say(&text(&report, args.allow_expiry))?;
     }
-    Ok(Exit::of_report(ok))
+    Ok(exit)
 }
 
-/// Why there is no verdict: a run in which the model was asked nothing shows nothing.
-fn nothing_judged(report: &Report) -> String {
-    let (shown, it) = (&report.recording, &report.summary);
-    let why = match (it.events, it.unseen) {
+fn nothing_checked(report: &Report) -> String {
+    let (file, it) = (&report.recording, &report.summary);
+    let reason = match (it.events, it.unseen) {
         (0, _) => "it has no events".to_owned(),
-        (_, 0) if report.begun > 0 => "it ends where its transactional ids begin".to_owned(),
-        (events, 0) => format!("none of its {events} events is about a transaction"),
-        (_, unseen) => {
-            format!("its {unseen} answers are of transactional ids whose InitProducerId it lacks")
-        }
+        (_, 0) if report.begun > 0 => "it ends after InitProducerId".to_owned(),
+        (events, 0) => format!("none of its {events} events belongs to a transaction"),
+        (_, unseen) => format!("it lacks the InitProducerId for all {unseen} responses"),
     };
     format!(
-        "{shown}: no verdict: {why}; expected a recording that began before a transactional producer did"
+        "{file}: inconclusive: {reason}; start recording before the transactional producer starts"
     )
 }
 
-fn text(report: &Report) -> String {
-    let it = &report.summary;
-    let sums = format!(
-        "{} events, {} answers, markers and steps of cores judged, {} of ids whose beginning was not seen, {} ids ({} given \
-         up), {} partitions; {:.1} s, {:.0} events a minute\n",
-        it.events,
-        it.judged,
-        it.unseen,
-        it.ids,
-        it.given_up,
-        it.partitions,
-        report.seconds,
-        report.events_per_minute
-    );
-    let classic = match it.consumer_groups {
-        0 => String::new(),
-        n => format!(
-            "{n} requests of KIP-848 groups were not judged: the model has classic groups only.\n"
-        ),
-    };
-    let cut_off = report.cut_off.map_or_else(String::new, |line| {
-        format!("Line {line}, the last one, is cut off: the run is judged up to there.\n")
-    });
-    let given_up = report.given_up_ids.iter().map(|it| {
-        format!(
-            "{} is not judged from event {} on: {}.\n",
-            it.id, it.event, it.why
-        )
-    });
-    let given_up: String = given_up.collect();
-    let of_clients = of_clients(report);
-    let sums = format!("{of_clients}{given_up}{classic}{cut_off}{sums}");
-    match &report.refused {
-        None if it.given_up > 0 => format!(
-            "Nothing in this run departs from the model, but not all of it could be told.\n{sums}"
-        ),
-        None => format!(
-            "This run is a behaviour of the model. That is said of the broker: its answers are Kafka's.\n\
-             {sums}"
-        ),
-        Some(refusal) => format!("This run is no behaviour of the model: {refusal}\n{sums}"),
+fn text(report: &Report, allow_expiry: bool) -> String {
+    let summary = &report.summary;
+    let mut lines = vec![match &report.refused {
+        Some(violation) => format!("The broker violates the model at {violation}"),
+        None if summary.given_up > 0 => {
+            "Inconclusive: no violation found, but part of the recording could not be checked."
+                .to_owned()
+        }
+        None => "The broker's responses conform to the model. Client behaviour was not checked."
+            .to_owned(),
+    }];
+    if report.refused.is_some() {
+        let version = report.transaction_version;
+        lines.push(format!(
+            "This assumes --transaction-version {version} and that no client bypassed the proxy."
+        ));
+        if !allow_expiry {
+            lines.push("If transactional IDs or offsets expired, or a topic is compacted, pass --allow-expiry.".to_owned());
+        }
     }
-}
-
-/// What an answer is right to refuse, and a client may yet be wrong to have asked, or to go on after.
-fn of_clients(report: &Report) -> String {
-    let warnings = report.warnings.iter();
-    let warnings = warnings.map(|it| format!("WARNING: event {}: {}.\n", it.event, it.what));
-    let mut text: String = warnings.collect();
-    let refused = match report.refusals {
-        0 => return text,
-        1 => "1 request was refused".to_owned(),
-        n => format!("{n} requests were refused"),
-    };
-    let file = &report.recording;
-    text.push_str(&format!(
-        "{refused}: `fencepost explain {file}` names the reasons, and looks for how it came to that.\n"
+    for it in &report.warnings {
+        lines.push(format!("WARNING: event {}: {}.", it.event, it.what));
+    }
+    if report.refusals > 0 {
+        let rejected = several(report.refusals as usize, "rejected request");
+        lines.push(format!(
+            "{rejected}: `fencepost explain {}` shows the errors and likely causes.",
+            report.recording
+        ));
+    }
+    for it in &report.given_up_ids {
+        lines.push(format!(
+            "{} was not checked from event {} on: {}.",
+            it.id, it.event, it.why
+        ));
+    }
+    if summary.consumer_groups > 0 {
+        let requests = several(summary.consumer_groups as usize, "KIP-848 group request");
+        lines.push(format!(
+            "{requests} not checked: the model has classic groups only."
+        ));
+    }
+    if let Some(line) = report.cut_off {
+        lines.push(format!(
+            "Line {line}, the last one, is truncated and was skipped."
+        ));
+    }
+    lines.push(format!(
+        "{} events, {} checked, {} skipped for lack of their InitProducerId, {}, {}; {:.1} s",
+        summary.events,
+        summary.judged,
+        summary.unseen,
+        several(summary.ids, "transactional ID"),
+        several(summary.partitions, "partition"),
+        report.seconds
     ));
-    text
+    lines.iter().map(|line| printable(line) + "\n").collect()
 }

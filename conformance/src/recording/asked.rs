@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::event::{Pair, Place};
+/// Producer id and epoch, -1 for none.
+pub type Pair = (i64, i16);
+/// Topic and partition.
+pub type Place = (String, i32);
 
 /// A request that the model knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,11 +5,6 @@ use serde::{Deserialize, Serialize};
 pub use super::answered::*;
 pub use super::asked::*;
 
-/// Producer id and epoch, -1 for none.
-pub type Pair = (i64, i16);
-/// Topic and partition.
-pub type Place = (String, i32);
-
 /// Something that passed a proxy, or that a core did.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]

@@ -36,7 +36,7 @@ impl Log {
         self.last_stable_offset
     }
 
-    /// A batch is at its place; the markers that come to be known, in order.
+    /// A batch is at its place; the deciding markers that become known, in order.
     pub fn insert(&mut self, batch: &Stored) -> Result<Vec<Stored>, String> {
         if let Some(known) = self.batches.get(&batch.offset) {
             return if known == batch {
@@ -58,7 +58,7 @@ impl Log {
                 text(before)
             ));
         }
-        if batch.sequence >= 0 {
+        if batch.sequence >= 0 && batch.producer.0 >= 0 {
             let key = (batch.producer, batch.sequence);
             if let Some(first) = self.sequences.insert(key, batch.offset) {
                 return Err(format!(
@@ -68,8 +68,12 @@ impl Log {
                 ));
             }
         }
+        // The first response in a recording need not be for the lowest offset.
+        if before.is_none() && self.decided.is_empty() {
+            self.known_to = Some(batch.offset);
+            self.open.clear();
+        }
         self.batches.insert(batch.offset, batch.clone());
-        self.known_to.get_or_insert(batch.offset);
         Ok(self.advance())
     }
 
@@ -86,10 +90,10 @@ impl Log {
                             marker: batch.offset,
                             committed,
                         });
+                        markers.push(batch);
                     }
-                    markers.push(batch);
                 }
-                None if batch.transactional => {
+                None if batch.transactional && batch.producer.0 >= 0 => {
                     self.open.entry(batch.producer.0).or_insert(batch.offset);
                 }
                 None => {}
@@ -116,13 +120,14 @@ impl Log {
         }
     }
 
-    /// Judges a partition of a Fetch's answer; the markers that come to be known, in order.
+    /// Judges a partition of a Fetch's answer; the deciding markers that become known, in order.
     /// `floor` is the last stable offset that was told before the request.
     pub fn fetched(
         &mut self,
         committed: bool,
         from: i64,
         floor: i64,
+        may_be_compacted: bool,
         answer: &Fetched,
     ) -> Result<Vec<Stored>, String> {
         let stable = answer.last_stable_offset;
@@ -130,7 +135,9 @@ impl Log {
         for batch in &answer.batches {
             markers.extend(self.insert(batch)?);
         }
-        self.without_gaps(answer)?;
+        if !may_be_compacted {
+            self.without_gaps(answer)?;
+        }
         let bound = if committed {
             stable
         } else {
@@ -176,8 +183,9 @@ impl Log {
     fn stable(&self, stable: i64, high_watermark: i64) -> Result<(), String> {
         let passes = |first: i64| first < stable;
         let open = self.open.iter().find(|(_, first)| passes(**first));
+        // Its marker may lie anywhere below the high watermark.
         if let Some((producer, first)) = open
-            && self.known_to.is_some_and(|at| at >= stable)
+            && self.known_to.is_some_and(|at| at >= high_watermark)
         {
             return Err(format!(
                 "the last stable offset {stable} is past the open transaction of producer \

@@ -15,6 +15,7 @@ mod journal;
 mod log;
 mod offsets;
 mod proxy;
+mod rewrite;
 mod track;
 mod validator;
 

@@ -1,8 +1,4 @@
-//! Stands between clients and a broker, passes every byte on, and writes down what the model knows.
-//!
-//! Addresses in Metadata and FindCoordinator become the proxy's own, a listener for each broker, so
-//! that clients stay here. ApiVersions offers no version that could not be read: topics by id are
-//! left out.
+//! A TCP proxy with one listener per broker, which records the requests and responses that the model covers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read, Write};
@@ -12,39 +8,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{FindCoordinatorResponse, MetadataResponse, ResponseHeader};
-use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, StrBytes};
+use kafka_protocol::protocol::StrBytes;
 
-use super::decode;
 use super::event::Event;
+use super::{decode, rewrite};
 
 /// The largest frame that is passed on, in bytes.
 const MAX_FRAME: usize = 128 * 1024 * 1024;
 const POLL: Duration = Duration::from_millis(20);
 
-/// Highest versions that the proxy can read; above them topics have ids instead of names, or
-/// addresses would slip through.
-const READABLE: [(i16, i16); 15] = [
-    (0, 12),
-    (1, 12),
-    (3, 12),
-    (8, 9),
-    (9, 9),
-    (10, 6),
-    (18, 3),
-    (20, 5),
-    (22, 6),
-    (24, 5),
-    (25, 4),
-    (26, 5),
-    (27, 2),
-    (28, 5),
-    (68, 1),
-];
-/// DescribeCluster, which would name the brokers' own addresses.
-const HIDDEN: i16 = 60;
-/// A number that no API has; clients pass over what they do not know.
-const NO_API: i16 = 20_000;
+/// A broker's advertised host and port. It is resolved for each connection: the name of a stopped broker may not resolve.
+type Endpoint = (String, u16);
 
 /// A running proxy. Dropping it closes its listeners.
 #[derive(Debug)]
@@ -55,7 +29,7 @@ pub struct Proxy {
 
 struct Shared {
     host: IpAddr,
-    listeners: Mutex<BTreeMap<SocketAddr, SocketAddr>>,
+    listeners: Mutex<BTreeMap<Endpoint, SocketAddr>>,
     out: Mutex<Box<dyn Write + Send>>,
     exchanges: AtomicU64,
     stopped: AtomicBool,
@@ -106,8 +80,8 @@ impl Proxy {
             stopped: AtomicBool::new(false),
         });
         let mut listeners = lock(&shared.listeners);
-        let address = shared.serve_all(listener, bootstrap)?;
-        listeners.insert(bootstrap, address);
+        let address = shared.serve_all(listener, endpoint(bootstrap))?;
+        listeners.insert(endpoint(bootstrap), address);
         drop(listeners);
         Ok(Self { address, shared })
     }
@@ -135,19 +109,28 @@ impl Drop for Proxy {
     }
 }
 
+fn endpoint(address: SocketAddr) -> Endpoint {
+    (address.ip().to_string(), address.port())
+}
+
 fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Shared {
     /// A listener for clients of one broker; the one that is there already, if there is one.
-    fn listen(self: &Arc<Self>, on: SocketAddr, broker: SocketAddr) -> io::Result<SocketAddr> {
+    fn listen(self: &Arc<Self>, broker: Endpoint) -> io::Result<SocketAddr> {
         // Held while it binds, so that two clients do not get a listener each.
         let mut listeners = lock(&self.listeners);
         if let Some(address) = listeners.get(&broker) {
             return Ok(*address);
         }
-        let address = self.serve_all(TcpListener::bind(on)?, broker)?;
+        let mut resolved = broker.to_socket_addrs().into_iter().flatten();
+        let address = match resolved.find_map(|it| listeners.get(&endpoint(it))) {
+            // The bootstrap broker under its advertised name keeps the port that the user chose.
+            Some(address) => *address,
+            None => self.serve_all(TcpListener::bind((self.host, 0))?, broker.clone())?,
+        };
         listeners.insert(broker, address);
         Ok(address)
     }
@@ -156,7 +139,7 @@ impl Shared {
     fn serve_all(
         self: &Arc<Self>,
         listener: TcpListener,
-        broker: SocketAddr,
+        broker: Endpoint,
     ) -> io::Result<SocketAddr> {
         listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
@@ -164,7 +147,7 @@ impl Shared {
         std::thread::spawn(move || {
             while !shared.stopped.load(Ordering::Relaxed) {
                 match listener.accept() {
-                    Ok((client, _)) => shared.serve(client, broker),
+                    Ok((client, _)) => shared.serve(client, &broker),
                     Err(_) => std::thread::sleep(POLL),
                 }
             }
@@ -172,7 +155,7 @@ impl Shared {
         Ok(address)
     }
 
-    fn serve(self: &Arc<Self>, client: TcpStream, broker: SocketAddr) {
+    fn serve(self: &Arc<Self>, client: TcpStream, broker: &Endpoint) {
         let Ok(upstream) = TcpStream::connect(broker) else {
             return;
         };
@@ -239,6 +222,7 @@ impl Shared {
         mut client: &TcpStream,
         pending: &Mutex<VecDeque<Pending>>,
     ) -> io::Result<()> {
+        let via = client.local_addr()?.ip().to_canonical();
         loop {
             let frame = read_frame(&mut upstream)?;
             let Some(asked) = lock(pending).pop_front() else {
@@ -251,9 +235,14 @@ impl Shared {
                     None => Event::Lost { exchange },
                 }));
             }
-            let frame = self
-                .rewritten(asked.key, asked.version, &frame)
-                .unwrap_or(frame);
+            let redirect = |host: &mut StrBytes, port: &mut i32| self.redirect(via, host, port);
+            let (key, version) = (asked.key, asked.version);
+            let frame = rewrite::response(key, version, frame, redirect).inspect_err(|error| {
+                let _ = writeln!(
+                    io::stderr(),
+                    "warning: closing a connection: cannot rewrite a response of API {key} v{version}: {error}"
+                );
+            })?;
             write_frame(&mut client, &frame)?;
         }
     }
@@ -269,87 +258,21 @@ impl Shared {
         }
     }
 
-    /// An answer with the proxy's addresses, or with versions that it can read.
-    fn rewritten(self: &Arc<Self>, key: i16, version: i16, frame: &Bytes) -> Option<Bytes> {
-        match key {
-            3 => edited::<MetadataResponse>(version, frame, |answer| {
-                for broker in &mut answer.brokers {
-                    self.redirect(&mut broker.host, &mut broker.port);
-                }
-            }),
-            10 => edited::<FindCoordinatorResponse>(version, frame, |answer| {
-                self.redirect(&mut answer.host, &mut answer.port);
-                for coordinator in &mut answer.coordinators {
-                    self.redirect(&mut coordinator.host, &mut coordinator.port);
-                }
-            }),
-            18 => readable_versions(version, frame),
-            _ => None,
-        }
-    }
-
-    fn redirect(self: &Arc<Self>, host: &mut StrBytes, port: &mut i32) {
-        let Ok(number) = u16::try_from(*port) else {
-            return;
+    /// Replaces a broker's address with that of its listener, on the interface that the client has reached.
+    fn redirect(
+        self: &Arc<Self>,
+        via: IpAddr,
+        host: &mut StrBytes,
+        port: &mut i32,
+    ) -> io::Result<()> {
+        // An error response has no address.
+        let Ok(number @ 1..) = u16::try_from(*port) else {
+            return Ok(());
         };
-        let resolved = (host.as_str(), number).to_socket_addrs();
-        let Some(broker) = resolved.ok().and_then(|mut it| it.next()) else {
-            return;
-        };
-        if let Ok(own) = self.listen(SocketAddr::new(self.host, 0), broker) {
-            *host = StrBytes::from_string(own.ip().to_string());
-            *port = i32::from(own.port());
-        }
+        *port = i32::from(self.listen((host.to_string(), number))?.port());
+        *host = StrBytes::from_string(via.to_string());
+        Ok(())
     }
-}
-
-/// ApiVersions with lower highest versions, changed in place: whatever else a later version of the
-/// answer says stays as it is.
-fn readable_versions(version: i16, frame: &Bytes) -> Option<Bytes> {
-    let mut bytes = BytesMut::from(&frame[..]);
-    let flexible = version >= 3;
-    // Correlation id and error code, then the array.
-    let (count, mut at) = if flexible {
-        // The length of a compact array, plus 1: up to two bytes, for no broker has 16,383 APIs.
-        let first = usize::from(*bytes.get(6)?);
-        if first < 0x80 {
-            (first.checked_sub(1)?, 7)
-        } else {
-            let second = usize::from(*bytes.get(7)?);
-            (((first & 0x7f) | (second << 7)).checked_sub(1)?, 8)
-        }
-    } else {
-        let length = bytes.get(6..10)?.try_into().ok()?;
-        (usize::try_from(i32::from_be_bytes(length)).ok()?, 10)
-    };
-    for _ in 0..count {
-        let entry = bytes.get_mut(at..at + 6)?;
-        let key = i16::from_be_bytes([entry[0], entry[1]]);
-        let offered = i16::from_be_bytes([entry[4], entry[5]]);
-        if key == HIDDEN {
-            entry[..2].copy_from_slice(&NO_API.to_be_bytes());
-        }
-        if let Some((_, highest)) = READABLE.iter().find(|(readable, _)| *readable == key) {
-            entry[4..].copy_from_slice(&offered.min(*highest).to_be_bytes());
-        }
-        at += 6 + usize::from(flexible);
-    }
-    Some(bytes.freeze())
-}
-
-fn edited<R: Decodable + Encodable + HeaderVersion>(
-    version: i16,
-    frame: &Bytes,
-    edit: impl FnOnce(&mut R),
-) -> Option<Bytes> {
-    let mut rest = frame.clone();
-    let header = ResponseHeader::decode(&mut rest, R::header_version(version)).ok()?;
-    let mut answer = R::decode(&mut rest, version).ok()?;
-    edit(&mut answer);
-    let mut bytes = BytesMut::new();
-    header.encode(&mut bytes, R::header_version(version)).ok()?;
-    answer.encode(&mut bytes, version).ok()?;
-    Some(bytes.freeze())
 }
 
 fn read_frame(stream: &mut TcpStream) -> io::Result<Bytes> {

@@ -125,7 +125,7 @@ fn an_undecided_offset_that_was_passed_over_is_refused_at_its_commit() {
 fn unstable_is_only_told_to_who_asks_for_it() {
     let mut run = honest();
     let told = run.offset(false, -1, UNSTABLE);
-    refused_at(&run, told, "not asked for");
+    refused_at(&run, told, "without require_stable");
 }
 
 #[test]

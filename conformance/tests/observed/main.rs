@@ -400,6 +400,16 @@ fn every_corruption_is_refused_at_its_event() {
 }
 
 #[test]
+fn a_compacted_batch_is_accepted_only_with_expiry() {
+    let mut events = honest().events;
+    let (_, fetch) = fetches(&mut events).last().expect("a fetch of everything");
+    assert_eq!(fetch.batches.remove(2).marker, None);
+    assert!(judged(&events).is_err());
+    let mut lenient = Validator::new(Rules::kafka(TransactionVersion::Tv2)).with_expiry(true);
+    assert_eq!(events.iter().try_for_each(|it| lenient.event(it)), Ok(()));
+}
+
+#[test]
 fn swapped_answers_are_refused() {
     let mut events = honest().events;
     let ends: Vec<usize> = answers(&mut events)

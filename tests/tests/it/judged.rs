@@ -149,6 +149,21 @@ fn levels_are_probed_and_chosen() {
     }
 }
 
+#[test]
+fn a_run_without_an_executed_case_or_the_required_version_is_inconclusive() {
+    let broker = Loopback::start(LoopbackConfig::new(TransactionVersion::V1)).expect("a free port");
+    let skipped = conform(&broker, &["--json", "tv2/04"]);
+    assert_eq!(json(&skipped)["skipped"], 1);
+    assert_eq!((code(&skipped), &json(&skipped)["ok"]), (2, &false.into()));
+    let require = |version| conform(&broker, &["init/01", "--transaction-version", version]);
+    assert_eq!(code(&require("1")), 0);
+    let mismatch = require("2");
+    assert_eq!(code(&mismatch), 2);
+    assert!(stderr(&mismatch).contains("has transaction.version 1"));
+    let secured = format!("SASL_SSL://{}", broker.address());
+    assert!(stderr(&fencepost(&["conform", "--bootstrap", &secured])).contains("plaintext"));
+}
+
 /// A run of one level names the others, each with its option; a run of some cases does not.
 #[test]
 fn levels_that_were_not_run_are_named() {
@@ -204,9 +219,9 @@ fn a_trace_that_cannot_be_driven_is_said_to_judge_nothing() {
         assert!(text.contains(&format!("\n{mark} {trace}")), "{text}");
         let output = fencepost(&["replay", trace, "--bootstrap", &address]);
         let told = stdout(&output);
-        assert_eq!(code(&output), 0, "{told}");
+        assert_eq!(code(&output), if drivable { 0 } else { 2 }, "{told}");
         let last = told.lines().last().expect("a line");
-        assert_eq!(last.starts_with("Nothing was judged"), !drivable, "{told}");
+        assert_eq!(last.starts_with("Inconclusive"), !drivable, "{told}");
     }
 }
 

@@ -1,6 +1,9 @@
 //! `record`, `validate` and `explain` from outside: a run is written down, judged alike however its file was saved, and
 //! explained.
 
+mod addresses;
+mod faults;
+
 use crate::support::{code, command, fencepost, json, stderr};
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Producer, TestBroker};
@@ -90,14 +93,10 @@ fn a_run_in_which_nothing_was_judged_has_no_verdict() {
         let message = stderr(&output);
         assert_eq!(code(&output), 2, "{text:?}: {message}");
         assert!(
-            message.contains("no verdict") && message.contains(says),
+            message.contains("inconclusive") && message.contains(says),
             "{message}"
         );
-        assert!(
-            !stdout(&output).contains("behaviour"),
-            "{}",
-            stdout(&output)
-        );
+        assert!(!stdout(&output).contains("conform"), "{}", stdout(&output));
         let shown = path.to_str().expect("a path of ASCII");
         let output = fencepost(&["validate", shown, "--json"]);
         assert_eq!(code(&output), 2);
@@ -172,7 +171,7 @@ fn a_recorder_says_at_once_that_its_broker_does_not_answer() {
     };
     let nobody = nobody();
     let warned = said_before(nobody);
-    let expected = format!("warning: no broker answers at {nobody}");
+    let expected = format!("warning: cannot connect to {nobody}");
     assert!(warned.starts_with(&expected), "{warned}");
     assert_eq!(said_before(broker().address()), "");
 }
@@ -192,7 +191,7 @@ fn a_wrong_answer_after_transactions_over_four_partitions_is_found() {
     let said = stdout(&output);
     assert_eq!(code(&output), 1, "{said}");
     assert!(
-        said.contains("event 16: EndTxn of shop is answered NONE (99,42)"),
+        said.contains("event 16: EndTxn of shop returned NONE (99,42)"),
         "{said}"
     );
 }
@@ -230,7 +229,7 @@ fn a_commit_without_a_refused_batch_is_warned_of() {
     let told = stdout(&output);
     assert_eq!(code(&output), 0, "{told}");
     let warning = "shop commits without its batch for orders-0 (sequence 7)";
-    assert!(told.contains("That is said of the broker"), "{told}");
+    assert!(told.contains("Client behaviour was not checked"), "{told}");
     assert!(told.contains(warning), "{told}");
 }
 
@@ -243,8 +242,8 @@ fn an_id_that_is_given_up_is_named_with_the_event_and_the_reason() {
     fs::write(&path, format!("{}\n{marker}\n", begun.join("\n"))).expect("it is written");
     let output = validate(&path);
     let said = stdout(&output);
-    assert_eq!(code(&output), 0, "{said}");
-    let expected = "shop is not judged from event 7 on: a marker was asked for by somebody else";
+    assert_eq!(code(&output), 2, "{said}");
+    let expected = "shop was not checked from event 7 on: a marker was sent by an admin client";
     assert!(said.contains(expected), "{said}");
     let output = fencepost(&[
         "validate",
@@ -274,16 +273,13 @@ fn a_recording_is_judged_alike_however_it_was_saved() {
         let output = validate(&path);
         assert_eq!(code(&output), 0, "{}", stderr(&output));
         let told = stdout(&output);
-        assert!(
-            told.contains("This run is a behaviour of the model"),
-            "{told}"
-        );
+        assert!(told.contains("responses conform to the model"), "{told}");
         let sums = told.lines().find(|line| line.contains(" events, "));
         let sums = sums.and_then(|line| line.split(';').next());
         (sums.expect("the sums").to_owned(), told.clone())
     };
     let (sums, _) = verdict(text.as_bytes());
-    assert!(!sums.contains(", 0 answers"), "{sums}");
+    assert!(!sums.contains(", 0 checked"), "{sums}");
     let units = |text: &str| {
         text.encode_utf16()
             .flat_map(u16::to_le_bytes)
@@ -299,7 +295,7 @@ fn a_recording_is_judged_alike_however_it_was_saved() {
         assert_eq!(verdict(&saved).0, sums);
     }
     let (_, told) = verdict(&text.as_bytes()[..text.len() - 9]);
-    let last = format!("Line {}, the last one, is cut off", text.lines().count());
+    let last = format!("Line {}, the last one, is truncated", text.lines().count());
     assert!(told.contains(&last), "{told}");
 }
 
@@ -331,6 +327,16 @@ fn a_damaged_line_is_named_and_a_trace_is_called_one() {
     );
 }
 
+#[test]
+fn an_oversized_line_is_rejected_by_its_size() {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    fs::write(file.path(), r#"{"event":""#).expect("it is written");
+    file.as_file().set_len(3 << 30).expect("a sparse file");
+    let output = validate(file.path());
+    assert_eq!(code(&output), 2);
+    assert!(stderr(&output).contains("line 1 exceeds the limit"));
+}
+
 /// A producer commits after another one has taken its transactional id.
 #[test]
 fn a_fenced_producer_is_explained_by_its_recording() {
@@ -356,9 +362,8 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     assert_eq!(code(&output), 0, "{told}{}", stderr(&output));
     for expected in [
         "tv2: end_txn answered PRODUCER_FENCED",
-        "is answered PRODUCER_FENCED",
-        "What goes wrong:  nothing",
-        "--max-states N looks further",
+        "Faults:  none",
+        "--max-states N raises the limit",
     ] {
         assert!(told.contains(expected), "{expected}: {told}");
     }
@@ -377,7 +382,7 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     assert_eq!(judged["unseen"], 0, "{judged}");
     assert_eq!(judged["refusals"], 1);
     let told = stdout(&validate(Path::new(path)));
-    let pointer = format!("1 request was refused: `fencepost explain {path}`");
+    let pointer = format!("1 rejected request: `fencepost explain {path}`");
     assert!(told.contains(&pointer), "{told}");
 
     // The same recording as it is where nobody was fenced.

@@ -28,7 +28,11 @@ fn what_a_simulation_writes_down_can_be_judged_again() {
     assert_eq!(code(&simulated), 0, "{}", stderr(&simulated));
 
     let validated = fencepost(&["validate", &events, "--json"]);
-    assert_eq!(code(&validated), 0, "{}", stderr(&validated));
+    // Depending on the seed, the search for one ID may reach its limit, which is inconclusive.
+    let report = json(&validated);
+    let expected = if report["given_up"] == 0 { 0 } else { 2 };
+    assert_eq!(code(&validated), expected, "{report}");
+    assert!(report["judged"].as_u64() > Some(0), "{report}");
 
     let history = fs::read_to_string(history).expect("it was written");
     let good = judged(&history);

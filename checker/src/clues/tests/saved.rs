@@ -78,7 +78,7 @@ fn expanded(line: &str) -> String {
 }
 
 /// Copied from a terminal that is so wide; blanks at the ends may be lost.
-fn wrapped(lines: &[String], width: usize, trims: bool) -> String {
+pub(super) fn wrapped(lines: &[String], width: usize, trims: bool) -> String {
     let mut text = String::new();
     for line in lines {
         let signs: Vec<char> = line.chars().collect();
@@ -250,6 +250,11 @@ fn what_was_cut_anywhere_is_read_without_a_panic() {
         let random = &mut Random::new(4, seed);
         let mut lines = dump(random);
         lines.extend(records(random));
+        lines.extend(
+            include_str!("dumps/kafka-2.0.1.txt")
+                .lines()
+                .map(str::to_owned),
+        );
         lines.extend(printed(&table(random)));
         lines.extend(printed(&table(random)));
         let mut text = String::new();
@@ -260,8 +265,9 @@ fn what_was_cut_anywhere_is_read_without_a_panic() {
             text += &line[a.min(b)..a.max(b)];
             text += pick(random, &["\n", "\n", "", "\u{1b}[", "é", "\t"]);
         }
-        let mut incident = Incident::default();
-        let _ = super::read(&super::outputs(&text), &mut incident);
+        let incident = super::parse(&text)
+            .map(|it| it.incident)
+            .unwrap_or_default();
         let open = super::account::open(&incident);
         assert!(open.len() <= text.lines().count());
     }

@@ -1,6 +1,6 @@
 //! What several outputs in one file say together, and what is told about it.
 
-use super::{Incident, asked, clues, incident, outputs, read};
+use super::{asked, clues, incident, parse};
 use crate::clues::account;
 
 const LIST: &str = "TransactionalId\tCoordinator\tProducerId\tTransactionState\t\n\
@@ -78,7 +78,7 @@ fn an_open_transaction_has_a_time_at_which_it_ends() {
     let text = record(5, "") + &record(1, partitions);
     let expected = "cart is Ongoing since 2026-12-23 13:36:24 UTC: producer 7 (epoch 3) holds orders-2 open.\n  \
                     Its coordinator aborts it at 2026-12-23 13:37:24 UTC, after 60 s, if its producer does not end it. \
-                    To look at it, and to abort it now:\n    fencepost txn describe cart --bootstrap HOST:PORT\n    \
+                    To inspect it, or to abort it now:\n    fencepost txn describe cart --bootstrap HOST:PORT\n    \
                     fencepost txn abort cart --bootstrap HOST:PORT\n";
     assert_eq!(told(&text), expected);
     // With the log of the partition it is known from which offset.
@@ -93,11 +93,7 @@ fn an_open_transaction_has_a_time_at_which_it_ends() {
 
 #[test]
 fn a_row_that_is_not_understood_is_no_good_news() {
-    let read = |text: &str| {
-        let mut incident = Incident::default();
-        let well = read(&outputs(text), &mut incident);
-        (well.is_ok(), incident.unread)
-    };
+    let read = |text: &str| parse(text).map_or((false, 0), |it| (true, it.skipped.len()));
     assert_eq!(read(HANGING), (true, 0));
     // An offset that a spreadsheet has rounded, a number in letters, an id that is missing.
     assert_eq!(read(&HANGING.replace("41", "4.1E+07")), (false, 0));
@@ -105,7 +101,7 @@ fn a_row_that_is_not_understood_is_no_good_news() {
     assert_eq!(read(&LIST.replace("nightly", "       ")), (true, 1));
     assert_eq!(read(&LIST.replace("Ongoing", "Undecided")), (true, 1));
     // A prompt below a table is no row.
-    let prompt = format!("{}$ kafka-topics.sh --list --max 5\n$ \n", &HANGING[..99]);
+    let prompt = format!("{}$ kafka-topics.sh --list --max 5\n$ \n", HANGING);
     assert_eq!(read(&prompt), (true, 0));
 }
 

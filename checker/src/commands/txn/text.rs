@@ -4,18 +4,11 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use fencepost_conformance::wire::TopicPartition;
 
+pub use crate::clues::printable;
+
 /// `topic-partition`, as Kafka writes it.
 pub fn named(partition: &TopicPartition) -> String {
     format!("{}-{}", partition.topic, partition.partition)
-}
-
-/// Escapes control characters: clients choose their transactional IDs freely.
-pub fn printable(text: &str) -> String {
-    let escape = |it: char| match it.is_control() {
-        true => it.escape_default().to_string(),
-        false => it.to_string(),
-    };
-    text.chars().map(escape).collect()
 }
 
 /// Milliseconds since a timestamp, by this machine's clock; `None` for Kafka's "no timestamp".

@@ -97,7 +97,7 @@ impl Track {
                             .map(|it| it.to_string())
                             .collect();
                         if offsets.is_empty() {
-                            "what stood there before".to_owned()
+                            "the previously committed offset".to_owned()
                         } else {
                             format!("offset {}", offsets.join(", "))
                         }
@@ -112,8 +112,7 @@ impl Track {
             )));
         }
         self.states = found;
-        self.trim();
-        Ok(())
+        self.trim()
     }
 
     /// Nothing can be said of the answer. A question changes nothing.

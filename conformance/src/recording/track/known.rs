@@ -174,6 +174,11 @@ pub(super) fn is_transient(error: i16) -> bool {
     matches!(error, 14 | 15 | 16 | 6 | 3) || !ErrorCode::ALL.iter().any(|it| it.number() == error)
 }
 
+/// NOT_ENOUGH_REPLICAS (too few in-sync replicas, or no coordinator to verify with) and UNKNOWN_SERVER_ERROR (a failed append).
+pub(super) const fn is_of_storage(error: i16) -> bool {
+    matches!(error, 19 | -1)
+}
+
 /// INVALID_TRANSACTION_TIMEOUT and TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the broker's settings,
 /// which no recording shows, refuse before the transaction is looked at.
 pub(super) const fn is_of_settings(error: i16) -> bool {

@@ -27,14 +27,13 @@ impl fmt::Display for Because {
         match self {
             Self::Orders(most) => write!(
                 f,
-                "what its broker may have done by then leads to more than {most} states"
+                "the search exceeded {most} states"
             ),
             Self::Unanswered => f.write_str(
-                "too many of its requests were left without an answer: each may have been carried out or not",
+                "too many of its requests have an unknown outcome",
             ),
             Self::OperatorsMarker => f.write_str(
-                "a marker was asked for by somebody else than its coordinator, and the recording does not show the \
-                 coordinators' epochs, by which it is judged",
+                "a marker was sent by an admin client, and the recording lacks the coordinator epochs needed to check it",
             ),
         }
     }

@@ -5,6 +5,7 @@
 //! down that they did must be the model's next such step. No answer is written down here: the rules
 //! are the spec's.
 
+mod failures;
 mod fetches;
 mod known;
 mod messages;
@@ -13,9 +14,10 @@ mod past;
 mod search;
 mod stagings;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{GroupMember, Message};
 use fencepost_spec::partition::{ParkedRequest, Partition, RecordKind};
 use fencepost_spec::types::*;
@@ -25,13 +27,14 @@ use super::event::{Addition, Asked, Inside, Logged, MarkerAsked, Pair, Place, St
 use crate::oracle::{ModelAnswer, take_answer};
 pub use fetches::OffsetsAsked;
 use known::{
-    AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_transient, same_error,
+    AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_of_storage, is_transient,
+    same_error,
 };
 use messages::{Sequences, sequence_after};
 pub use misfit::{Because, Misfit};
-use past::markers_of;
-pub use search::MAX_STATES;
-use search::{Did, Reached};
+use past::{Marker, deciding_markers};
+pub use search::Options;
+use search::{Did, Reached, Unseen};
 use stagings::Stagings;
 
 /// Data partitions that are told apart; the others of an id are one.
@@ -82,18 +85,24 @@ pub struct Track {
     offsets_places: Vec<Place>,
     sequences: HashMap<(usize, Pair), Sequences>,
     stagings: Stagings,
+    /// How many deciding markers of each model log a Fetch has shown.
     markers: [usize; DATA_PARTITIONS as usize],
-    trimmed: [usize; DATA_PARTITIONS as usize],
+    /// Deciding markers that were truncated from each model log before a Fetch showed them.
+    unfetched: [VecDeque<Marker>; DATA_PARTITIONS as usize],
+    /// Requests that may still take effect, each with the value of `number` when its client stopped waiting.
+    in_flight: Vec<(u8, Message)>,
+    /// The one among them that got an error response.
+    last_failed: Option<Message>,
     first_epoch: i16,
     number: u8,
     /// What the run's cores write down.
     shown: Vec<Inside>,
-    most_states: usize,
+    options: Options,
 }
 
 impl Track {
     /// An id that nobody has asked for before.
-    pub fn fresh(world: &World, shown: &[Inside]) -> Self {
+    pub fn fresh(world: &World, shown: &[Inside], options: Options) -> Self {
         let mut state = world.initial();
         if let Some(group) = state.group.as_mut() {
             group.member = CLIENT;
@@ -106,26 +115,25 @@ impl Track {
             sequences: HashMap::new(),
             stagings: Stagings::default(),
             markers: [0; DATA_PARTITIONS as usize],
-            trimmed: [0; DATA_PARTITIONS as usize],
+            unfetched: Default::default(),
+            in_flight: Vec::new(),
+            last_failed: None,
             first_epoch: 0,
             number: 0,
             shown: shown.to_vec(),
-            most_states: MAX_STATES,
-        }
-    }
-
-    /// The same, and it is given up where it may be in more states than this.
-    #[must_use]
-    pub fn with_most_states(self, most_states: usize) -> Self {
-        Self {
-            most_states,
-            ..self
+            options,
         }
     }
 
     /// An id that was just given its identity.
-    pub fn adopted(world: &World, shown: &[Inside], identity: Pair, two_phase: bool) -> Self {
-        let mut track = Self::fresh(world, shown);
+    pub fn adopted(
+        world: &World,
+        shown: &[Inside],
+        options: Options,
+        identity: Pair,
+        two_phase: bool,
+    ) -> Self {
+        let mut track = Self::fresh(world, shown, options);
         let metadata = TransactionMetadata {
             producer_epoch: ProducerEpoch(identity.1),
             ..TransactionMetadata::created(ProducerId(1), two_phase)
@@ -175,6 +183,12 @@ impl Track {
 
     fn send(&mut self, messages: Vec<Message>) -> Vec<Message> {
         for state in &mut self.states {
+            if self.shown.is_empty() {
+                for message in &messages {
+                    // An unclaimed response to an old request with the same correlation number.
+                    take_answer(state, message);
+                }
+            }
             state.network.extend(messages.iter().copied());
         }
         messages
@@ -196,7 +210,13 @@ impl Track {
         {
             self.stagings.refuse(m.offset);
         }
-        if is_transient(error) {
+        let is_external = self.shown.is_empty();
+        if is_external {
+            self.settle_overdue(world)?;
+            if is_transient(error) || is_of_storage(error) {
+                return self.failed(world, message, error);
+            }
+        } else if is_transient(error) {
             // It says neither that the request was done nor that it was not.
             return self.forget(message);
         }
@@ -237,13 +257,17 @@ impl Track {
             Some(fits(&answer))
         });
         let found = self.advance(world, &mut goal)?;
+        if found.is_empty() && is_external && error == ErrorCode::ConcurrentTransactions.number() {
+            // A pending transition whose append then fails leaves no other trace.
+            return self.failed(world, &message, error);
+        }
         if found.is_empty() {
             let mut allowed: Vec<String> = allowed.iter().map(answer_text).collect();
             allowed.sort();
             return Err(Misfit::Refused(format!(
                 "the model allows {}",
                 if allowed.is_empty() {
-                    "no answer yet".to_owned()
+                    "no response yet".to_owned()
                 } else {
                     allowed.join(" or ")
                 }
@@ -253,8 +277,7 @@ impl Track {
         if let Some((producer_id, _)) = said.identity {
             self.learn(producer_id);
         }
-        self.trim();
-        Ok(())
+        self.trim()
     }
 
     /// A producer id that the id was given.
@@ -279,7 +302,7 @@ impl Track {
         };
         let mut found = match record {
             Some(_) => self.advance(world, &mut goal)?,
-            None => self.advance_expired(world, &mut goal)?,
+            None => self.search(world, &self.states, &[Unseen::IdExpiry], &mut goal)?,
         };
         if found.is_empty() && crowded {
             // A partition more, of those that are one here, changes nothing in the model.
@@ -298,8 +321,7 @@ impl Track {
             self.learn(record.producer.0);
             self.learn(record.next.map_or(-1, |it| it.0));
         }
-        self.trim();
-        Ok(())
+        self.trim()
     }
 
     /// A partition has appended a batch of the id.
@@ -313,7 +335,7 @@ impl Track {
                 let last = sequence_after(batch.sequence, batch.last - batch.offset);
                 let sent = self.sequences.get(&(at, batch.producer));
                 let model = sent.and_then(|it| it.seen(batch.sequence, last));
-                Some(model.ok_or_else(|| Misfit::Refused("nobody sent it".to_owned()))?)
+                Some(model.ok_or_else(|| Misfit::Refused("no client sent this batch".to_owned()))?)
             }
             None | Some(_) => None,
         };
@@ -336,11 +358,7 @@ impl Track {
             )));
         }
         self.states = found;
-        if batch.marker.is_some() && at < self.markers.len() {
-            self.markers[at] += 1;
-        }
-        self.trim();
-        Ok(())
+        self.trim()
     }
 
     /// A marker stands in a log: the coordinator must have decided so.
@@ -349,18 +367,28 @@ impl Track {
             return Ok(());
         };
         let data = at < usize::from(DATA_PARTITIONS);
-        if !data || self.is_crowded(at) || marker.producer.1 < self.first_epoch {
+        // The InitProducerId that began the recording may have aborted an earlier transaction.
+        let is_earlier = self.producer_ids.first() == Some(&marker.producer.0)
+            && marker.producer.1 < self.first_epoch;
+        if !data || self.is_crowded(at) || is_earlier {
             return Ok(());
         }
-        let identity = self.identity(marker.producer);
-        let wanted = RecordKind::Marker(result(marker.marker == Some(true)));
-        let skip = self.markers[at] - self.trimmed[at];
+        let kind = RecordKind::Marker(result(marker.marker == Some(true)));
+        let seen = (kind, self.identity(marker.producer));
+        let text = |(kind, identity): Marker| format!("{kind:?} of {identity}");
+        match self.unfetched[at].pop_front() {
+            Some(model) if model == seen => return Ok(()),
+            Some(model) => {
+                return Err(Misfit::Refused(format!("the model writes {}", text(model))));
+            }
+            None => {}
+        }
         let mut other = None;
         let mut goal = Reached(|state: &mut State| {
-            let record = markers_of(&state.partitions[at].log).nth(skip)?;
-            let same = record.kind == wanted && record.identity == identity;
+            let (model, _) = deciding_markers(&state.partitions[at].log).nth(self.markers[at])?;
+            let same = model == seen;
             if !same {
-                other = Some(format!("{:?} of {}", record.kind, record.identity));
+                other = Some(text(model));
             }
             Some(same)
         });
@@ -373,8 +401,7 @@ impl Track {
         }
         self.states = found;
         self.markers[at] += 1;
-        self.trim();
-        Ok(())
+        self.trim()
     }
 
     /// No answer will come: the request may have been done, or may still be, or not.
@@ -384,6 +411,9 @@ impl Track {
     pub fn forget(&mut self, message: &Message) -> Result<(), Misfit> {
         if self.states.len() > MOST_OPEN {
             return Err(Misfit::GivenUp(Because::Unanswered));
+        }
+        if self.shown.is_empty() {
+            self.in_flight.push((self.number, *message));
         }
         let mut states = Vec::new();
         for state in &self.states {

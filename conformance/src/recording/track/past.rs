@@ -1,41 +1,47 @@
-//! What is long past is dropped, so that a state stays small however long the run.
+//! Truncates the model's logs, so that a state stays small however long the recording is. Model offsets have eight bits.
 
 use fencepost_spec::partition::{Record, RecordKind};
-use fencepost_spec::types::Offset;
+use fencepost_spec::types::{Identity, Offset};
 use fencepost_spec::world::State;
 
-use super::{DATA_PARTITIONS, Track, unique};
+use super::{Because, DATA_PARTITIONS, Inside, Misfit, Track, unique};
 
-/// Records of a partition in a state before its past is dropped.
-const MAX_RECORDS: usize = 40;
+/// A longer log is truncated.
+const TRUNCATE_AT: usize = 40;
+/// A log that cannot be truncated below this would soon overflow its offsets.
+const MAX_RECORDS: usize = 200;
+
+/// What is compared of a marker.
+pub(super) type Marker = (RecordKind, Identity);
+
+/// The markers that end a transaction with records in this log, each with the offset of the last such record.
+///
+/// Other markers decide nothing, and a coordinator that fails over may repeat them any number of times.
+pub(super) fn deciding_markers(log: &[Record]) -> impl Iterator<Item = (Marker, Offset)> {
+    let mut open: Vec<&Record> = Vec::new();
+    log.iter()
+        .filter(|it| it.transactional)
+        .filter_map(move |record| {
+            let is_own = |it: &&Record| it.identity.producer_id == record.identity.producer_id;
+            let previous = open.iter().position(is_own).map(|at| open.remove(at));
+            match record.kind {
+                RecordKind::Marker(_) => Some(((record.kind, record.identity), previous?.offset)),
+                RecordKind::Data | RecordKind::Emptied => {
+                    open.push(record);
+                    None
+                }
+            }
+        })
+}
 
 impl Track {
-    /// Drops what is long past, so that a state stays small.
-    pub(super) fn trim(&mut self) {
-        for at in 0..usize::from(DATA_PARTITIONS) + 1 {
-            let long = |it: &State| it.partitions[at].log.len() > MAX_RECORDS;
-            if !self.states.iter().all(long) {
-                continue;
-            }
-            let needed = self.states.iter().map(|it| oldest_needed(it, at)).min();
-            let Some(base) = needed.filter(|base| *base > 0) else {
-                continue;
-            };
-            let dropped = self.states.first().map_or(0, |it| {
-                let log = &it.partitions[at].log;
-                markers_of(log)
-                    .filter(|record| record.offset.0 < base)
-                    .count()
-            });
-            if at < self.trimmed.len() {
-                if self.markers[at] < self.trimmed[at] + dropped {
-                    // Not every marker has been seen yet: they are still to be compared.
-                    continue;
-                }
-                self.trimmed[at] += dropped;
-            }
-            for state in &mut self.states {
-                rebase(state, at, base);
+    pub(super) fn trim(&mut self) -> Result<(), Misfit> {
+        for at in 0..=usize::from(DATA_PARTITIONS) {
+            let lengths = self.states.iter().map(|it| it.partitions[at].log.len());
+            match lengths.max().unwrap_or(0) {
+                ..TRUNCATE_AT => {}
+                TRUNCATE_AT..MAX_RECORDS => self.truncate(at),
+                MAX_RECORDS.. => return Err(Misfit::GivenUp(Because::Unanswered)),
             }
         }
         for state in &mut self.states {
@@ -49,28 +55,39 @@ impl Track {
                 group.ghost_published.clear();
             }
         }
-        let states = std::mem::take(&mut self.states);
-        self.states = unique(states);
+        self.states = unique(std::mem::take(&mut self.states));
+        Ok(())
     }
-}
 
-pub(super) fn markers_of(log: &[Record]) -> impl Iterator<Item = &Record> {
-    log.iter()
-        .filter(|it| matches!(it.kind, RecordKind::Marker(_)))
-}
+    /// Keeps the last record, and the transactions whose markers the states disagree on.
+    fn truncate(&mut self, at: usize) {
+        let is_fetched = at < self.markers.len() && !self.is_crowded(at);
+        let dropped = match is_fetched && !self.shown.contains(&Inside::Partitions) {
+            true => self.set_aside_common_markers(at),
+            false => usize::MAX,
+        };
+        for state in &mut self.states {
+            let log = &state.partitions[at].log;
+            let kept = deciding_markers(log).nth(dropped).map(|(_, offset)| offset);
+            if let Some(base) = kept.or(log.last().map(|it| it.offset)) {
+                rebase(state, at, base.0);
+            }
+        }
+    }
 
-/// The first offset that the producer state of a partition still names.
-fn oldest_needed(state: &State, at: usize) -> u8 {
-    let partition = &state.partitions[at];
-    let batches = partition
-        .producers
-        .iter()
-        .flat_map(|it| it.batches.iter().map(|batch| batch.offset).chain(it.open));
-    batches
-        .chain([partition.log_end])
-        .map(|it| it.0)
-        .min()
-        .unwrap_or(0)
+    /// Returns how many markers all states begin with, and remembers those that no Fetch has shown yet.
+    fn set_aside_common_markers(&mut self, at: usize) -> usize {
+        let logs = self.states.iter().map(|it| &it.partitions[at].log);
+        let lists = logs.map(|log| deciding_markers(log).map(|it| it.0).collect::<Vec<_>>());
+        let common = lists.reduce(|mut common, list| {
+            common.truncate(common.iter().zip(&list).take_while(|(a, b)| a == b).count());
+            common
+        });
+        let common = common.unwrap_or_default();
+        self.unfetched[at].extend(common.iter().skip(self.markers[at]));
+        self.markers[at] = self.markers[at].saturating_sub(common.len());
+        common.len()
+    }
 }
 
 fn rebase(state: &mut State, at: usize, base: u8) {

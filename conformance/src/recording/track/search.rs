@@ -3,16 +3,30 @@
 use std::collections::HashSet;
 
 use fencepost_spec::coordinator::Stage;
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
-use fencepost_spec::message::Message;
+use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
 use fencepost_spec::types::BrokerId;
 use fencepost_spec::world::{Action, State, World};
 
 use super::{Because, ID, Misfit, Track, unique};
 use crate::oracle::{OUR_ROUND, is_to_coordinator};
 
-/// States that are looked at for one event: past it the id is given up, not the machine.
-pub const MAX_STATES: usize = 100_000;
+/// The bounds of the search.
+#[derive(Clone, Copy, Debug)]
+pub struct Options {
+    /// States per event; beyond it the result for the ID is inconclusive.
+    pub max_states: usize,
+    /// Whether idle transactional IDs, committed offsets and compacted batches may disappear unobserved.
+    pub expiry: bool,
+}
+
+impl Options {
+    pub const DEFAULT: Self = Self {
+        max_states: 100_000,
+        expiry: false,
+    };
+}
 
 /// What a step did that a core writes down where it writes such things down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,15 +71,23 @@ impl<F: FnMut(&mut State) -> Option<bool>> Goal for Reached<F> {
 }
 
 impl Track {
-    /// The states that `goal` ends in. The timer, then a reload, are only thought of where nothing
-    /// else explains what was seen.
+    /// The states that `goal` ends in. Unobserved faults are tried only if nothing simpler explains the event.
     pub(super) fn advance(
         &self,
         world: &World,
         goal: &mut impl Goal,
     ) -> Result<Vec<State>, Misfit> {
-        for unseen in [Unseen::Nothing, Unseen::Timer, Unseen::Reload] {
-            let found = self.search(world, unseen, goal)?;
+        use Unseen::{FailedAppend, IdExpiry, IdleReload, OffsetExpiry, Reload, Timer};
+        let attempts: [(&[Unseen], bool); 6] = [
+            (&[], true),
+            (&[Timer], true),
+            (&[Reload], true),
+            (&[FailedAppend], self.shown.is_empty()),
+            (&[Timer, IdleReload], self.shown.is_empty()),
+            (&[Timer, IdExpiry, OffsetExpiry], self.options.expiry),
+        ];
+        for (unseen, _) in attempts.into_iter().filter(|(_, applies)| *applies) {
+            let found = self.search(world, &self.states, unseen, goal)?;
             if !found.is_empty() {
                 return Ok(found);
             }
@@ -73,27 +95,18 @@ impl Track {
         Ok(Vec::new())
     }
 
-    /// As [`Self::advance`], after the id was found to be idle for long enough.
-    pub(super) fn advance_expired(
+    pub(super) fn search(
         &self,
         world: &World,
-        goal: &mut impl Goal,
-    ) -> Result<Vec<State>, Misfit> {
-        self.search(world, Unseen::Expiry, goal)
-    }
-
-    fn search(
-        &self,
-        world: &World,
-        unseen: Unseen,
+        from: &[State],
+        unseen: &[Unseen],
         goal: &mut impl Goal,
     ) -> Result<Vec<State>, Misfit> {
         let mut found = Vec::new();
-        let mut seen: HashSet<(State, bool)> = HashSet::new();
-        // What nobody saw happens once between two events, or the search would never end.
-        let may = unseen != Unseen::Nothing;
-        let mut open: Vec<(State, bool)> = self.states.iter().map(|it| (it.clone(), may)).collect();
-        while let Some((mut state, may)) = open.pop() {
+        let mut seen: HashSet<(State, usize)> = HashSet::new();
+        // Each unseen step happens at most once and in the given order, or the search would never end.
+        let mut open: Vec<(State, usize)> = from.iter().map(|it| (it.clone(), 0)).collect();
+        while let Some((mut state, passed)) = open.pop() {
             match goal.reached(&mut state) {
                 Some(true) => {
                     found.push(state);
@@ -102,24 +115,24 @@ impl Track {
                 Some(false) => continue,
                 None => {}
             }
-            if seen.len() >= self.most_states {
-                return Err(Misfit::GivenUp(Because::Orders(self.most_states)));
+            if seen.len() >= self.options.max_states {
+                return Err(Misfit::GivenUp(Because::Orders(self.options.max_states)));
             }
-            if seen.contains(&(state.clone(), may)) {
+            if seen.contains(&(state.clone(), passed)) {
                 continue;
             }
             for next in moves(world, &state) {
                 let shown = did(&state, &next).filter(|did| self.shows(*did));
                 match shown.map(|did| goal.step(did, &state, &next)) {
-                    None | Some(Step::Part) => open.push((next, may)),
+                    None | Some(Step::Part) => open.push((next, passed)),
                     Some(Step::Seen) => found.push(next),
                     Some(Step::Unseen) => {}
                 }
             }
-            if may {
-                open.extend(unseen.after(world, &state).map(|it| (it, false)));
+            for (index, step) in unseen.iter().enumerate().skip(passed) {
+                open.extend(step.after(world, &state).map(|it| (it, index + 1)));
             }
-            seen.insert((state, may));
+            seen.insert((state, passed));
         }
         Ok(unique(found))
     }
@@ -127,26 +140,31 @@ impl Track {
 
 /// What a broker may have done that nobody saw.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Unseen {
-    Nothing,
+pub(super) enum Unseen {
     Timer,
-    Expiry,
+    IdExpiry,
+    OffsetExpiry,
+    FailedAppend,
     Reload,
+    /// A reload with no transition pending, which adds few states to a search.
+    IdleReload,
 }
 
 impl Unseen {
     fn after(self, world: &World, state: &State) -> Option<State> {
         let actions: &[Action] = match self {
-            Self::Nothing => return None,
+            Self::FailedAppend => return fail_append(state),
             Self::Timer => &[Action::Timeout(BrokerId(0), ID)],
-            Self::Expiry => &[Action::ExpireId(BrokerId(0), ID)],
-            Self::Reload => &[
+            Self::OffsetExpiry => &[Action::ExpireOffsets],
+            Self::IdExpiry => &[Action::ExpireId(BrokerId(0), ID)],
+            Self::IdleReload if state.coordinators[0].slots[0].pending.is_some() => return None,
+            Self::Reload | Self::IdleReload => &[
                 Action::CrashCoordinator(BrokerId(0)),
                 Action::LearnElected(BrokerId(0)),
                 Action::Load(BrokerId(0)),
             ],
         };
-        if self == Self::Reload && state.log.epoch.0 > 200 {
+        if matches!(self, Self::Reload | Self::IdleReload) && state.log.epoch.0 > 200 {
             return None;
         }
         let mut due = state.clone();
@@ -154,15 +172,37 @@ impl Unseen {
             .budgets
             .with(Fault::Timer, 1)
             .with(Fault::IdExpiry, 1)
+            .with(Fault::OffsetExpiry, 1)
             .with(Fault::CoordinatorCrash, 1);
-        let after = actions
+        let mut after = actions
             .iter()
             .try_fold(due, |state, action| world.take(&state, action))?;
+        // Model producer IDs index the recorded ones, so a reload must not skip to a new block.
+        after.coordinators[0].next_producer_id = state.coordinators[0].next_producer_id;
         Some(State {
             budgets: state.budgets,
             ..after
         })
     }
+}
+
+/// The transaction log rejects an append with an error that the coordinator does not retry.
+fn fail_append(state: &State) -> Option<State> {
+    let mut after = state.clone();
+    after.network.iter_mut().find_map(|message| {
+        let Message::AppendTxnRecord(append) = *message else {
+            return None;
+        };
+        *message = Message::AppendTxnRecordAnswer(AppendTxnRecordAnswer {
+            broker: append.broker,
+            coordinator_epoch: append.coordinator_epoch,
+            transactional_id: append.transactional_id,
+            value: append.value,
+            error: ErrorCode::NotLeaderOrFollower,
+        });
+        Some(())
+    })?;
+    Some(after)
 }
 
 /// What a step did, where cores write such things down.

@@ -52,7 +52,7 @@ impl Clients {
         let unwritten = self.unwritten.remove(id).unwrap_or_default();
         if let Some(((place, sequence), refused)) = unwritten.first_key_value() {
             let what = format!(
-                "{id} commits without its batch for {}-{} (sequence {sequence}), which event {} refused: {}",
+                "{id} commits without its batch for {}-{} (sequence {sequence}), which event {} rejected: {}",
                 place.0,
                 place.1,
                 refused.event,
@@ -172,7 +172,7 @@ mod tests {
         assert_eq!((refusals, warnings.len()), (1, 1));
         assert_eq!(warnings[0].event, 9);
         let what = &warnings[0].what;
-        assert!(what.contains("event 2 refused: OUT_OF_ORDER"), "{what}");
+        assert!(what.contains("event 2 rejected: OUT_OF_ORDER"), "{what}");
     }
 
     #[test]

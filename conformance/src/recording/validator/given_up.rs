@@ -6,11 +6,17 @@ use crate::recording::track::{Because, Misfit};
 impl Validator {
     /// The same, in less time: an id is given up where it may be in more states than this.
     #[must_use]
-    pub fn with_most_states(self, most_states: usize) -> Self {
-        Self {
-            most_states,
-            ..self
-        }
+    pub fn with_most_states(mut self, most_states: usize) -> Self {
+        self.options.max_states = most_states;
+        self
+    }
+
+    /// Whether to accept that idle transactional IDs and committed offsets expire, and that compaction removes batches. A
+    /// recording has no timestamps or keys, so this also accepts a broker that loses them.
+    #[must_use]
+    pub fn with_expiry(mut self, expiry: bool) -> Self {
+        self.options.expiry = expiry;
+        self
     }
 
     /// What follows from a misfit: the id is given up, or the run is refused for what happened.

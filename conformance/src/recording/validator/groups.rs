@@ -63,7 +63,7 @@ impl Validator {
                         error => format!("{}-{}: error {error}", place.0, place.1),
                     });
                     let offsets: Vec<String> = offsets.collect();
-                    format!("OffsetFetch of {group} is answered {}", offsets.join(", "))
+                    format!("OffsetFetch of {group} returned {}", offsets.join(", "))
                 })?;
             }
             self.values_given(require_stable, group, answer)?;
@@ -91,7 +91,7 @@ impl Validator {
                     given.map_err(|why| told(&why))?;
                 }
                 UNSTABLE if !require_stable => {
-                    return Err(told("refused as unstable, which was not asked for"));
+                    return Err(told("UNSTABLE_OFFSET_COMMIT without require_stable"));
                 }
                 _ => {}
             }

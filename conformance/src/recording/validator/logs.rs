@@ -14,7 +14,7 @@ impl Validator {
         let mut errors = Vec::new();
         for batch in batches {
             let Some(written) = written.iter().find(|it| it.at == batch.at) else {
-                return Err(format!("no answer for {}-{}", batch.at.0, batch.at.1));
+                return Err(format!("the response omits {}-{}", batch.at.0, batch.at.1));
             };
             errors.push(written.error);
             if written.error != 0 || written.offset < 0 {
@@ -53,7 +53,7 @@ impl Validator {
             let floor = at.and_then(|at| floors.get(at)).copied().unwrap_or(-1);
             let log = self.logs.entry(answer.at.clone()).or_default();
             let markers = log
-                .fetched(committed, from, floor, answer)
+                .fetched(committed, from, floor, self.options.expiry, answer)
                 .map_err(|why| format!("Fetch of {}-{}: {why}", answer.at.0, answer.at.1))?;
             self.markers(&answer.at, &markers)?;
         }

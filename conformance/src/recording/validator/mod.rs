@@ -17,7 +17,7 @@ use fencepost_spec::world::World;
 use super::event::{Answered, Asked, Event, Inside, Logged, Pair, Place};
 use super::log::Log;
 use super::offsets::Groups;
-use super::track::{DATA_PARTITIONS, MAX_STATES, Misfit, OffsetsAsked, Said, Track};
+use super::track::{DATA_PARTITIONS, Misfit, OffsetsAsked, Options, Said, Track};
 use clients::Clients;
 pub use clients::Warning;
 pub use summary::{GivenUp, Refusal, Summary};
@@ -39,7 +39,7 @@ pub struct Validator {
     clients: Clients,
     begun: u64,
     summary: Summary,
-    most_states: usize,
+    options: Options,
 }
 
 /// An exchange without its answer yet.
@@ -86,7 +86,7 @@ impl Validator {
             clients: Clients::default(),
             begun: 0,
             summary: Summary::default(),
-            most_states: MAX_STATES,
+            options: Options::DEFAULT,
         }
     }
 
@@ -142,7 +142,7 @@ impl Validator {
                     self.clients.answered(event, &open.asked, answer);
                     self.answered(&open, answer)
                 }
-                None => Err(format!("exchange {exchange} was never asked")),
+                None => Err(format!("exchange {exchange} has a response but no request")),
             },
             Event::Lost { exchange } => {
                 if let Some(open) = self.open.remove(exchange) {
@@ -155,7 +155,7 @@ impl Validator {
                 self.groups.begin_empty();
                 Ok(())
             }
-            Event::Shows { .. } => Err("what is shown must be said first".to_owned()),
+            Event::Shows { .. } => Err("the `shows` event must come first".to_owned()),
             Event::Logged { id, record } => self.logged(id, record.as_ref()),
             Event::Appended { at, batch } => self.appended(at, batch),
         };
@@ -169,8 +169,7 @@ impl Validator {
     fn track(&mut self, id: &str) -> Option<&mut Track> {
         let fresh = self.shows(Inside::TransactionLog) && !self.lost.contains(id);
         if fresh && !self.ids.contains_key(id) {
-            let track = Track::fresh(&self.world, &self.shown);
-            let track = track.with_most_states(self.most_states);
+            let track = Track::fresh(&self.world, &self.shown, self.options);
             self.ids.insert(id.to_owned(), track);
         }
         self.ids.get_mut(id)
@@ -364,7 +363,7 @@ impl Validator {
             | (Asked::ForgetOffsets { .. } | Asked::ConsumerGroup { .. }, Answered::Plain { .. }) => {
                 Ok(())
             }
-            (asked, _) => Err(format!("an answer of another kind than {asked:?}")),
+            (asked, _) => Err(format!("the response does not match the request {asked:?}")),
         }
     }
 
@@ -382,7 +381,7 @@ impl Validator {
         };
         if is_malformed(&open.asked) {
             return if said.error == 0 {
-                Err(format!("{:?} is answered NONE", open.asked))
+                Err(format!("{:?} returned NONE", open.asked))
             } else {
                 Ok(())
             };
@@ -398,8 +397,7 @@ impl Validator {
         // Who is refused here, because the coordinator still loads its log for example, is yet to begin.
         self.begun += 1;
         if said.error == 0 {
-            let track = Track::adopted(&self.world, &self.shown, producer, two_phase);
-            let track = track.with_most_states(self.most_states);
+            let track = Track::adopted(&self.world, &self.shown, self.options, producer, two_phase);
             self.ids.insert(id.to_owned(), track);
             self.lost.remove(id);
         }
@@ -419,7 +417,7 @@ impl Validator {
             Ok(())
         } else {
             Err(format!(
-                "producer id {} is given to {id} and was given to {owner} (S8)",
+                "producer ID {} is assigned to {id} and was assigned to {owner} (S8)",
                 producer.0
             ))
         }
@@ -437,7 +435,7 @@ impl Validator {
             let taken = track.answered(&self.world, &part.message, said);
             self.misfit(&part.id, taken, || {
                 let what = name(&open.asked);
-                format!("{what} of {} is answered {}", part.id, answer_text(said))
+                format!("{what} of {} returned {}", part.id, answer_text(said))
             })?;
         }
         if judged {

@@ -38,6 +38,40 @@ fn what_is_open_comes_first_and_how_to_end_it() {
 }
 
 #[test]
+fn two_hanging_partitions_are_explained_by_one_and_an_unfinished_search_is_inconclusive() {
+    let file = saved(format!("{HANGING}{ROW}{}", ROW.replace("orders", "stock")).as_bytes());
+    let arguments = [
+        "explain",
+        path(&file),
+        "leaderless",
+        "--rules",
+        "tv2",
+        "--json",
+    ];
+    let output = fencepost(&arguments);
+    assert_eq!(code(&output), 0, "{}", stdout(&output));
+    assert_eq!(
+        json(&output)["ways"][0]["faults"][0],
+        "leaderless-partition"
+    );
+    let output = fencepost(&[&arguments[..], &["--max-states", "5"]].concat());
+    assert_eq!(code(&output), 2, "{}", stdout(&output));
+    assert!(stdout(&output).contains("Inconclusive"));
+}
+
+#[test]
+fn skipped_lines_are_named_and_rule_out_an_all_clear() {
+    let text = format!("From the incident:\n{HANGING}\nTimed out\nwaiting for a node\n");
+    refused(
+        &["explain", path(&saved(text.as_bytes()))],
+        "parsed: 1, 4-5.",
+    );
+    let report = json(&explained((text + ROW).as_bytes(), &["--json"]));
+    assert_eq!(report["skipped_lines"], serde_json::json!([1, 4, 5]));
+    assert_eq!(report["open"][0]["hangs"], true);
+}
+
+#[test]
 fn standard_input_is_read() {
     let mut child = command(&["explain", "-", "smoke", "--rules", "tv2"])
         .stdin(Stdio::piped())
@@ -162,7 +196,7 @@ fn a_recording_rules_out_what_it_does_not_show() {
     ];
     let text = stdout(&fencepost(&arguments.concat()));
     assert!(
-        text.contains("another instance takes the id over"),
+        text.contains("another instance takes over the transactional ID"),
         "{text}"
     );
     assert!(text.contains("or:  timer"), "{text}");
