@@ -70,6 +70,7 @@ fn the_modules_of_conformance_depend_one_way() {
 
 /// Crates in which no sibling modules import each other, at any depth.
 const ACYCLIC: &[&str] = &[
+    "checker/src",
     "checker/search/src",
     "checker/runs/src",
     "conformance/lockstep/src",
@@ -80,7 +81,7 @@ const ACYCLIC: &[&str] = &[
 ];
 
 /// Crates in which that holds for the top-level modules only. `spec` has cycles even there.
-const ACYCLIC_AT_TOP_LEVEL: &[&str] = &["checker/src", "conformance/src"];
+const ACYCLIC_AT_TOP_LEVEL: &[&str] = &["conformance/src"];
 
 #[test]
 fn sibling_modules_have_no_import_cycles() {
