@@ -1,10 +1,9 @@
-//! Shows that lockstep, the cases and the simulation can fail: bugs are put into a copy of the implementation, and each must
-//! be found.
+//! Shows that lockstep, the conformance cases, the simulator and the system-call checks can fail: bugs are injected into a copy
+//! of the implementation, and each must be detected.
 //!
-//! `cores.txt` holds those of the cores as edits, which public implementations have had, and `node.txt` those of storage and
-//! broker. They are built once, each behind a switch, so that a bug is a value at run time.
-//! The copy lives in `target/faults`, a workspace of its own: production code has no hooks, and no other build pays for it.
-//! Arguments go to `cargo test`.
+//! The lists described in [`table`] hold the bugs as source edits. All are compiled in at once, each behind a run-time switch.
+//! The copy is a separate workspace in `target/faults`, so production code needs no hooks. It is built in the same profile as
+//! this program. Arguments are passed to `cargo test`.
 
 mod edit;
 mod switch;
@@ -38,7 +37,8 @@ fn run() -> Result<bool, String> {
     workspace.write(&table::all()?)?;
     // With the same target folder, packages that the faults do not reach are not built again.
     let status = Command::new(env!("CARGO"))
-        .args(["test", "--release"])
+        .arg("test")
+        .args((!cfg!(debug_assertions)).then_some("--release"))
         .args(workspace::TESTS.iter().flat_map(|it| ["--package", it]))
         .args(std::env::args_os().skip(1))
         .current_dir(&workspace.folder)

@@ -91,10 +91,12 @@ pub fn module(faults: &[Fault]) -> String {
     let mut out = String::from(
         "//! Faults that are switched on by a value of the thread.\n\n\
          use std::cell::Cell;\n\n\
-         thread_local! {\n    static CURRENT: Cell<Option<Fault>> = const { Cell::new(None) };\n}\n\n\
+         thread_local! {\n    static CURRENT: Cell<Option<Fault>> = Cell::new(INITIAL.get().copied());\n}\n\n\
+         /// The fault that every thread of this process starts with.\n\
+         pub static INITIAL: std::sync::OnceLock<Fault> = std::sync::OnceLock::new();\n\n\
          /// The fault that this thread's cores have.\n\
          pub fn current() -> Option<Fault> {\n    CURRENT.get()\n}\n\n\
-         /// Gives this thread's cores a fault, or none, which is how every thread begins.\n\
+         /// Gives this thread's cores a fault, or none.\n\
          pub fn set(fault: Option<Fault>) {\n    CURRENT.set(fault);\n}\n\n\
          /// A fault.\n\
          #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]\npub enum Fault {\n",
@@ -103,14 +105,11 @@ pub fn module(faults: &[Fault]) -> String {
         let _ = writeln!(out, "    /// {}\n    {},", fault.says, fault.name);
     }
     out.push_str("}\n\nimpl Fault {\n");
-    list(&mut out, "CORES", "Every fault of the cores.", faults, true);
-    list(
-        &mut out,
-        "NODE",
-        "Every fault of what is around them.",
-        faults,
-        false,
-    );
+    list(&mut out, "CORES", faults, Fault::is_in_cores);
+    list(&mut out, "NODE", faults, |it| {
+        !it.is_in_cores() && !it.needs_process
+    });
+    list(&mut out, "SYSCALLS", faults, |it| it.needs_process);
     function(&mut out, "says", "What is wrong.", faults, |it| &it.says);
     function(&mut out, "bug", "Who has had it.", faults, |it| &it.bug);
     function(&mut out, "kind", "What kind of bug.", faults, |it| &it.kind);
@@ -118,9 +117,9 @@ pub fn module(faults: &[Fault]) -> String {
     out
 }
 
-fn list(out: &mut String, name: &str, doc: &str, faults: &[Fault], is_in_cores: bool) {
-    let _ = writeln!(out, "    /// {doc}\n    pub const {name}: &[Self] = &[");
-    for fault in faults.iter().filter(|it| it.is_in_cores() == is_in_cores) {
+fn list(out: &mut String, name: &str, faults: &[Fault], includes: fn(&Fault) -> bool) {
+    let _ = writeln!(out, "    pub const {name}: &[Self] = &[");
+    for fault in faults.iter().filter(|it| includes(it)) {
         let _ = writeln!(out, "        Self::{},", fault.name);
     }
     out.push_str("    ];\n\n");

@@ -1,17 +1,19 @@
-//! The tables of faults: `cores.txt`, and `node.txt` for what is around the cores.
+//! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs, and
+//! `syscalls.txt` for code that only a real process runs.
 //!
 //! ```text
 //! # A KIND OF FAULT
 //!
 //! NAME WHERE IT WAS MET
 //!   What is wrong.
-//!   FILE BELOW impl/src, in `node.txt` below impl
+//!   FILE BELOW impl/src, in the other lists below impl
 //!     - lines as they are
 //!     + lines as they are with the fault
 //! ```
 
 const CORES_TABLE: &str = include_str!("../cores.txt");
 const NODE_TABLE: &str = include_str!("../node.txt");
+const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
 
 /// Where the cores are, below `impl`.
 pub const CORES: &str = "src/";
@@ -26,6 +28,10 @@ const UNMODELLED: &str = "src/group/consumer/";
 pub fn all() -> Result<Vec<Fault>, String> {
     let mut faults = read(CORES_TABLE, CORES)?;
     faults.extend(read(NODE_TABLE, "")?);
+    faults.extend(read(SYSCALLS_TABLE, "")?.into_iter().map(|fault| Fault {
+        needs_process: true,
+        ..fault
+    }));
     Ok(faults)
 }
 
@@ -42,6 +48,8 @@ pub struct Fault {
     pub says: String,
     /// The edits that put it in.
     pub edits: Vec<Edit>,
+    /// Whether the system-call checks must detect it, rather than lockstep or the simulator.
+    pub needs_process: bool,
 }
 
 /// Whole lines of a file, and what stands there instead. Indentation does not count.

@@ -46,7 +46,17 @@ path = "found/lockstep.rs"
 name = "cases"
 path = "found/cases.rs"
 
+[[test]]
+name = "syscalls"
+path = "found/syscalls.rs"
+
+[[bin]]
+name = "faulty-broker"
+path = "found/broker.rs"
+test = false
+
 [dependencies]
+fencepost-broker.workspace = true
 fencepost.workspace = true
 fencepost-spec.workspace = true
 fencepost-lockstep.workspace = true
@@ -106,7 +116,9 @@ impl Workspace {
             self.link(from, to)?;
         }
         let command_line = self.read("checker/Cargo.toml")?;
-        let tests = TESTS_MANIFEST.to_owned() + &foreign_dependencies(&command_line);
+        let tests = TESTS_MANIFEST.to_owned()
+            + &foreign_dependencies(&command_line)
+            + "\n[dev-dependencies]\nkafka-protocol.workspace = true\n";
         self.put("faulty/tests/Cargo.toml", &tests)?;
         self.put("faulty/tests/src/lib.rs", "")?;
         self.put("faulty/simulated/Cargo.toml", SIMULATED_MANIFEST)?;
@@ -137,6 +149,14 @@ impl Workspace {
                 text.push_str("\npub mod fault;\n");
             }
             self.put(&format!("{copy}/{}", below(&folder)), &text)?;
+        }
+        // A stale `a.rs` from an earlier run would conflict with a new `a/mod.rs`.
+        let copied = self.folder.join(copy).join("src");
+        for path in files(&copied).map_err(|error| named(&copied, &error))? {
+            let relative = path.strip_prefix(&copied).unwrap_or(&path);
+            if relative != Path::new("fault.rs") && !sources.join(relative).exists() {
+                fs::remove_file(&path).map_err(|error| named(&path, &error))?;
+            }
         }
         Ok(())
     }

@@ -30,3 +30,8 @@ fn the_fsync_setting_selects_what_a_response_waits_for() {
 fn a_failed_journal_fsync_stops_the_broker() {
     run(durability::failed_journal_fsync);
 }
+
+#[test]
+fn a_checkpoint_of_many_partitions_waits_for_all_of_them() {
+    run(durability::many_partitions);
+}

@@ -25,7 +25,7 @@ pub fn default_settings(command: &[&str]) -> Result<(), String> {
     let broker = TracedBroker::start(command, &[], SLOW_FSYNC);
     let address = broker.address;
     let connect = || Client::connect(address);
-    let partition = connect().create_topic(&[]);
+    let partition = connect().create_topic(1, &[]);
     thread::scope(|scope| {
         scope.spawn(|| connect().consume(&partition, PRODUCERS * ROUNDS));
         for _ in 0..PRODUCERS {
@@ -46,25 +46,50 @@ pub fn default_settings(command: &[&str]) -> Result<(), String> {
     invariants::checkpoints(&trace)
 }
 
-/// `fsync=group` waits for the fsync, `fsync=never` only for the write. Checkpoints are ordered under both.
+/// `fsync=group` waits for the fsync, `fsync=never` only for the write unless `flush.messages` is reached.
 pub fn fsync_setting(command: &[&str]) -> Result<(), String> {
-    for (setting, configs, guarantee) in [
-        ("fsync=group", &[][..], Guarantee::Fsynced),
-        ("fsync=never", &[], Guarantee::Written),
+    for (settings, configs, guarantee) in [
+        (&["fsync=group"][..], &[][..], Guarantee::Fsynced),
+        (&["fsync=never"], &[], Guarantee::Written),
+        (
+            &["fsync=never"],
+            &[("flush.messages", "1")],
+            Guarantee::Fsynced,
+        ),
+        (
+            &["fsync=never", "log.flush.interval.messages=1"],
+            &[],
+            Guarantee::Fsynced,
+        ),
     ] {
-        let broker = TracedBroker::start(command, &[setting], SLOW_FSYNC);
+        let broker = TracedBroker::start(command, settings, SLOW_FSYNC);
         let mut client = Client::connect(broker.address);
-        let partition = client.create_topic(configs);
+        let partition = client.create_topic(1, configs);
         assert_eq!(client.produce_until_failure(&partition, 10), 10);
         let trace = broker.stop();
         assert_eq!(invariants::acknowledgements(&trace, guarantee)?, 11);
         invariants::checkpoints(&trace)?;
         let always_fsyncs = invariants::acknowledgements(&trace, Guarantee::Fsynced).is_ok();
         if guarantee == Guarantee::Written && always_fsyncs {
-            return Err(format!("every response waited for fsync despite {setting}"));
+            return Err(format!(
+                "every response waited for fsync despite {settings:?}"
+            ));
         }
     }
     Ok(())
+}
+
+/// A checkpoint of many partitions, for which the broker may use one `syncfs` in place of the fsyncs.
+pub fn many_partitions(command: &[&str]) -> Result<(), String> {
+    const PARTITIONS: usize = 40;
+    let broker = TracedBroker::start(command, &[], "syncfs:delay_enter=20ms");
+    let mut client = Client::connect(broker.address);
+    let mut partition = client.create_topic(PARTITIONS, &[]);
+    for _ in 0..PARTITIONS {
+        assert_eq!(client.produce_until_failure(&partition, 1), 1);
+        partition.partition += 1;
+    }
+    invariants::checkpoints(&broker.stop())
 }
 
 /// One fdatasync fails. A retry would succeed, as on Linux, which marks the unwritten pages clean.
@@ -73,7 +98,7 @@ pub fn failed_journal_fsync(command: &[&str]) -> Result<(), String> {
     // strace counts per thread, and startup makes fewer calls than this.
     let broker = TracedBroker::start(command, &[], "fdatasync:error=EIO:when=20");
     let mut client = Client::connect(broker.address);
-    let partition = client.create_topic(&[]);
+    let partition = client.create_topic(1, &[]);
     let acknowledged = client.produce_until_failure(&partition, WRITES);
     if acknowledged == WRITES {
         return Err("the broker kept acknowledging writes after a failed fsync".to_owned());

@@ -22,7 +22,11 @@ pub fn has_strace() -> bool {
     let is_required = env::var_os("FENCEPOST_REQUIRE_ALL").is_some_and(|it| it == "1");
     assert!(!is_required, "strace cannot run here: {probe:?}");
     // Unlike `eprintln!`, this bypasses the test runner's capture.
-    writeln!(io::stderr(), "SKIPPED: strace cannot run here").expect("stderr");
+    writeln!(
+        io::stderr(),
+        "SKIPPED: the system-call tests: install strace (Linux only) and allow ptrace"
+    )
+    .expect("stderr");
     false
 }
 

@@ -33,10 +33,11 @@ impl Client {
         Self(Connection::open(address, TIMEOUT).expect("the broker listens"))
     }
 
-    /// Creates the topic for the other calls. Its name recurs in their requests, so a second topic carries the tag.
-    pub fn create_topic(&mut self, configs: &[(&str, &str)]) -> TopicPartition {
+    /// Creates a topic and returns its first partition. Its name recurs in other requests, so a second topic carries the tag.
+    pub fn create_topic(&mut self, partitions: usize, configs: &[(&str, &str)]) -> TopicPartition {
         for name in ["orders", &next_tag()] {
             let mut topic = TopicSpec::one_partition(name);
+            topic.replicas = vec![1; partitions];
             topic.configs.extend(
                 configs
                     .iter()
