@@ -5,6 +5,7 @@
 
 mod cases;
 mod cluster;
+mod configs;
 mod facts;
 mod judge;
 #[path = "../shared/neighbour.rs"]

@@ -62,7 +62,8 @@ fn create(
     validate_only: bool,
 ) -> Result<CreatableTopicResult, ApiError> {
     admin.check_name(&topic.name)?;
-    let config = admin.check_config(&topic.name, requested_config(topic)?)?;
+    let mut requested = requested_config(topic)?;
+    let config = admin.check_config(&topic.name, requested.clone())?;
     let partitions = partition_count(topic, admin.config.default_partitions)?;
     admin.check_count(0, partitions)?;
     let configs = describer.topic(&config).into_iter().map(|entry| {
@@ -78,9 +79,11 @@ fn create(
             }
             source => source,
         };
+        // It also echoes the requested values without normalizing them.
+        let echoed = requested.remove(entry.name.as_str()).map(Into::into);
         CreatableTopicConfigs::default()
             .with_name(entry.name.clone())
-            .with_value(entry.value.clone())
+            .with_value(echoed.or_else(|| entry.value.clone()))
             .with_config_source(source as i8)
     });
     let result = CreatableTopicResult::default()
