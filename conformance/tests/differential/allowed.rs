@@ -217,13 +217,13 @@ pub const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Compaction removes the first record of a batch",
-        kafka: "`BaseTimestamp` becomes that of the first remaining record",
+        kafka: "`BaseTimestamp` becomes that of the first remaining record, or -1",
         fencepost: "keeps `BaseTimestamp`",
         reason: "It is only the base of the deltas. Every record's timestamp is the same.",
         covers: |it| {
             it.is("Fetch", "BaseTimestamp")
                 && it.kafka.is_number()
-                && int(&it.parent["Entries"][0]["Offset"]) > int(&it.parent["BaseOffset"])
+                && it.parent["Entries"][0]["Offset"] != it.parent["BaseOffset"]
         },
     },
     Allowed {

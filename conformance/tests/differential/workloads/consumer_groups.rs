@@ -24,11 +24,12 @@ fn subscription(s: &mut Session) -> Value {
 }
 
 fn join(s: &mut Session, f: &mut Fixture) -> Step {
+    // These sort after any member ID that a broker generates.
     let (id, instance_id) = s.pick(&[
-        ("m1", None),
-        ("m2", None),
-        ("m3", Some("static")),
-        ("m4", Some("static")),
+        ("~1", None),
+        ("~2", None),
+        ("~3", Some("static")),
+        ("~4", Some("static")),
     ]);
     let member = Member {
         id: id.into(),
