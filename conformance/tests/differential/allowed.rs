@@ -317,22 +317,6 @@ pub const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
-        case: "CreateTopics: config values in the response",
-        kafka: "spelled as in the request",
-        fencepost: "spelled as DescribeConfigs returns them on both, such as `1.0` for `1`",
-        reason: "The values are equal.",
-        covers: |it| {
-            let canonical = |value: &Value| {
-                value.as_str().map(|text| {
-                    let text = text.replace(' ', "").to_lowercase();
-                    text.parse::<f64>().map_err(|_| text)
-                })
-            };
-            it.is("CreateTopics", "Configs.Value")
-                && canonical(&it.kafka) == canonical(&it.fencepost)
-        },
-    },
-    Allowed {
         case: "DescribeConfigs with `IncludeDocumentation`",
         kafka: "the text of its manual",
         fencepost: "null",
