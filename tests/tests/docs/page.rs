@@ -1,0 +1,93 @@
+//! The repository's Markdown pages, parsed.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use fencepost_tests::program::root;
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
+
+/// Read once, so that no test sees a page while it is being regenerated.
+pub static PAGES: LazyLock<Vec<Page>> = LazyLock::new(|| {
+    let mut pages = Vec::new();
+    collect(&root(), &mut pages);
+    assert!(pages.len() > 10, "the manual is missing");
+    pages
+});
+
+fn collect(directory: &Path, pages: &mut Vec<Page>) {
+    for entry in fs::read_dir(directory).expect("a readable directory") {
+        let entry = entry.expect("a directory entry");
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if name.starts_with('.') || ["target", "node_modules", "venv"].contains(&name.as_str()) {
+            continue;
+        }
+        if entry.file_type().expect("a file type").is_dir() {
+            collect(&entry.path(), pages);
+        } else if name.ends_with(".md") {
+            pages.push(Page::read(&entry.path()));
+        }
+    }
+}
+
+#[derive(Default)]
+pub struct Page {
+    pub path: PathBuf,
+    pub text: String,
+    pub headings: Vec<String>,
+    pub links: Vec<String>,
+    pub inline_code: Vec<String>,
+    pub blocks: Vec<CodeBlock>,
+}
+
+pub struct CodeBlock {
+    /// What follows the opening fence, as in `sh no_run`.
+    pub info: String,
+    pub text: String,
+}
+
+impl Page {
+    fn read(path: &Path) -> Self {
+        let mut page = Self {
+            path: path.canonicalize().expect("the page exists"),
+            text: fs::read_to_string(path).expect("a UTF-8 page"),
+            ..Self::default()
+        };
+        let (mut text, mut info) = (String::new(), String::new());
+        for event in Parser::new_ext(&page.text, Options::ENABLE_TABLES) {
+            match event {
+                Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+                    page.links.push(dest_url.into_string());
+                }
+                Event::Start(Tag::Heading { .. }) => text.clear(),
+                Event::End(TagEnd::Heading(_)) => page.headings.push(text.clone()),
+                Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(fence))) => {
+                    info = fence.into_string();
+                    text.clear();
+                }
+                Event::End(TagEnd::CodeBlock) => page.blocks.push(CodeBlock {
+                    info: std::mem::take(&mut info),
+                    text: text.clone(),
+                }),
+                Event::Text(part) => text.push_str(&part),
+                Event::Code(code) => {
+                    text.push_str(&code);
+                    page.inline_code.push(code.into_string());
+                }
+                _ => {}
+            }
+        }
+        page
+    }
+}
+
+/// Fails with the problems of all pages at once.
+pub fn check_pages(check: impl Fn(&Page) -> Vec<String>) {
+    let mut report = String::new();
+    for page in PAGES.iter() {
+        for problem in check(page) {
+            report += &format!("\n{}: {problem}", page.path.display());
+        }
+    }
+    assert!(report.is_empty(), "{report}");
+}
