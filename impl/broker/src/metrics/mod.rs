@@ -104,40 +104,40 @@ impl Metrics {
             request_time: add(
                 all,
                 "kafka_network_request_time_seconds",
-                "From a request's last byte until its answer is written \
+                "Latency from a request's last byte until its response is written \
                  (kafka.network:type=RequestMetrics,name=TotalTimeMs)",
                 Family::new_with_constructor(times as fn() -> Histogram),
             ),
             errors: add(
                 all,
                 "kafka_network_request_errors",
-                "Error codes in answers, NONE among them, one for each partition or other thing that was asked for \
+                "Error codes in responses, including NONE, one per partition or other resource \
                  (kafka.network:type=RequestMetrics,name=ErrorsPerSec)",
                 Family::default(),
             ),
             bytes_in: add(
                 all,
                 "kafka_network_incoming_bytes",
-                "Bytes of requests (kafka.server:type=socket-server-metrics, incoming-byte-total)",
+                "Request bytes received (kafka.server:type=socket-server-metrics, incoming-byte-total)",
                 Counter::default(),
             ),
             bytes_out: add(
                 all,
                 "kafka_network_outgoing_bytes",
-                "Bytes of answers (kafka.server:type=socket-server-metrics, outgoing-byte-total)",
+                "Response bytes sent (kafka.server:type=socket-server-metrics, outgoing-byte-total)",
                 Counter::default(),
             ),
             flush_time: add(
                 all,
                 "kafka_log_flush_time_seconds",
-                "Writing and flushing all appends that had gathered; with fsync=never the write alone \
+                "Latency of one group commit: write and fsync, or only the write with fsync=never \
                  (kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs)",
                 times(),
             ),
             flushes: add(
                 all,
                 "fencepost_journal_flushes",
-                "How often the journal was flushed to the disk, with fsync=never for what must not be given out twice",
+                "Journal fsyncs, including those for metadata with fsync=never",
                 Counter::default(),
             ),
             connections: add(
@@ -155,13 +155,13 @@ impl Metrics {
             oldest_transaction: add(
                 all,
                 "fencepost_oldest_open_transaction_age_seconds",
-                "How long the oldest of them has been open; 0 where there is none",
+                "Age of the oldest open transaction, or 0 if there is none",
                 Seconds::default(),
             ),
             lags: add(
                 all,
                 "kafka_cluster_partition_last_stable_offset_lag",
-                "Records that read_committed consumers cannot read yet, in the partitions that have most of them \
+                "Records that read_committed consumers cannot read yet, for the 50 partitions with the largest lag \
                  (kafka.cluster:type=Partition,name=LastStableOffsetLag)",
                 Family::default(),
             ),
@@ -174,31 +174,31 @@ impl Metrics {
             topics: add(
                 all,
                 "kafka_controller_topics",
-                "Topics, without the coordinators' own (kafka.controller:type=KafkaController,name=GlobalTopicCount)",
+                "Topics, excluding internal topics (kafka.controller:type=KafkaController,name=GlobalTopicCount)",
                 Gauge::default(),
             ),
             partitions: add(
                 all,
                 "kafka_server_partitions",
-                "Their partitions (kafka.server:type=ReplicaManager,name=PartitionCount)",
+                "Partitions, excluding internal topics (kafka.server:type=ReplicaManager,name=PartitionCount)",
                 Gauge::default(),
             ),
             journal_bytes: add(
                 all,
                 "fencepost_journal_bytes",
-                "Size of the journal's files, with those that wait to be written over",
+                "Size of the journal files, including those awaiting reuse",
                 Gauge::default(),
             ),
             uptime: add(
                 all,
                 "fencepost_uptime_seconds",
-                "Since the broker started",
+                "Time since the broker started",
                 Seconds::default(),
             ),
             memory: add(
                 all,
                 "fencepost_resident_memory_bytes",
-                "Memory of the process; 0 where the system does not tell",
+                "Resident set size on Linux, otherwise 0",
                 Gauge::default(),
             ),
             registry,
