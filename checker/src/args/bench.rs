@@ -9,11 +9,11 @@ use crate::exit::Failure;
 pub enum Subject {
     /// The search engine.
     Search,
-    /// Model against production cores: steps compared a second.
+    /// Lockstep: steps compared per second.
     Conform,
-    /// The coordinator core: decisions a second with 100,000 ids, and the memory of an idle one.
+    /// The transaction coordinator: requests per second with 100,000 IDs, and memory per idle ID.
     Core,
-    /// The broker: committed transactions a second, as Kafka's own producer sees them.
+    /// The broker: throughput and latency under Kafka's Java clients.
     Broker,
 }
 
@@ -22,23 +22,22 @@ pub enum Subject {
 pub struct Bench {
     /// What to measure.
     pub subject: Subject,
-    /// How often each measurement is repeated, 3 times if it is not given; the fastest counts. The whole default set is
-    /// always searched twice.
+    /// Repetitions of each measurement, of which the fastest counts [default: 3]. The default scenario set is always searched twice.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     repeats: Option<u16>,
-    /// Also the models of ten million states; for `conform`, the default cases.
+    /// Include the models of ten million states; for `conform`, the default cases.
     #[arg(long)]
     pub large: bool,
-    /// How a broker is measured.
+    /// Options of the broker benchmark.
     #[command(flatten)]
     pub broker: BrokerLoad,
 }
 
-/// What `fencepost bench broker` puts on a broker.
+/// Options of `fencepost bench broker`.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options for `broker`")]
 pub struct BrokerLoad {
-    /// What is measured, with commas between; `commits` if it is not given.
+    /// Workloads, comma-separated [default: commits].
     #[arg(
         long,
         value_name = "LOAD,..",
@@ -46,55 +45,56 @@ pub struct BrokerLoad {
         ignore_case = true
     )]
     load: Vec<LoadArg>,
-    /// Measure this broker too, one after the other on this machine, and print what ours does as a multiple of that.
+    /// Also measure this broker on the same machine, and print the ratios.
     #[arg(long, ignore_case = true)]
     pub against: Option<Rival>,
-    /// How many producers commit at one time, with commas between; 1,8,64 if it is not given.
+    /// Numbers of concurrent producers, comma-separated [default: 1,8,64].
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..=1000))]
     producers: Vec<u16>,
-    /// How many partitions each transaction writes to, one record each; 1,10 if it is not given.
+    /// Partitions per transaction, with one record each, comma-separated [default: 1,10].
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..=1000))]
     partitions: Vec<u16>,
-    /// What an answer waits for: `group` (the disk's flush) or `never` (the page cache, as Kafka's default); both if it is not
-    /// given.
+    /// The durability mode [default: both].
     #[arg(long, ignore_case = true)]
     fsync: Option<FsyncArg>,
-    /// How long each row is measured, 20 if it is not given; before that it runs half as long.
+    /// Seconds measured per row, after a warm-up of half as long [default: 20].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=3600))]
     seconds: Option<u16>,
-    /// How much is stored before the kill of `restart`, 10 if it is not given.
+    /// Gigabytes written before the `restart` workload kills the broker [default: 10].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
     gigabytes: Option<u16>,
 }
 
-/// What a broker is put to.
+/// A broker workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum LoadArg {
-    /// Committed transactions a second.
+    /// Committed transactions per second.
     Commits,
-    /// Records a second outside transactions, written and read: of 100 and of 10,000 bytes, with and without compression.
+    /// Produce and fetch throughput for records of 100 and 10,000 bytes, with and without compression.
     Records,
-    /// Commits a second among 100 transactional ids, and among 100,000.
+    /// Commit throughput with 100 and 100,000 transactional IDs.
     Ids,
-    /// Commits a second beside 10,000 idle connections, and their memory.
+    /// Commit throughput and memory with 10,000 idle connections.
     Idle,
-    /// How soon a killed broker answers again.
+    /// Recovery time after kill -9.
     Restart,
+    /// Produce latency, CPU per long poll and shutdown time with 1,000 and 10,000 active partitions.
+    Partitions,
 }
 
-/// Whom to measure beside our own broker.
+/// The broker to compare with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Rival {
-    /// Apache Kafka 4.4.0, started by Maven.
+    /// Apache Kafka 4.4.0, fetched through Maven. For commits, it runs with defaults and tuned.
     Kafka,
 }
 
-/// What an answer waits for.
+/// The durability mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum FsyncArg {
-    /// The disk's flush.
+    /// Responses wait for fsync.
     Group,
-    /// The write alone.
+    /// Responses wait for the write to the page cache, as with Kafka's defaults.
     Never,
 }
 
@@ -114,7 +114,7 @@ impl Bench {
         self.repeats.unwrap_or(3)
     }
 
-    /// Refuses what does not go with the subject: it would change nothing, and whoever gave it would not know.
+    /// Rejects flags that have no effect on the subject.
     pub fn check(&self) -> Result<(), Failure> {
         let load = &self.broker;
         let of_broker = [

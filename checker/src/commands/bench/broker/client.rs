@@ -10,9 +10,10 @@ use tempfile::TempDir;
 
 use crate::exit::Failure;
 
-const SOURCES: [(&str, &str); 3] = [
+const SOURCES: [(&str, &str); 4] = [
     ("Commits.java", include_str!("Commits.java")),
     ("Flushes.java", include_str!("Flushes.java")),
+    ("Partitions.java", include_str!("Partitions.java")),
     ("Records.java", include_str!("Records.java")),
 ];
 

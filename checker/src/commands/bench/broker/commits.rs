@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::client::{Client, Program};
-use super::measured::{Broker, Used};
+use super::measured::{Broker, KAFKA_TUNED, Used};
 use crate::args::{BrokerLoad, FsyncArg};
 use crate::exit::Failure;
 
@@ -155,16 +155,29 @@ impl Row {
 
 type Number = fn(&Row) -> Option<f64>;
 
-/// Ours divided by the other's, for each load that both had.
+/// Each row of Fencepost with each row of a Kafka under the same load, and the prefix of their ratios.
+pub fn pairs(rows: &[Row]) -> impl Iterator<Item = (&Row, &Row, String)> {
+    rows.iter()
+        .filter(|row| row.broker == "fencepost")
+        .flat_map(move |own| {
+            let others = rows
+                .iter()
+                .filter(move |row| row.broker != own.broker && row.load() == own.load());
+            others.map(move |other| {
+                let tuned = if other.broker == KAFKA_TUNED {
+                    "tuned_"
+                } else {
+                    ""
+                };
+                (own, other, format!("{tuned}{}", own.load()))
+            })
+        })
+}
+
+/// Fencepost's results divided by Kafka's.
 pub fn ratios(rows: &[Row]) -> BTreeMap<String, f64> {
-    let (ours, others): (Vec<&Row>, Vec<&Row>) =
-        rows.iter().partition(|row| row.broker == "fencepost");
     let mut ratios = BTreeMap::new();
-    for own in ours {
-        let load = own.load();
-        let Some(other) = others.iter().find(|row| row.load() == load) else {
-            continue;
-        };
+    for (own, other, load) in pairs(rows) {
         let numbers: [(&str, Number); 6] = [
             ("commits", |row| Some(row.commits_per_second)),
             ("p50", |row| row.p50_ms),
@@ -207,15 +220,20 @@ mod tests {
 
     #[test]
     fn a_ratio_is_ours_by_the_others() {
-        let rows = [row("fencepost", 3000.0, 100.0), row("kafka", 300.0, 500.0)];
+        let rows = [
+            row("fencepost", 3000.0, 100.0),
+            row("kafka", 300.0, 500.0),
+            row(KAFKA_TUNED, 1000.0, 500.0),
+        ];
         let ratios = ratios(&rows);
         assert_eq!(ratios["group_64x1_commits"], 10.0);
+        assert_eq!(ratios["tuned_group_64x1_commits"], 3.0);
         assert_eq!(ratios["group_64x1_cpu"], 0.2);
         assert!(!ratios.contains_key("group_64x1_p99"));
         assert!(super::ratios(&rows[..1]).is_empty());
         let text = table::comparison(&rows, &ratios);
         assert!(
-            text.contains("| flushed | 64×1 | 3000 | 300 | 10 |"),
+            text.contains("| group | 64×1 | kafka | 3000 | 300 | 10 |"),
             "{text}"
         );
     }

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::os::unix::fs::MetadataExt;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fencepost_conformance::suite::Serve;
 use fencepost_conformance::suite::kafka_server::KafkaServer;
@@ -18,8 +18,16 @@ const TICK_MS: u64 = 10;
 const PATIENCE: Duration = Duration::from_secs(10);
 const FLUSHES: &str = "fencepost_journal_flushes_total ";
 
+/// The name in reports of Kafka with its defaults.
+pub const KAFKA: &str = "kafka";
+/// The name in reports of Kafka with [`TUNING`].
+pub const KAFKA_TUNED: &str = "kafka-tuned";
+/// With the default of 20 ms, a back-to-back transaction sleeps whenever it meets the markers of the previous one.
+const TUNING: [(&str, &str); 1] = [("add.partitions.to.txn.retry.backoff.ms", "1")];
+
 /// A broker of its own, on this machine and in the temporary folder; it goes with this value.
 pub struct Broker {
+    name: &'static str,
     fsync: FsyncArg,
     process: Process,
 }
@@ -53,20 +61,23 @@ impl Broker {
         let arguments = [&arguments[..], &["--orders"]].concat();
         let serve = Serve::start(&program, &arguments).map_err(failed)?;
         Ok(Self {
+            name: "fencepost",
             fsync,
             process: Process::Fencepost(Box::new(serve), metrics),
         })
     }
 
-    /// Apache Kafka as it is released, but for the flush.
-    pub fn kafka(fsync: FsyncArg) -> Result<Self, Failure> {
+    /// Apache Kafka as [`KAFKA`] or [`KAFKA_TUNED`].
+    pub fn kafka(fsync: FsyncArg, name: &'static str) -> Result<Self, Failure> {
         let flushes: &[_] = match fsync {
             FsyncArg::Group => &[("log.flush.interval.messages", "1")],
             FsyncArg::Never => &[],
         };
-        let kafka = KafkaServer::start_as_released(flushes);
+        let tuning: &[_] = if name == KAFKA_TUNED { &TUNING } else { &[] };
+        let kafka = KafkaServer::start_as_released(&[flushes, tuning].concat());
         let kafka = kafka.map_err(|error| Failure::Unreachable(error.to_string()))?;
         Ok(Self {
+            name,
             fsync,
             process: Process::Kafka(kafka),
         })
@@ -74,10 +85,7 @@ impl Broker {
 
     /// Its name in reports.
     pub fn name(&self) -> &'static str {
-        match &self.process {
-            Process::Fencepost(..) => "fencepost",
-            Process::Kafka(_) => "kafka",
-        }
+        self.name
     }
 
     /// What its answers wait for.
@@ -108,17 +116,34 @@ impl Broker {
         }
     }
 
-    /// Ends it at once, and waits until it answers again.
+    /// Kills the broker, and waits until it serves again.
     pub fn kill_and_restart(&mut self) -> Result<(), Failure> {
+        let killed = match &mut self.process {
+            Process::Fencepost(serve, _) => serve.kill(),
+            Process::Kafka(kafka) => kafka.kill(1),
+        };
+        killed.map_err(failed)?;
+        self.restart()
+    }
+
+    /// Restarts the broker with SIGTERM, and returns how long it took to exit.
+    pub fn stop_and_restart(&mut self) -> Result<Duration, Failure> {
+        let began = Instant::now();
+        let stopped = match &mut self.process {
+            Process::Fencepost(serve, _) => serve.stop(),
+            Process::Kafka(kafka) => kafka.stop(1),
+        };
+        let took = began.elapsed();
+        stopped.map_err(failed)?;
+        self.restart().map(|()| took)
+    }
+
+    fn restart(&mut self) -> Result<(), Failure> {
         match &mut self.process {
-            Process::Fencepost(serve, _) => {
-                serve.kill().and_then(|()| serve.restart()).map_err(failed)
-            }
-            Process::Kafka(kafka) => {
-                kafka.kill(1).map_err(failed)?;
-                let started = kafka.restart(1);
-                started.map_err(|error| Failure::Unreachable(error.to_string()))
-            }
+            Process::Fencepost(serve, _) => serve.restart().map_err(failed),
+            Process::Kafka(kafka) => kafka
+                .restart(1)
+                .map_err(|error| Failure::Unreachable(error.to_string())),
         }
     }
 

@@ -1,7 +1,4 @@
-//! `fencepost bench broker`: what Kafka's own clients get from a broker of this program, and from Apache Kafka.
-//!
-//! Both get the same load in the same order from the same program, one after the other, so that a ratio is of one run and one
-//! machine.
+//! `fencepost bench broker`: Fencepost and Apache Kafka under the same loads, one after the other on one machine.
 
 mod client;
 mod commits;
@@ -9,6 +6,7 @@ mod figure;
 mod idle;
 mod ids;
 mod measured;
+mod partitions;
 mod records;
 mod restart;
 mod table;
@@ -25,23 +23,23 @@ use crate::output::{say, say_json};
 use client::Program;
 use commits::Row;
 use figure::Figure;
-use measured::Broker;
+use measured::{Broker, KAFKA, KAFKA_TUNED};
 
 #[derive(Serialize)]
 struct Report {
     results: Vec<Row>,
-    /// What else was measured.
+    /// The results of loads other than commits.
     figures: Vec<Figure>,
-    /// What ours does as a multiple of what the other does.
+    /// Fencepost's results divided by Kafka's.
     ratios: BTreeMap<String, f64>,
 }
 
-/// Runs it.
+/// Runs the benchmark.
 pub fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
     let classpath = kafka_server::classpath();
     let classpath = classpath.map_err(|error| Failure::Unreachable(error.to_string()))?;
     let program = Program::compile(classpath.trim().to_owned())?;
-    // A system may allow a thousand at first, and more to whoever asks.
+    // The default soft limit is often 1,024 descriptors.
     open_files::allow_many();
     let mut bench = Bench {
         args,
@@ -53,7 +51,11 @@ pub fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
     for fsync in args.fsync() {
         bench.measure(Broker::fencepost(fsync)?)?;
         if args.against == Some(Rival::Kafka) {
-            bench.measure(Broker::kafka(fsync)?)?;
+            bench.measure(Broker::kafka(fsync, KAFKA)?)?;
+            // The tuning affects only transactions.
+            if args.loads().contains(&LoadArg::Commits) {
+                bench.commits(&Broker::kafka(fsync, KAFKA_TUNED)?)?;
+            }
         }
     }
     let Bench {
@@ -80,7 +82,7 @@ pub fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// What is measured, and what came of it so far.
+/// A benchmark run and its results so far.
 struct Bench<'a> {
     args: &'a BrokerLoad,
     program: Program,
@@ -91,7 +93,7 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// Puts every load on one broker, which ends then.
+    /// Runs every load on a broker, then stops it.
     fn measure(&mut self, mut broker: Broker) -> Result<(), Failure> {
         for load in self.args.loads() {
             match load {
@@ -106,6 +108,11 @@ impl Bench<'_> {
                 }
                 LoadArg::Idle => {
                     let figures = idle::measure(&broker, &self.program, self.args.seconds())?;
+                    self.others(figures)?;
+                }
+                LoadArg::Partitions => {
+                    let figures =
+                        partitions::measure(&mut broker, &self.program, self.args.seconds())?;
                     self.others(figures)?;
                 }
                 LoadArg::Restart => {

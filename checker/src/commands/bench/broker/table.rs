@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::commits::Row;
+use super::commits::{Row, pairs};
 use super::figure::Figure;
 
 /// Above the rows that come one by one.
 pub const HEAD: &str = "\
-| broker    | fsync | producers × partitions | commits/s |  p50 ms |  p99 ms | cpu ms per 1,000 | flushes each | bytes each | failed |
-|-----------|-------|-----------------------:|----------:|--------:|--------:|-----------------:|-------------:|-----------:|-------:|
+| broker      | fsync | producers × partitions | commits/s |  p50 ms |  p99 ms | cpu ms per 1,000 | flushes each | bytes each | failed |
+|-------------|-------|-----------------------:|----------:|--------:|--------:|-----------------:|-------------:|-----------:|-------:|
 ";
 
 /// One load on one broker.
 pub fn line(row: &Row) -> String {
     let load = format!("{}×{}", row.producers, row.partitions);
     format!(
-        "| {:<9} | {:<5} | {load:>22} | {:>9.0} | {:>7} | {:>7} | {:>16} | {:>12} | {:>10} | {:>6} |\n",
+        "| {:<11} | {:<5} | {load:>22} | {:>9.0} | {:>7} | {:>7} | {:>16} | {:>12} | {:>10} | {:>6} |\n",
         row.broker,
         row.fsync,
         row.commits_per_second,
@@ -32,31 +32,23 @@ pub fn line(row: &Row) -> String {
 /// Ours beside the other's, a line for each load that both had.
 pub fn comparison(rows: &[Row], ratios: &BTreeMap<String, f64>) -> String {
     let mut text = "\n\
-        | answers wait for | producers × partitions | commits/s | Kafka's | times | p99 ms | Kafka's | times | processor, times |\n\
-        |---|---|---|---|---|---|---|---|---|\n"
+        | fsync | producers × partitions | against | commits/s | Kafka commits/s | ratio | p99 ms | Kafka p99 ms | ratio | CPU ratio |\n\
+        |---|---|---|---|---|---|---|---|---|---|\n"
         .to_owned();
-    let (ours, others): (Vec<&Row>, Vec<&Row>) =
-        rows.iter().partition(|row| row.broker == "fencepost");
-    for own in ours {
-        let load = own.load();
-        let Some(other) = others.iter().find(|row| row.load() == load) else {
-            continue;
-        };
+    for (own, other, load) in pairs(rows) {
         let times = |name: &str| {
             let ratio = ratios.get(&format!("{load}_{name}")).copied();
             let digits = if ratio >= Some(9.95) { 0 } else { 1 };
             number(ratio, if ratio < Some(0.95) { 2 } else { digits })
         };
-        let waits_for = match own.fsync {
-            "group" => "flushed",
-            _ => "written",
-        };
         // Writing to a string does not fail.
         let _ = writeln!(
             text,
-            "| {waits_for} | {}×{} | {:.0} | {:.0} | {} | {} | {} | {} | {} |",
+            "| {} | {}×{} | {} | {:.0} | {:.0} | {} | {} | {} | {} | {} |",
+            own.fsync,
             own.producers,
             own.partitions,
+            other.broker,
             own.commits_per_second,
             other.commits_per_second,
             times("commits"),
@@ -83,7 +75,7 @@ pub fn figure(figure: &Figure) -> String {
 
 /// Our figures beside the other's.
 pub fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> String {
-    let mut text = "\n| | ours | Kafka's | times |\n|---|---|---|---|\n".to_owned();
+    let mut text = "\n| | Fencepost | Kafka | ratio |\n|---|---|---|---|\n".to_owned();
     let (ours, others): (Vec<&Figure>, Vec<&Figure>) =
         figures.iter().partition(|it| it.broker == "fencepost");
     for own in ours {
