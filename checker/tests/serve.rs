@@ -83,7 +83,7 @@ fn all_that_is_wrong_with_the_settings_is_told_at_once() {
     let told = String::from_utf8_lossy(&output.stderr);
     let expected = format!(
         "error: {file}, line 2: no setting `num.partitons`; did you mean `num.partitions`?\n\
-         {file}, line 3: `listeners` cannot be `SSL://:1`: this broker has no SSL, which SSL://:1 asks for\n\
+         {file}, line 3: `listeners` cannot be `SSL://:1`: SSL://:1 requires SSL, which is not supported\n\
          --set: `fsync` cannot be `often`: expected group or never\n"
     );
     assert_eq!(told, expected);
@@ -104,9 +104,9 @@ fn what_changes_nothing_is_named_in_a_warning() {
         warnings
     };
     let of_kafka = ["--set", "process.roles=broker", "--set", "node.id=1"];
-    let named = "fencepost_broker::broker: Kafka's settings that change nothing here: node.id, process.roles";
+    let named = "fencepost_broker::broker: ignoring Kafka settings that have no effect on this broker: node.id, process.roles";
     assert_eq!(warnings(&of_kafka), [named]);
-    let kept = "fencepost_broker::broker: transaction.version is 2 in this data directory, and stays so: 1 is for a new one";
+    let kept = "fencepost_broker::broker: ignoring transaction.version=1, which applies only to a new data directory; this one has 2";
     assert_eq!(warnings(&["--transaction-version", "1"]), [kept]);
     assert!(warnings(&["--transaction-version", "2"]).is_empty());
 }
