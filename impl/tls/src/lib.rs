@@ -1,0 +1,1 @@
+//! Key stores and TLS configuration, shared by the broker, its peers and the tools.
