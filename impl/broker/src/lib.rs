@@ -22,6 +22,7 @@ mod metrics;
 pub mod node;
 mod pattern;
 pub mod protocol;
+mod security;
 pub mod server;
 pub mod settings;
 mod state;

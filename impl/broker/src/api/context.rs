@@ -2,6 +2,7 @@
 
 use std::hash::Hash;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use fencepost::coordinator::{self, Correlation, partition_for};
@@ -14,7 +15,9 @@ use kafka_protocol::protocol::{Decodable, Encodable};
 use crate::protocol::Head;
 use crate::protocol::limits::MAX_RESPONSE_BYTES;
 use crate::protocol::rejection::RequestError;
+use crate::security::session::Session;
 use crate::state::checks::Writes;
+use crate::state::config::NodeConfig;
 use crate::state::fetches::Fetch;
 use crate::state::hooks::{Hooks, Rights};
 use crate::state::pending::{Body, Finish, Outcome, Pending, Waiter};
@@ -38,6 +41,7 @@ pub(super) type Handled = Result<Response, RequestError>;
 pub(super) struct RequestContext<'a> {
     pub(super) head: &'a Head,
     pub(super) host: Option<IpAddr>,
+    pub(super) session: Arc<Session>,
     /// Already checked against the schema and the size limits.
     pub(super) body: Bytes,
     /// The decoded and validated form of a Produce request.
@@ -85,6 +89,14 @@ impl RequestContext<'_> {
 
     pub(super) fn rights(&self) -> Rights {
         self.hooks.rights()
+    }
+
+    /// This broker's host and port on the client's listener.
+    pub(super) fn advertised(&self, config: &NodeConfig) -> (String, u16) {
+        match &self.session.listener {
+            Some(listener) => (listener.host.clone(), listener.port),
+            None => config.advertised.clone(),
+        }
     }
 
     /// The client's address in the form that Kafka stores for group members.

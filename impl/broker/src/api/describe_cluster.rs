@@ -31,7 +31,7 @@ pub(super) fn handle(
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = CLUSTER_OPERATIONS;
     }
-    let (host, port) = &config.advertised;
+    let (host, port) = &cx.advertised(config);
     let broker = DescribeClusterBroker::default()
         .with_broker_id(BROKER_ID.into())
         .with_host(text(host))

@@ -26,7 +26,7 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
             GROUP | TRANSACTION => None,
             _ => Some(ResponseError::InvalidRequest),
         });
-    let (host, port) = &config.advertised;
+    let (host, port) = &cx.advertised(config);
     let (code, node_id, host, port) = match error {
         None => (0, BROKER_ID, text(host), i32::from(*port)),
         Some(error) => (error.code(), -1, text(""), -1),

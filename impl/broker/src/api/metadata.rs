@@ -72,7 +72,7 @@ pub(super) fn handle(
             topic.topic_authorized_operations = TOPIC_OPERATIONS;
         }
     }
-    let (host, port) = &admin.config.advertised;
+    let (host, port) = &cx.advertised(admin.config);
     let broker = MetadataResponseBroker::default()
         .with_node_id(BROKER_ID.into())
         .with_host(text(host))

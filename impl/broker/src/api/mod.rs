@@ -47,6 +47,7 @@ mod offset_delete;
 mod offset_fetch;
 mod offset_for_leader_epoch;
 mod produce;
+mod sasl_authenticate;
 mod sasl_handshake;
 mod sync_group;
 mod txn_offset_commit;
@@ -93,6 +94,7 @@ pub(crate) fn handle(
             let cx = RequestContext {
                 head: &head,
                 host: state.connections.host(connection),
+                session: request.session,
                 body,
                 writes: request.writes,
                 now: state.timers.now(),
@@ -169,6 +171,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::DescribeGroups => describe_groups::handle(cx, &replicas.groups),
         ApiKey::ListGroups => list_groups::handle(cx, &replicas.groups),
         ApiKey::SaslHandshake => sasl_handshake::handle(cx),
+        ApiKey::SaslAuthenticate => sasl_authenticate::handle(cx),
         ApiKey::ApiVersions => api_versions::handle(cx, config, controller, &replicas.topics),
         ApiKey::CreateTopics => {
             create_topics::handle(cx, TopicAdmin::new(config, replicas, store, ids))

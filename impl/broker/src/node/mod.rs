@@ -323,7 +323,7 @@ impl Node {
         {
             return Some(request);
         }
-        match Unchecked::read(request.frame) {
+        match Unchecked::read_in(request.frame, &request.session) {
             Ok(unchecked) => {
                 let task = Task::Check(
                     connection,
@@ -334,7 +334,7 @@ impl Node {
                 self.state.jobs.push(Job(task));
                 None
             }
-            Err(frame) => Some(frame.into()),
+            Err(frame) => Some(Request::new(frame, request.session)),
         }
     }
 

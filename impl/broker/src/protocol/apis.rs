@@ -60,6 +60,7 @@ pub(crate) static APIS: &[Api] = &[
     api(DescribeConfigs, 1..=4, &DESCRIBE_CONFIGS),
     api(AlterConfigs, 0..=2, &ALTER_CONFIGS),
     api(DescribeLogDirs, 1..=4, &DESCRIBE_LOG_DIRS),
+    api(SaslAuthenticate, 0..=2, &SASL_AUTHENTICATE),
     api(CreatePartitions, 0..=3, &CREATE_PARTITIONS),
     api(DeleteGroups, 0..=2, &DELETE_GROUPS),
     api(ElectLeaders, 0..=2, &ELECT_LEADERS),

@@ -358,6 +358,8 @@ pub static OFFSET_DELETE: Shape = shape(i16::MAX, &[TEXT, PARTITIONS]);
 /// No version is flexible.
 pub static SASL_HANDSHAKE: Shape = shape(i16::MAX, &[TEXT]);
 
+pub static SASL_AUTHENTICATE: Shape = shape(2, &[Field::always(Blob)]);
+
 /// An ACL binding, or a filter for bindings.
 const ACL: &[Field] = &[INT8, TEXT, INT8, TEXT, TEXT, INT8, INT8];
 

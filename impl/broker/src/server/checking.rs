@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
 use crate::node::{Checks, Request, Unchecked, timestamp};
+use crate::security::session::Session;
 
 /// The validator that all connections share.
 #[derive(Clone, Debug)]
@@ -28,10 +29,10 @@ impl Checking {
     }
 
     /// `None` if validation panicked.
-    pub(super) async fn request(&self, frame: Bytes) -> Option<Request> {
-        let unchecked = match Unchecked::read(frame) {
+    pub(super) async fn request(&self, frame: Bytes, session: &Arc<Session>) -> Option<Request> {
+        let unchecked = match Unchecked::read_in(frame, session) {
             Ok(unchecked) => unchecked,
-            Err(other) => return Some(other.into()),
+            Err(other) => return Some(Request::new(other, Arc::clone(session))),
         };
         if !unchecked.takes_long() && !self.checks.may_recompress(&unchecked) {
             return Some(self.checks.check(unchecked, timestamp(SystemTime::now())));

@@ -27,6 +27,7 @@ use crate::metrics::Metrics;
 use crate::node::ConnectionId;
 use crate::protocol::apis::Api;
 use crate::protocol::split;
+use crate::security::session::{ANONYMOUS, Session};
 
 /// The most pipelined requests of a connection.
 const AHEAD: u32 = 16;
@@ -100,6 +101,11 @@ pub(super) async fn serve(
         metrics: limits.metrics.as_deref(),
     };
     let reader = RequestReader {
+        session: Arc::new(Session {
+            principal: ANONYMOUS.to_owned(),
+            address: Some(peer.ip().to_canonical()),
+            listener: None,
+        }),
         connection,
         inbox,
         in_flight,
@@ -117,6 +123,7 @@ pub(super) async fn serve(
 
 /// The half that reads requests.
 struct RequestReader<'a> {
+    session: Arc<Session>,
     connection: ConnectionId,
     inbox: &'a mpsc::Sender<Message>,
     in_flight: UnboundedSender<Exchange>,
@@ -150,7 +157,7 @@ impl RequestReader<'_> {
             let api = exchange.api();
             // The writer returns the permits.
             let _ = self.in_flight.send(exchange.with_permits(permits));
-            let Some(request) = self.limits.checking.request(frame).await else {
+            let Some(request) = self.limits.checking.request(frame, &self.session).await else {
                 return Ending::Rejected(Some(api), "record validation panicked".to_owned());
             };
             let request = Message::Request {

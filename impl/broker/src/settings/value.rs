@@ -12,6 +12,9 @@ pub(crate) enum Type {
     Long = 5,
     Double = 6,
     List = 7,
+    /// A secret, which is never reported.
+    #[allow(dead_code)]
+    Password = 9,
 }
 
 impl Type {
@@ -20,7 +23,7 @@ impl Type {
         let text = trim(text);
         Some(match self {
             Self::Boolean => text.to_ascii_lowercase().parse::<bool>().ok()?.to_string(),
-            Self::String => text.to_owned(),
+            Self::String | Self::Password => text.to_owned(),
             Self::Short => text.parse::<i16>().ok()?.to_string(),
             Self::Int => text.parse::<i32>().ok()?.to_string(),
             Self::Long => text.parse::<i64>().ok()?.to_string(),

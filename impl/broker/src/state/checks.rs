@@ -20,6 +20,7 @@ use crate::protocol::apis::Api;
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::rejection::error_from_code;
 use crate::protocol::split;
+use crate::security::session::Session;
 
 const PRODUCE: i16 = 0;
 /// The attributes byte of a batch, and its codec bits.
@@ -36,14 +37,22 @@ pub struct Request {
     pub(crate) frame: Bytes,
     /// Present for a Produce request whose records have been validated.
     pub(crate) writes: Option<Writes>,
+    pub(crate) session: Arc<Session>,
+}
+
+impl Request {
+    pub(crate) fn new(frame: Bytes, session: Arc<Session>) -> Self {
+        Self {
+            frame,
+            writes: None,
+            session,
+        }
+    }
 }
 
 impl From<Bytes> for Request {
     fn from(frame: Bytes) -> Self {
-        Self {
-            frame,
-            writes: None,
-        }
+        Self::new(frame, Session::anonymous())
     }
 }
 
@@ -53,6 +62,7 @@ pub struct Unchecked {
     frame: Bytes,
     request: ProduceRequest,
     version: i16,
+    session: Arc<Session>,
 }
 
 impl Unchecked {
@@ -61,6 +71,11 @@ impl Unchecked {
     /// # Errors
     /// Returns the frame if it is another request, or one that the node will reject.
     pub fn read(frame: Bytes) -> Result<Self, Bytes> {
+        Self::read_in(frame, &Session::anonymous())
+    }
+
+    /// As [`Self::read`], for a request of this session.
+    pub(crate) fn read_in(frame: Bytes, session: &Arc<Session>) -> Result<Self, Bytes> {
         if !frame.starts_with(&PRODUCE.to_be_bytes()) {
             return Err(frame);
         }
@@ -76,6 +91,7 @@ impl Unchecked {
                 frame,
                 request,
                 version,
+                session: Arc::clone(session),
             }),
             None => Err(frame),
         }
@@ -153,6 +169,7 @@ impl Checks {
         Request {
             writes: Some(self.writes(unchecked.request, validator)),
             frame: unchecked.frame,
+            session: unchecked.session,
         }
     }
 

@@ -11,6 +11,7 @@ use fencepost::types::TransactionVersion;
 use fencepost_storage::Config;
 
 use crate::compat::Tamper;
+use crate::security::credentials::{CredentialStore, ScramUsers};
 use crate::settings::describe::Describer;
 
 /// The settings of a node.
@@ -65,6 +66,12 @@ pub struct NodeConfig {
     pub(crate) max_partitions: usize,
     /// `delete.topic.enable`.
     pub(crate) delete_topics: bool,
+    /// Where the node publishes the SCRAM credentials for its connections.
+    #[allow(dead_code)]
+    pub(crate) credentials: CredentialStore,
+    /// The SCRAM credentials of a cluster that has none.
+    #[allow(dead_code)]
+    pub(crate) initial_credentials: ScramUsers,
     /// The entries of `described` that were set explicitly.
     pub(crate) explicit: BTreeSet<&'static str>,
     /// The configs of `__consumer_offsets` in a new cluster.
@@ -102,6 +109,8 @@ impl NodeConfig {
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
             delete_topics: true,
+            credentials: CredentialStore::default(),
+            initial_credentials: ScramUsers::new(),
             explicit: BTreeSet::new(),
             offsets_topic: compacted(&[("compression.type", "producer")]),
             transactions_topic: compacted(&[

@@ -1,0 +1,150 @@
+//! Stored SCRAM credentials (RFC 5802, KIP-554).
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::num::NonZeroU32;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use ring::{digest, hmac, pbkdf2};
+
+/// The iteration counts that Kafka accepts.
+pub(crate) const ITERATIONS: RangeInclusive<u32> = 4096..=16384;
+
+/// Numbered as on the wire.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum ScramMechanism {
+    Sha256 = 1,
+    Sha512 = 2,
+}
+
+impl ScramMechanism {
+    pub(crate) const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
+
+    pub(crate) fn from_code(code: i8) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.code() == code)
+    }
+
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|it| it.name() == name)
+    }
+
+    pub(crate) fn code(self) -> i8 {
+        self as i8
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Sha256 => "SCRAM-SHA-256",
+            Self::Sha512 => "SCRAM-SHA-512",
+        }
+    }
+
+    pub(super) fn hmac(self, key: &[u8], data: &[u8]) -> Vec<u8> {
+        hmac::sign(&hmac::Key::new(self.algorithm(), key), data)
+            .as_ref()
+            .to_vec()
+    }
+
+    pub(super) fn hash(self, data: &[u8]) -> Vec<u8> {
+        digest::digest(self.algorithm().digest_algorithm(), data)
+            .as_ref()
+            .to_vec()
+    }
+
+    /// As in Kafka, the password is not normalized with SASLprep.
+    pub(super) fn salted_password(
+        self,
+        password: &str,
+        salt: &[u8],
+        iterations: NonZeroU32,
+    ) -> Vec<u8> {
+        let algorithm = match self {
+            Self::Sha256 => pbkdf2::PBKDF2_HMAC_SHA256,
+            Self::Sha512 => pbkdf2::PBKDF2_HMAC_SHA512,
+        };
+        let mut salted = vec![0; self.algorithm().digest_algorithm().output_len()];
+        pbkdf2::derive(
+            algorithm,
+            iterations,
+            salt,
+            password.as_bytes(),
+            &mut salted,
+        );
+        salted
+    }
+
+    fn algorithm(self) -> hmac::Algorithm {
+        match self {
+            Self::Sha256 => hmac::HMAC_SHA256,
+            Self::Sha512 => hmac::HMAC_SHA512,
+        }
+    }
+}
+
+/// Verifies a password, but does not suffice to log in.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct ScramCredential {
+    pub(crate) salt: Vec<u8>,
+    pub(crate) stored_key: Vec<u8>,
+    pub(crate) server_key: Vec<u8>,
+    pub(crate) iterations: u32,
+}
+
+impl ScramCredential {
+    pub(crate) fn from_salted_password(
+        mechanism: ScramMechanism,
+        salt: Vec<u8>,
+        salted: &[u8],
+        iterations: u32,
+    ) -> Self {
+        Self {
+            salt,
+            stored_key: mechanism.hash(&mechanism.hmac(salted, b"Client Key")),
+            server_key: mechanism.hmac(salted, b"Server Key"),
+            iterations,
+        }
+    }
+}
+
+impl fmt::Debug for ScramCredential {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_struct("ScramCredential")
+            .field("iterations", &self.iterations)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Credentials by user name and mechanism.
+pub(crate) type ScramUsers = BTreeMap<(String, ScramMechanism), ScramCredential>;
+
+/// The credentials that connections authenticate against. Clones share them across threads.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CredentialStore(Arc<RwLock<ScramUsers>>);
+
+// No update can panic half-way, so a poisoned lock is safe to use.
+impl CredentialStore {
+    pub(crate) fn get(&self, user: &str, mechanism: ScramMechanism) -> Option<ScramCredential> {
+        let users = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        users.get(&(user.to_owned(), mechanism)).cloned()
+    }
+
+    /// `None` deletes the credential.
+    pub(crate) fn set(
+        &self,
+        user: &str,
+        mechanism: ScramMechanism,
+        credential: Option<ScramCredential>,
+    ) {
+        let mut users = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let key = (user.to_owned(), mechanism);
+        match credential {
+            Some(credential) => users.insert(key, credential),
+            None => users.remove(&key),
+        };
+    }
+
+    pub(crate) fn replace(&self, users: ScramUsers) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = users;
+    }
+}

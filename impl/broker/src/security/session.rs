@@ -1,0 +1,41 @@
+//! The identity of a client connection.
+
+use std::net::IpAddr;
+use std::sync::{Arc, LazyLock};
+
+/// The principal of a client that has not authenticated.
+pub(crate) const ANONYMOUS: &str = "User:ANONYMOUS";
+
+/// The advertised address of a listener.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Endpoint {
+    /// In upper case.
+    pub(crate) name: String,
+    pub(crate) host: String,
+    pub(crate) port: u16,
+}
+
+/// Who sent a request, and where it arrived. Each request carries its session, because it may outlive its connection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Session {
+    /// `User:NAME`.
+    pub(crate) principal: String,
+    /// An IPv4-mapped address is given as IPv4. `None` without a socket.
+    pub(crate) address: Option<IpAddr>,
+    /// `None` stands for the node's own advertised address.
+    pub(crate) listener: Option<Endpoint>,
+}
+
+impl Session {
+    /// The session of requests that are passed to a node directly.
+    pub(crate) fn anonymous() -> Arc<Self> {
+        static SESSION: LazyLock<Arc<Session>> = LazyLock::new(|| {
+            Arc::new(Session {
+                principal: ANONYMOUS.to_owned(),
+                address: None,
+                listener: None,
+            })
+        });
+        Arc::clone(&SESSION)
+    }
+}
