@@ -31,10 +31,12 @@ pub struct Serve {
     /// Serve Prometheus metrics at /metrics on this address; a bare port binds 127.0.0.1. Disabled by default.
     #[arg(long, value_name = "HOST:PORT")]
     pub metrics: Option<String>,
-    /// Read fault-injection commands from stdin, one per line: `coordinator away` or `coordinator back`. The broker stops
-    /// when stdin closes.
+    /// Read fault-injection commands from stdin, one per line; `help` lists them. The broker stops when stdin closes.
     #[arg(long)]
     pub orders: bool,
+    /// Use no temporary data directory. This enables the orders that simulate restarts, and disables retention and compaction.
+    #[arg(long, requires = "orders", conflicts_with = "data_dir")]
+    pub in_memory: bool,
     /// Set a broker setting (repeatable). Overrides FENCEPOST_BROKER_* variables, which override --config.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub set: Vec<String>,

@@ -31,6 +31,7 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     logs::begin(args.log.as_deref())?;
     let temporary = match settings.data_dir {
         Some(_) => None,
+        None if args.in_memory => None,
         None => Some(
             tempfile::Builder::new()
                 .prefix("fencepost-")
@@ -63,9 +64,12 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
         .map_err(|error| Failure::Internal(error.to_string()))?;
     say(&format!("ready {}\n", broker.address()))?;
     if args.orders {
-        let (coordinate, stop) = (broker.coordinator(), broker.stopper());
+        let (control, stop) = (
+            fencepost_broker::testing::Control::of(&broker),
+            broker.stopper(),
+        );
         thread::spawn(move || {
-            orders::obey(coordinate);
+            orders::obey(control);
             // stdin is closed, and a broker must not outlive its test.
             stop();
         });

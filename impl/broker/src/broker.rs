@@ -173,6 +173,10 @@ impl Broker {
         self.server.coordinator()
     }
 
+    pub(crate) fn injector(&self) -> crate::faults::Inject {
+        self.server.injector()
+    }
+
     /// Serves until the broker is stopped or the disk fails.
     ///
     /// # Errors
@@ -268,6 +272,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.fetch_session_slots = settings.fetch_session_slots;
     node.clock_offset_ms = settings.clock_offset_ms;
     node.max_partitions = settings.max_partitions;
+    node.any_replication_factor = settings.any_replication_factor;
     node.delete_topics = settings.delete_topics;
     node.producer_expiry_interval = settings.producer_expiration_check;
     node.offset_expiry_interval = settings.offsets_retention_check;

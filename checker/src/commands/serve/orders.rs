@@ -1,27 +1,17 @@
 //! `--orders`: fault-injection commands on stdin, one per line, each with one response line on stdout.
 
-use std::io;
+use std::io::{self, BufRead};
+
+use fencepost_broker::testing::{Control, Orders};
 
 use crate::output::say;
 
-/// Executes commands until stdin closes. `coordinate` moves the transaction coordinator away (`false`) or back.
-pub fn obey(coordinate: impl Fn(bool) -> io::Result<()>) {
-    for line in io::stdin().lines().map_while(Result::ok) {
-        let done = match line.trim() {
-            "coordinator away" => coordinate(false),
-            "coordinator back" => coordinate(true),
-            other => {
-                let known = "coordinator away, coordinator back";
-                Err(io::Error::other(format!(
-                    "unknown order {other:?}; expected one of: {known}"
-                )))
-            }
-        };
-        let said = match done {
-            Ok(()) => "done\n".to_owned(),
-            Err(error) => format!("refused: {error}\n"),
-        };
-        if say(&said).is_err() {
+/// Executes commands until stdin closes.
+pub fn obey(control: Control) {
+    let mut orders = Orders::new(control);
+    for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
+        let response = orders.execute(&String::from_utf8_lossy(&line));
+        if say(&format!("{response}\n")).is_err() {
             return;
         }
     }

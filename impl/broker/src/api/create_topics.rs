@@ -19,7 +19,12 @@ use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
-    let (request, version): (CreateTopicsRequest, _) = (cx.decode()?, cx.version());
+    let (mut request, version): (CreateTopicsRequest, _) = (cx.decode()?, cx.version());
+    for topic in &mut request.topics {
+        if admin.config.any_replication_factor && topic.replication_factor > 0 {
+            topic.replication_factor = -1;
+        }
+    }
     let describer = admin.config.describer();
     let duplicates: HashSet<_> = request
         .topics

@@ -1,4 +1,4 @@
-//! Fault injection, for `TestBroker`, `serve --orders` and the conformance suite. No client request reaches this module.
+//! Fault injection, for `TestBroker`, `serve --orders`, `chaos` and the conformance suite. No client request reaches this module.
 //!
 //! A [`Fault`] either changes the node's state at once or arms the [`Injector`], which the node consults through `state::hooks`.
 
@@ -10,8 +10,13 @@ pub(crate) mod order;
 pub(crate) mod refusals;
 mod restart;
 
+use std::io;
+use std::sync::mpsc;
+use std::time::Duration;
+
 use fencepost::coordinator::{self, Leadership};
-use fencepost::types::CoordinatorEpoch;
+use fencepost::group;
+use fencepost::types::{CoordinatorEpoch, TransactionVersion};
 
 use crate::state::State;
 use crate::state::leadership::lead_transactions;
@@ -28,7 +33,25 @@ pub(crate) enum Fault {
     Refusal(Refusal),
     /// Whether this broker is the transaction coordinator. While it is not, no broker is.
     Coordinates(bool),
+    /// Every open transaction times out. Group members are not affected.
+    ExpireTransactions,
+    /// Every group member's session times out. Transactions are not affected.
+    ExpireSessions,
+    AcceptAnyReplicationFactor,
+    /// Changes nothing.
+    Inspect(mpsc::Sender<Status>),
 }
+
+/// What a test needs to know to choose its next fault.
+#[derive(Debug)]
+pub(crate) struct Status {
+    pub(crate) has_data_directory: bool,
+    pub(crate) pending_refusals: usize,
+    pub(crate) transaction_version: TransactionVersion,
+}
+
+/// Injects a fault from any thread, and waits until it is in effect.
+pub(crate) type Inject = Box<dyn Fn(Fault) -> io::Result<()> + Send + Sync>;
 
 pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
     match fault {
@@ -48,8 +71,41 @@ pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
             (false, false) => announce(state, 0, resigned),
             (true, false) | (false, true) => {}
         },
+        Fault::ExpireTransactions => expire_transactions(state, injector),
+        Fault::ExpireSessions => expire_sessions(&mut Router::new(state, injector)),
+        Fault::AcceptAnyReplicationFactor => state.config.any_replication_factor = true,
+        Fault::Inspect(result) => {
+            // A caller that has gone away needs no result.
+            let _ = result.send(Status {
+                has_data_directory: state.store.reader().is_some(),
+                pending_refusals: injector.refusals.len(),
+                transaction_version: state.config.transaction_version,
+            });
+        }
     }
     Router::new(state, injector).run();
+}
+
+/// Runs the coordinator's timeout task with the clock ahead by the longest timeout, and then restores the clock.
+fn expire_transactions(state: &mut State, injector: &mut Injector) {
+    let longest = state.config.coordinator.transaction_max_timeout_ms;
+    let ahead = Duration::from_millis(u64::from(longest.unsigned_abs()) + 1);
+    state.timers.shift.passed += ahead;
+    state
+        .queue
+        .push(coordinator::Input::AbortTimedOutTransactions);
+    Router::new(state, injector).run();
+    state.timers.shift.passed -= ahead;
+}
+
+fn expire_sessions(router: &mut Router<'_>) {
+    let by_ms = -i64::from(i32::MAX);
+    // A member's session is suspended while it waits for JoinGroup and again for SyncGroup.
+    for _ in 0..3 {
+        router.broadcast(&group::Event::ClockSet { by_ms });
+        router.broadcast(&group::Event::ExpireMembers);
+        router.run();
+    }
 }
 
 fn apply(order: Order, state: &mut State, injector: &mut Injector) {

@@ -62,6 +62,38 @@ pub enum Order {
     },
 }
 
+impl Order {
+    /// Whether it rewrites logs or epochs without the journal, which would corrupt a data directory.
+    pub(crate) fn bypasses_journal(self) -> bool {
+        match self {
+            Self::ForeignRecords
+            | Self::RaiseEpochs(_)
+            | Self::FailOver
+            | Self::ReadDamaged
+            | Self::Lose(_)
+            | Self::Unload
+            | Self::TwoPhase(_)
+            | Self::Restart { .. } => true,
+            Self::HoldLog
+            | Self::HoldMarkers
+            | Self::LetGo
+            | Self::FailWrite
+            | Self::Grant(_)
+            | Self::FailLog(..)
+            | Self::FillLog(_)
+            | Self::ProducerIds(_)
+            | Self::StopClock
+            | Self::ElectAgain
+            | Self::ResignLate
+            | Self::Resign
+            | Self::ResignOne(_)
+            | Self::LoadLate
+            | Self::Pass(_)
+            | Self::SetBack(_) => false,
+        }
+    }
+}
+
 /// How the controller responds to a request for a block of producer IDs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Blocks {

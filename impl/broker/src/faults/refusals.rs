@@ -63,6 +63,10 @@ impl Refusals {
         self.pending.push(refusal);
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.pending.len()
+    }
+
     /// Whether to drop the response to this request.
     pub(super) fn loses(&mut self, api_key: i16) -> bool {
         let is_it = |it: &Refusal| key(it.api) == api_key && it.code.is_none();

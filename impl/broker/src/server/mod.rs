@@ -333,6 +333,11 @@ impl Server {
         }
     }
 
+    pub(crate) fn injector(&self) -> crate::faults::Inject {
+        let inbox = self.inbox.clone();
+        Box::new(move |fault| ask(&inbox, |done| Message::Inject(fault, done)))
+    }
+
     fn ask<T>(&self, question: impl FnOnce(mpsc::Sender<T>) -> Message) -> io::Result<T> {
         ask(&self.inbox, question)
     }

@@ -72,6 +72,8 @@ pub struct NodeConfig {
     /// The SCRAM credentials of a cluster that has none.
     #[allow(dead_code)]
     pub(crate) initial_credentials: ScramUsers,
+    /// `accept.any.replication.factor`.
+    pub(crate) any_replication_factor: bool,
     /// The entries of `described` that were set explicitly.
     pub(crate) explicit: BTreeSet<&'static str>,
     /// The configs of `__consumer_offsets` in a new cluster.
@@ -111,6 +113,7 @@ impl NodeConfig {
             delete_topics: true,
             credentials: CredentialStore::default(),
             initial_credentials: ScramUsers::new(),
+            any_replication_factor: false,
             explicit: BTreeSet::new(),
             offsets_topic: compacted(&[("compression.type", "producer")]),
             transactions_topic: compacted(&[

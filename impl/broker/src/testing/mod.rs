@@ -32,8 +32,10 @@ mod configured;
 mod connection;
 #[cfg(test)]
 mod consumer_groups;
+mod control;
 #[cfg(test)]
 mod members;
+mod orders;
 #[cfg(test)]
 mod produced;
 mod producer;
@@ -53,19 +55,18 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencepost::types::IsolationLevel;
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
-use kafka_protocol::messages::{CreateTopicsRequest, TopicName};
-use kafka_protocol::protocol::StrBytes;
 
 use crate::node::{Node, NodeConfig, Unwatched};
 pub use crate::node::{Order, Refusal};
 use crate::server::{Server, ServerConfig};
-use connection::Connection;
 pub use connection::Error;
+pub use control::Control;
 pub use fencepost::client::Api;
 pub use fencepost::error_code::ErrorCode;
 pub use fencepost::types::TransactionVersion;
+pub use orders::Orders;
 pub use producer::Producer;
+pub use reader::Record;
 
 /// A broker that forgets everything as it is dropped.
 #[derive(Debug)]
@@ -110,19 +111,18 @@ impl TestBroker {
         self.server.address()
     }
 
+    /// A handle with further faults, which other threads can use.
+    #[must_use]
+    pub fn control(&self) -> Control {
+        Control::new(self.address(), self.server.injector())
+    }
+
     /// Creates a topic.
     ///
     /// # Errors
     /// The broker's refusal.
     pub fn create_topic(&self, name: &str, partitions: i32) -> Result<(), Error> {
-        let topic = CreatableTopic::default()
-            .with_name(TopicName(StrBytes::from_string(name.to_owned())))
-            .with_num_partitions(partitions)
-            .with_replication_factor(1);
-        let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-        let answer = Connection::open(self.address())?.call(7, &request)?;
-        let codes = answer.topics.iter().map(|it| it.error_code);
-        codes.into_iter().try_for_each(connection::check)
+        self.control().create_topic(name, partitions)
     }
 
     /// A producer with this transactional id, which has its identity: earlier ones are fenced.
@@ -226,6 +226,9 @@ impl TestBroker {
 mod tests {
     use kafka_protocol::messages::FindCoordinatorRequest;
 
+    use kafka_protocol::protocol::StrBytes;
+
+    use super::connection::Connection;
     use super::*;
 
     /// Most clients are asynchronous, and so are their tests.

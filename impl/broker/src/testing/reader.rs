@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use bytes::Bytes;
 use fencepost::batch::{RecordBatch, scan};
 use fencepost::client::read_committed;
 use fencepost::partition::AbortedTxn;
@@ -17,15 +18,40 @@ use crate::protocol::compression::decompress;
 const VERSION: i16 = 12;
 const MAX_BYTES: i32 = 1 << 20;
 
+/// A consumed record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Record {
+    /// Its offset.
+    pub offset: i64,
+    /// Its key.
+    pub key: Option<Bytes>,
+    /// Its value; `None` for a tombstone.
+    pub value: Option<Bytes>,
+}
+
 /// The values that can be read now, in order.
 pub(super) fn read(
     address: SocketAddr,
-    (topic, partition): (&str, i32),
+    partition: (&str, i32),
     isolation: IsolationLevel,
 ) -> Result<Vec<String>, Error> {
+    let records = records(address, partition, Offset::ZERO, isolation)?;
+    let values = records.into_iter().map(|it| it.value.unwrap_or_default());
+    Ok(values
+        .map(|it| String::from_utf8_lossy(&it).into_owned())
+        .collect())
+}
+
+/// The records from `position` on that can be read now.
+pub(super) fn records(
+    address: SocketAddr,
+    (topic, partition): (&str, i32),
+    mut position: Offset,
+    isolation: IsolationLevel,
+) -> Result<Vec<Record>, Error> {
     let mut connection = Connection::open(address)?;
-    let mut values = Vec::new();
-    let mut position = Offset::ZERO;
+    let mut found = Vec::new();
     loop {
         let request = request((topic, partition), position, isolation);
         let answer = connection.call(VERSION, &request)?;
@@ -53,26 +79,29 @@ pub(super) fn read(
             position = consumed.position;
             read_on |= position > before;
             for batch in &consumed.batches {
-                values.extend(values_of(batch, before)?);
+                found.extend(records_of(batch, before)?);
             }
         }
         if !read_on {
-            return Ok(values);
+            return Ok(found);
         }
     }
 }
 
-fn values_of(batch: &RecordBatch, from: Offset) -> Result<Vec<String>, Error> {
+fn records_of(batch: &RecordBatch, from: Offset) -> Result<Vec<Record>, Error> {
     let records = batch.open(&decompress)?;
-    let mut values = Vec::new();
+    let mut found = Vec::new();
     for record in records.iter() {
         let record = record?;
         if record.offset >= from {
-            let value = record.value.unwrap_or_default();
-            values.push(String::from_utf8_lossy(value).into_owned());
+            found.push(Record {
+                offset: record.offset.get(),
+                key: record.key.map(Bytes::copy_from_slice),
+                value: record.value.map(Bytes::copy_from_slice),
+            });
         }
     }
-    Ok(values)
+    Ok(found)
 }
 
 fn request(

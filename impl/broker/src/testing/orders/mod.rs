@@ -1,0 +1,243 @@
+//! The line protocol of `fencepost serve --orders`.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::num::{NonZeroU32, ParseIntError};
+use std::str::FromStr;
+use std::time::Duration;
+
+use fencepost::client::Api;
+use fencepost::coordinator::Authorization::{Allowed, Denied};
+use fencepost::error_code::ErrorCode;
+use fencepost::types::IsolationLevel::{ReadCommitted, ReadUncommitted};
+use itertools::Itertools;
+use serde_json::{Value, json};
+
+use super::control::Control;
+use super::producer::Producer;
+use super::reader;
+use crate::faults::order::{Blocks, Order};
+use crate::faults::refusals::Refusal;
+use crate::protocol;
+use crate::state::hooks::Rights;
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+const USAGE: &[&str] = &[
+    "reject API ERROR [times N] [at TOPIC PARTITION]",
+    "lose-response API [times N]",
+    "pending",
+    "expire transactions|sessions",
+    "pass MS",
+    "clock stop",
+    "clock back MS",
+    "coordinator away|back|move|resign|loading",
+    "coordinator resign PARTITION",
+    "stale election|resignation|load",
+    "hold log|markers",
+    "release",
+    "fail-write",
+    "fail-log N ERROR",
+    "fill-log N",
+    "deny all|two-phase|nothing",
+    "producer-ids next|error|late|reused|empty|overflow",
+    "restart [clean]",
+    "restart foreign-records",
+    "restart epoch N",
+    "restart two-phase on|off",
+    "unclean-election N",
+    "check-corruption",
+    "accept-any-replication-factor",
+    "create-topic TOPIC N",
+    "read-committed TOPIC PARTITION",
+    "read-uncommitted TOPIC PARTITION",
+    "producer ID init|begin|commit|abort",
+    "producer ID send TOPIC PARTITION VALUE",
+    "help",
+];
+
+/// Ten years, which keeps the broker's clock far from overflow.
+const MAX_MILLIS: u64 = 3650 * 86_400_000;
+
+/// Executes text commands on a broker, for tests in other languages.
+#[derive(Debug)]
+pub struct Orders {
+    control: Control,
+    producers: BTreeMap<String, Producer>,
+}
+
+impl Orders {
+    /// Commands for this broker.
+    #[must_use]
+    pub fn new(control: Control) -> Self {
+        Self {
+            control,
+            producers: BTreeMap::new(),
+        }
+    }
+
+    /// Executes one line. Returns `done`, `done JSON` or `refused: REASON`. The command `help` lists the others.
+    pub fn execute(&mut self, line: &str) -> String {
+        match self.dispatch(line.trim_start_matches('\u{feff}').trim()) {
+            Ok(None) => "done".to_owned(),
+            Ok(Some(result)) => format!("done {result}"),
+            Err(error) => format!("refused: {error}"),
+        }
+    }
+
+    fn dispatch(&mut self, line: &str) -> Result<Option<Value>> {
+        let control = &self.control;
+        let read = |topic, partition, isolation| -> Result<_> {
+            let values = reader::read(control.address, (topic, number(partition)?), isolation)?;
+            Ok(Some(json!(values)))
+        };
+        match line.split_whitespace().collect_vec()[..] {
+            ["help"] => return Ok(Some(json!(USAGE))),
+            ["pending"] => return Ok(Some(json!(control.pending_refusals()?))),
+            ["read-committed", topic, partition] => return read(topic, partition, ReadCommitted),
+            ["read-uncommitted", topic, partition] => {
+                return read(topic, partition, ReadUncommitted);
+            }
+            ["reject", name, error, ref options @ ..] => {
+                control.refuse(rejection(api(name)?, error_code(error)?, options)?)
+            }
+            ["lose-response", name] => control.refuse(Refusal::lost_answer(api(name)?)),
+            ["lose-response", name, "times", count] => {
+                control.refuse(Refusal::lost_answer(api(name)?).times(times(count)?))
+            }
+            ["expire", "transactions"] => control.expire_transactions(),
+            ["expire", "sessions"] => control.expire_sessions(),
+            ["coordinator", "away"] => control.set_coordinator_available(false),
+            ["coordinator", "back"] => control.set_coordinator_available(true),
+            ["coordinator", "move"] => control.move_coordinator(),
+            ["accept-any-replication-factor"] => control.accept_any_replication_factor(),
+            ["create-topic", topic, partitions] => control.create_topic(topic, number(partitions)?),
+            ["producer", id, "init"] => {
+                self.producers.insert(id.to_owned(), control.producer(id)?);
+                Ok(())
+            }
+            ["producer", id, "begin"] => self.producer(id)?.begin(),
+            ["producer", id, "commit"] => self.producer(id)?.commit(),
+            ["producer", id, "abort"] => self.producer(id)?.abort(),
+            ref words @ ["producer", id, "send", topic, partition, _, ..] => {
+                // The value is the rest of the line, with its spaces.
+                let value = words[..5]
+                    .iter()
+                    .fold(line, |rest, word| rest[word.len()..].trim_start());
+                self.producer(id)?.send(topic, number(partition)?, value)
+            }
+            ref words => control.operate(order(words)?),
+        }?;
+        Ok(None)
+    }
+
+    fn producer(&mut self, id: &str) -> Result<&mut Producer> {
+        let missing = || format!("send `producer {id} init` first").into();
+        self.producers.get_mut(id).ok_or_else(missing)
+    }
+}
+
+fn order(words: &[&str]) -> Result<Order> {
+    let grant = |all, two_phase| Order::Grant(Rights { all, two_phase });
+    Ok(match *words {
+        ["pass", time] => Order::Pass(millis(time)?),
+        ["clock", "stop"] => Order::StopClock,
+        ["clock", "back", time] => Order::SetBack(millis(time)?),
+        ["coordinator", "resign"] => Order::Resign,
+        ["coordinator", "resign", partition] => Order::ResignOne(number(partition)?),
+        ["coordinator", "loading"] => Order::Unload,
+        ["stale", "election"] => Order::ElectAgain,
+        ["stale", "resignation"] => Order::ResignLate,
+        ["stale", "load"] => Order::LoadLate,
+        ["hold", "log"] => Order::HoldLog,
+        ["hold", "markers"] => Order::HoldMarkers,
+        ["release"] => Order::LetGo,
+        ["fail-write"] => Order::FailWrite,
+        ["fail-log", after, error] => Order::FailLog(number(after)?, error_code(error)?),
+        ["fill-log", after] => Order::FillLog(number(after)?),
+        ["deny", "all"] => grant(Denied, Denied),
+        ["deny", "two-phase"] => grant(Allowed, Denied),
+        ["deny", "nothing"] => grant(Allowed, Allowed),
+        ["producer-ids", "next"] => Order::ProducerIds(Blocks::Next),
+        ["producer-ids", "error"] => Order::ProducerIds(Blocks::Refused),
+        ["producer-ids", "late"] => Order::ProducerIds(Blocks::Late),
+        ["producer-ids", "reused"] => Order::ProducerIds(Blocks::GivenBefore),
+        ["producer-ids", "empty"] => Order::ProducerIds(Blocks::Empty),
+        ["producer-ids", "overflow"] => Order::ProducerIds(Blocks::PastTheEnd),
+        ["restart"] => Order::Restart { gently: false },
+        ["restart", "clean"] => Order::Restart { gently: true },
+        ["restart", "foreign-records"] => Order::ForeignRecords,
+        ["restart", "epoch", epoch] => Order::RaiseEpochs(number(epoch)?),
+        ["restart", "two-phase", switch @ ("on" | "off")] => Order::TwoPhase(switch == "on"),
+        ["unclean-election", batches] => Order::Lose(number(batches)?),
+        ["check-corruption"] => Order::ReadDamaged,
+        _ => {
+            let mut similar = USAGE
+                .iter()
+                .filter(|it| it.split(' ').next() == words.first().copied());
+            let expected = Some(similar.join(", ")).filter(|it| !it.is_empty());
+            let expected = expected.unwrap_or_else(|| USAGE.join(", "));
+            let line = words.join(" ");
+            return Err(format!("unknown order {line:?}; expected one of: {expected}").into());
+        }
+    })
+}
+
+fn rejection(api: Api, error: ErrorCode, options: &[&str]) -> Result<Refusal> {
+    let mut refusal = Refusal::next(api, error);
+    let mut rest = options;
+    loop {
+        (refusal, rest) = match rest {
+            [] => return Ok(refusal),
+            ["times", count, rest @ ..] => (refusal.times(times(count)?), rest),
+            ["at", topic, partition, rest @ ..] if api == Api::Produce => {
+                (refusal.at(topic, number(partition)?), rest)
+            }
+            _ => return Err("expected `times N` or, for Produce, `at TOPIC PARTITION`".into()),
+        };
+    }
+}
+
+fn api(name: &str) -> Result<Api> {
+    named(
+        "API",
+        name,
+        Api::ALL.map(|it| (format!("{it:?}"), it)).into(),
+    )
+}
+
+fn error_code(name: &str) -> Result<ErrorCode> {
+    let errors = ErrorCode::ALL
+        .into_iter()
+        .filter(|it| *it != ErrorCode::None);
+    let errors = errors.map(|it| (protocol::ErrorCode(it.code()).name(), it));
+    named("error", name, errors.collect())
+}
+
+fn named<T: Copy>(what: &str, name: &str, known: BTreeMap<String, T>) -> Result<T> {
+    known.get(name).copied().ok_or_else(|| {
+        let names = known.keys().join(", ");
+        format!("unknown {what} {name:?}; expected one of: {names}").into()
+    })
+}
+
+fn times(text: &str) -> Result<u32> {
+    number(text).map(NonZeroU32::get)
+}
+
+fn millis(text: &str) -> Result<Duration> {
+    match number(text)? {
+        millis @ ..=MAX_MILLIS => Ok(Duration::from_millis(millis)),
+        _ => Err(format!("the limit is {MAX_MILLIS} ms").into()),
+    }
+}
+
+fn number<T: FromStr<Err = ParseIntError>>(text: &str) -> Result<T> {
+    if text.starts_with('-') {
+        return Err(format!("{text:?} must not be negative").into());
+    }
+    text.parse()
+        .map_err(|error| format!("invalid number {text:?}: {error}").into())
+}
