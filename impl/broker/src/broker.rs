@@ -101,6 +101,12 @@ impl Broker {
         storage
             .background
             .set_dedupe_buffer_bytes(settings.dedupe_buffer_bytes);
+        storage
+            .background
+            .set_cleaner_io_limit(settings.cleaner_io_limit);
+        storage
+            .background
+            .set_producer_expiry_interval(settings.producer_expiration_check);
         let settings = &as_found(settings, &recovered.metadata);
         let torn = recovered.torn.take();
         if let Some(torn) = &torn {

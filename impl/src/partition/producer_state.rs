@@ -252,18 +252,19 @@ impl ProducerStates {
         self.put_back(id, Some(Arc::new(state)));
     }
 
-    /// Forgets the producers without an open transaction that have been silent for `limit_ms`.
+    /// Expires the producers that have no open transaction and have been idle for `limit_ms`.
     pub fn forget_silent(&mut self, now: Timestamp, limit_ms: i64) {
-        let is_silent = |state: &ProducerState| {
-            state.current_txn_first_offset.is_none()
-                && now.millis_since(state.last_timestamp) >= limit_ms
-        };
-        let silent: Vec<ProducerId> = self
+        self.expire_if(|state| now.millis_since(state.last_timestamp) >= limit_ms);
+    }
+
+    /// Expires the selected producers, except those with an open transaction.
+    pub fn expire_if(&mut self, is_expired: impl Fn(&ProducerState) -> bool) {
+        let expired: Vec<ProducerId> = self
             .iter()
-            .filter(|(_, state)| is_silent(state))
+            .filter(|(_, state)| state.current_txn_first_offset.is_none() && is_expired(state))
             .map(|(id, _)| id)
             .collect();
-        silent.into_iter().for_each(|id| self.remove(id));
+        expired.into_iter().for_each(|id| self.remove(id));
     }
 
     /// Forgets a producer without an open transaction.

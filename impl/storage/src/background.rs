@@ -10,6 +10,7 @@ use std::sync::Arc;
 use fencepost::types::{Offset, Timestamp};
 
 use crate::checkpoint::Checkpoint;
+use crate::cleaner_state::CleanerState;
 use crate::failure::Failure;
 use crate::findings::Finding;
 use crate::journal::{Chunk, Entry, Position, Start};
@@ -72,10 +73,7 @@ pub struct Background {
     pub(crate) leftovers: Leftovers,
     /// Progress that the caller has not received yet.
     stored: Stored,
-    /// Compaction failures that have been reported.
-    pub(crate) cleaner_failures: BTreeMap<PartitionId, Failure>,
-    /// `log.cleaner.dedupe.buffer.size`.
-    pub(crate) key_bytes: usize,
+    pub(crate) cleaner: CleanerState,
 }
 
 /// Progress since the previous result of [`Background::checkpoint`].
@@ -110,9 +108,13 @@ impl Background {
             cuts: 0,
             leftovers: Leftovers::default(),
             stored: Stored::default(),
-            cleaner_failures: BTreeMap::new(),
-            key_bytes: 128 << 20,
+            cleaner: CleanerState::default(),
         }
+    }
+
+    /// Sets `producer.id.expiration.check.interval.ms`. Snapshots keep a producer until such a check has expired it.
+    pub fn set_producer_expiry_interval(&mut self, interval: std::time::Duration) {
+        self.defaults.producer_check_ms = interval.as_millis().try_into().unwrap_or(i64::MAX);
     }
 
     pub(crate) fn metadata(&self) -> &MetadataImage {
@@ -229,6 +231,7 @@ impl Background {
             self.logs.files(at).cut_back(read(&log).stored())?;
             self.leftovers.logs.insert(at);
         }
+        self.leftovers.remove_delayed(&self.logs, None);
         // The next checkpoint retries and reports failures.
         let _ = self.leftovers.remove_deleted(&self.logs);
         Ok(())
@@ -268,11 +271,11 @@ impl Background {
                     if let Metadata::TopicDeleted { id } = change {
                         self.leftovers.topics.insert(*id);
                         remove_topic(&mut self.stored.below, *id);
-                        remove_topic(&mut self.cleaner_failures, *id);
+                        remove_topic(&mut self.cleaner.failures, *id);
                     }
                     if let Metadata::LogStart { at, .. } = change {
                         // What could not be read may be gone.
-                        self.cleaner_failures.remove(at);
+                        self.cleaner.failures.remove(at);
                     }
                 }
                 chunk.entries.pop_front();
@@ -293,7 +296,7 @@ impl Background {
         let (changed, lagging) = self.write_segments(&logs, now, scope)?;
         let is_saved = self.saved == Some(self.journal) && self.lagging == lagging;
         if changed.is_empty() && is_saved {
-            return self.remove_leftovers();
+            return self.remove_leftovers(now);
         }
         let lagged = std::mem::replace(&mut self.lagging, lagging);
         if let Err(error) = self.save(&changed) {
@@ -314,7 +317,7 @@ impl Background {
         self.count_left();
         self.leftovers.logs.extend(changed.into_keys());
         self.leftovers.journal = Some(self.lagging.needed_from(self.journal).at.file);
-        self.remove_leftovers()
+        self.remove_leftovers(now)
     }
 
     /// Makes the tails of dirty logs durable in segments. Returns their new states, and the logs that were left out.
@@ -384,7 +387,10 @@ impl Background {
         Ok(start)
     }
 
-    fn remove_leftovers(&mut self) -> io::Result<()> {
+    fn remove_leftovers(&mut self, now: Timestamp) -> io::Result<()> {
+        let delay_ms = |at| self.defaults.of(&self.metadata, at).file_delete_delay_ms();
+        self.leftovers.delay(&self.logs, now, delay_ms);
+        self.leftovers.remove_delayed(&self.logs, Some(now));
         self.leftovers
             .remove(&self.logs, self.defaults.options.journal_file_bytes)
     }

@@ -1,24 +1,42 @@
 //! The log cleaner. It shares a thread with checkpoints, which continue between its steps.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use fencepost::types::{Offset, Timestamp};
 
 use crate::background::{Background, Scope};
+use crate::cleaner_state::{Pass, Round, Throttle};
 use crate::failure::Failure;
 use crate::logs::{SharedLog, read, write};
 use crate::metadata::PartitionId;
-use crate::segments::{self, Compaction, CompactionLimits, LogFiles, Step, StoredLog};
+use crate::segments::{self, Compaction, Step, StoredLog};
 
 /// Runs between two steps and returns whether to continue. It may write checkpoints.
 type Between<'a> = dyn FnMut(&mut Background) -> bool + 'a;
 
+/// The most small logs that are compacted together. Each checkpoint lists every partition, so they share theirs.
+const MAX_PASSES: usize = 256;
+
+/// A log with compacted segments that have not replaced the originals yet.
+struct Rewritten {
+    at: PartitionId,
+    log: SharedLog,
+    new: Arc<StoredLog>,
+    /// The marker offsets of the aborted transactions that lose their last record.
+    emptied: Vec<Offset>,
+}
+
 impl Background {
     /// Sets `log.cleaner.dedupe.buffer.size`: the memory for keys in one compaction pass.
     pub fn set_dedupe_buffer_bytes(&mut self, bytes: usize) {
-        self.key_bytes = bytes;
+        self.cleaner.key_bytes = bytes;
+    }
+
+    /// Sets `log.cleaner.io.max.bytes.per.second`. Compaction returns early at that limit, and the next call continues.
+    pub fn set_cleaner_io_limit(&mut self, bytes_per_second: f64) {
+        self.cleaner.throttle = Throttle::new(bytes_per_second);
     }
 
     /// Compacts every log that is due. Writes checkpoints meanwhile if the backlog grows.
@@ -63,31 +81,33 @@ impl Background {
         if self.request_rolls(now) {
             self.store_or_make_room(now, Scope::Step)?;
         }
-        let mut result = Ok(());
-        for (at, log) in self.logs.all() {
-            let settings = self.defaults.of(&self.metadata, at);
-            let is_lagging = self.lagging.stuck.contains_key(&at);
-            let cannot = is_lagging || self.cleaner_failures.get(&at) == Some(&Failure::Permanent);
-            if !settings.compacts() || cannot {
-                continue;
+        self.cleaner.throttle.refill(now);
+        let mut round = self.cleaner.paused.take().unwrap_or_else(|| Round {
+            waiting: self.logs.all().into_iter().map(|(at, _)| at).collect(),
+            passes: Vec::new(),
+        });
+        let mut errors = Vec::new();
+        while !(round.passes.is_empty() && round.waiting.is_empty()) && self.is_settled() {
+            if self.cleaner.throttle.is_exhausted() {
+                self.cleaner.paused = Some(round);
+                break;
             }
-            let limits = settings.compaction(now, self.key_bytes);
-            match self.compact_log(at, &log, limits, (below, between)) {
-                Ok(true) => {
-                    self.cleaner_failures.remove(&at);
-                }
-                Ok(false) => break,
-                // That was no fault of this log.
-                Err(error) if !self.is_settled() => return combine(result, error),
-                Err(error) => {
-                    let failure = Failure::of(&error);
-                    if self.cleaner_failures.insert(at, failure) != Some(failure) {
-                        result = combine(result, self.describe(at, failure, &error));
+            if round.passes.is_empty() {
+                for (at, key_bytes) in self.next_logs(&mut round.waiting, now) {
+                    match self.begin_pass(at, key_bytes, now, below) {
+                        Ok(pass) => round.passes.extend(pass),
+                        Err(error) => errors.extend(self.abandon(at, error)),
                     }
                 }
             }
+            self.advance(&mut round.passes, &mut errors);
+            if !round.passes.is_empty() && self.is_settled() && !between(self) {
+                break;
+            }
         }
-        result
+        let combine =
+            |first: io::Error, next| io::Error::new(first.kind(), format!("{first}; {next}"));
+        errors.into_iter().reduce(combine).map_or(Ok(()), Err)
     }
 
     /// Marks the active segments that are overdue for compaction. Returns whether there are any.
@@ -98,7 +118,7 @@ impl Background {
             if settings.compacts()
                 && segments::must_roll(
                     read(&log).stored(),
-                    &settings.compaction(now, self.key_bytes),
+                    &settings.compaction(now, self.cleaner.key_bytes),
                 )
             {
                 write(&log).request_roll();
@@ -119,106 +139,167 @@ impl Background {
         Ok(self.logs.disk.available()? >= needed)
     }
 
-    fn describe(&self, at: PartitionId, failure: Failure, error: &io::Error) -> io::Error {
+    /// The log, if it may be compacted.
+    fn cleanable_log(&self, at: PartitionId) -> Option<SharedLog> {
+        let is_cleanable = self.defaults.of(&self.metadata, at).compacts()
+            && !self.lagging.stuck.contains_key(&at)
+            && self.cleaner.failures.get(&at) != Some(&Failure::Permanent);
+        self.logs.get(at).filter(|_| is_cleanable)
+    }
+
+    /// Takes one log that is due, or several small ones, each with its share of the dedupe buffer.
+    fn next_logs(
+        &self,
+        waiting: &mut VecDeque<PartitionId>,
+        now: Timestamp,
+    ) -> Vec<(PartitionId, usize)> {
+        let key_bytes = self.cleaner.key_bytes;
+        let (mut due, mut total) = (Vec::new(), 0);
+        while due.len() < MAX_PASSES
+            && let Some(at) = waiting.pop_front()
+        {
+            let limits = || {
+                self.defaults
+                    .of(&self.metadata, at)
+                    .compaction(now, key_bytes)
+            };
+            let stored = self
+                .cleanable_log(at)
+                .map(|log| read(&log).stored().clone());
+            let Some(stored) = stored.filter(|it| segments::may_be_due(it, &limits())) else {
+                continue;
+            };
+            let bytes = stored.bytes().max(1);
+            // A key can take several times the size of its record.
+            if !due.is_empty() && total + bytes > key_bytes as u64 / 4 {
+                waiting.push_front(at);
+                break;
+            }
+            due.push((at, bytes));
+            total += bytes;
+        }
+        let share = |bytes| (key_bytes as u128 * u128::from(bytes) / u128::from(total)) as usize;
+        due.into_iter()
+            .map(|(at, bytes)| (at, share(bytes)))
+            .collect()
+    }
+
+    fn begin_pass(
+        &self,
+        at: PartitionId,
+        key_bytes: usize,
+        now: Timestamp,
+        below: &dyn Fn(Offset) -> Offset,
+    ) -> io::Result<Option<Pass>> {
+        let Some(log) = self.logs.get(at) else {
+            return Ok(None);
+        };
+        let (files, stored) = (self.logs.files(at), read(&log).stored().clone());
+        let limits = self
+            .defaults
+            .of(&self.metadata, at)
+            .compaction(now, key_bytes);
+        let below = below(files.stable_offset(&stored)?);
+        let compaction = Compaction::begin(&files, &stored, below, limits)?;
+        Ok(compaction.map(|compaction| Pass {
+            at,
+            cuts: self.cuts,
+            compaction,
+        }))
+    }
+
+    /// Takes one step of each pass, and commits what they wrote. Drops the passes that have ended.
+    fn advance(&mut self, passes: &mut Vec<Pass>, errors: &mut Vec<io::Error>) {
+        let mut rewritten = Vec::new();
+        passes.retain_mut(|pass| {
+            let at = pass.at;
+            let Some(log) = self
+                .cleanable_log(at)
+                .filter(|_| pass.cuts == self.cuts && self.is_settled())
+            else {
+                return false;
+            };
+            match self.step(pass, &log) {
+                Ok(Step::Indexed) => {}
+                Ok(Step::Written(new, emptied)) => rewritten.push(Rewritten {
+                    at,
+                    log,
+                    new: Arc::new(new),
+                    emptied,
+                }),
+                Ok(Step::Done) => {
+                    self.cleaner.failures.remove(&at);
+                    return false;
+                }
+                Err(error) => {
+                    errors.extend(self.abandon(at, error));
+                    return false;
+                }
+            }
+            true
+        });
+        // Unless settled, the checkpoint would skip entries that no segment holds.
+        if !rewritten.is_empty() && self.is_settled() {
+            errors.extend(self.swap(&mut rewritten).err());
+        }
+        for Rewritten { at, .. } in rewritten {
+            if let Err(error) = self.tidy(at) {
+                errors.extend(self.abandon(at, error));
+            }
+        }
+    }
+
+    fn step(&mut self, pass: &mut Pass, log: &SharedLog) -> io::Result<Step> {
+        let stored = read(log).stored().clone();
+        let (reads, writes) = pass.compaction.next_io(&stored);
+        if writes > 0 && !self.has_room_for(writes)? {
+            let why = format!("not enough free disk space to rewrite {writes} bytes");
+            return Err(io::Error::new(ErrorKind::StorageFull, why));
+        }
+        self.cleaner.throttle.charge(reads + writes);
+        pass.compaction.step(&self.logs.files(pass.at), &stored)
+    }
+
+    /// Replaces segments by their compacted versions.
+    fn swap(&mut self, rewritten: &mut [Rewritten]) -> io::Result<()> {
+        self.saved = None;
+        self.save(&rewritten.iter().map(|it| (it.at, it.new.clone())).collect())?;
+        for it in rewritten {
+            // Readers are excluded during the renames.
+            let mut log = write(&it.log);
+            let swapped = self.logs.files(it.at).swap(&it.new);
+            log.install_compacted(self.logs.doubt.unless_done(swapped)?);
+            // Published before any reader sees the new files.
+            self.logs
+                .emptied
+                .add(it.at, std::mem::take(&mut it.emptied));
+        }
+        // Otherwise recovery would swap in a later pass's unfinished files.
+        self.saved = None;
+        self.save(&BTreeMap::new())
+    }
+
+    /// Removes replaced segments and unused `.swap` files. If the disk's state is unknown, recovery does that.
+    fn tidy(&self, at: PartitionId) -> io::Result<()> {
+        let log = self.logs.get(at).filter(|_| !self.is_in_doubt());
+        log.map_or(Ok(()), |log| self.logs.files(at).tidy(read(&log).stored()))
+    }
+
+    /// Cleans up after a failed pass. Returns the error to report, unless it is a repeat.
+    fn abandon(&mut self, at: PartitionId, error: io::Error) -> Option<io::Error> {
+        // The log's next change retries a failed removal.
+        let _ = self.tidy(at);
+        if !self.is_settled() {
+            // The error is not specific to this log.
+            return Some(error);
+        }
+        let failure = Failure::of(&error);
         let dir = self.logs.disk.display(&segments::dir(at));
         let what = match failure {
             Failure::Permanent => "will not be compacted until the broker restarts",
             Failure::Transient => "cannot be compacted now and will be retried",
         };
-        io::Error::new(error.kind(), format!("{dir} {what}: {error}"))
+        let is_new = self.cleaner.failures.insert(at, failure) != Some(failure);
+        is_new.then(|| io::Error::new(error.kind(), format!("{dir} {what}: {error}")))
     }
-
-    /// Returns whether to continue with other logs. Removes its temporary files after an error.
-    fn compact_log(
-        &mut self,
-        at: PartitionId,
-        log: &SharedLog,
-        limits: CompactionLimits,
-        how: (&dyn Fn(Offset) -> Offset, &mut Between<'_>),
-    ) -> io::Result<bool> {
-        let logs = self.logs.clone();
-        let files = logs.files(at);
-        let done = self.compact_in_steps((at, log), &files, limits, how);
-        if done.is_err() && !self.is_in_doubt() {
-            // What cannot be removed now goes with the log's next change.
-            let _ = files.tidy(read(log).stored());
-        }
-        done
-    }
-
-    fn compact_in_steps(
-        &mut self,
-        (at, log): (PartitionId, &SharedLog),
-        files: &LogFiles<'_>,
-        limits: CompactionLimits,
-        (below, between): (&dyn Fn(Offset) -> Offset, &mut Between<'_>),
-    ) -> io::Result<bool> {
-        let mut stored = read(log).stored().clone();
-        if !stored.has_dirty_segment() {
-            return Ok(true);
-        }
-        let below = below(files.stable_offset(&stored)?);
-        let Some(mut compaction) = Compaction::begin(files, &stored, below, limits)? else {
-            return Ok(true);
-        };
-        let cuts = self.cuts;
-        loop {
-            let bytes = compaction.next_bytes(&stored);
-            if bytes > 0 && !self.has_room_for(bytes)? {
-                let why = format!("not enough free disk space to rewrite {bytes} bytes");
-                return Err(io::Error::new(ErrorKind::StorageFull, why));
-            }
-            match compaction.step(files, &stored)? {
-                Step::Indexed => {}
-                Step::Written(new, emptied) => self.swap((at, log), files, new, emptied)?,
-                Step::Done => return Ok(true),
-            }
-            if !between(self) || !self.is_settled() {
-                return Ok(false);
-            }
-            // The offset map stays valid unless the log is truncated.
-            let is_lagging = self.lagging.stuck.contains_key(&at);
-            if self.cuts != cuts || is_lagging || self.logs.get(at).is_none() {
-                return Ok(true);
-            }
-            stored = read(log).stored().clone();
-        }
-    }
-
-    /// Replaces segments by their compacted versions. `emptied` has the marker offsets of the aborted transactions that
-    /// lose their last record.
-    fn swap(
-        &mut self,
-        (at, log): (PartitionId, &SharedLog),
-        files: &LogFiles<'_>,
-        new: StoredLog,
-        emptied: Vec<Offset>,
-    ) -> io::Result<()> {
-        assert!(
-            self.is_settled(),
-            "the checkpoint would skip entries that no segment holds"
-        );
-        self.saved = None;
-        self.save(&[(at, Arc::new(new.clone()))].into())?;
-        {
-            // Readers are excluded during the renames.
-            let mut log = write(log);
-            let swapped = files.swap(&new);
-            log.install_compacted(self.logs.doubt.unless_done(swapped)?);
-            // Published before any reader sees the new files.
-            self.logs.emptied.add(at, emptied);
-        }
-        // Otherwise recovery would swap in a later pass's unfinished files.
-        self.saved = None;
-        self.save(&BTreeMap::new())?;
-        files.tidy(read(log).stored())
-    }
-}
-
-/// Appends an error to an earlier one.
-fn combine(result: io::Result<()>, error: io::Error) -> io::Result<()> {
-    Err(match result {
-        Ok(()) => error,
-        Err(first) => io::Error::new(first.kind(), format!("{first}; {error}")),
-    })
 }

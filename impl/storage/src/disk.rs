@@ -82,6 +82,11 @@ pub trait Disk: Debug + Send + Sync {
     /// Those of the operating system.
     fn available(&self) -> io::Result<u64>;
 
+    /// The size of the volume in bytes, if it is known.
+    fn volume_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// A number that nobody can guess.
     fn random(&self) -> u64 {
         // Each has keys of its own, from the operating system.
@@ -102,6 +107,9 @@ pub trait DiskFile: Debug + Send + Sync {
     /// # Errors
     /// `UnexpectedEof` when the file ends before, and those of the operating system.
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<()>;
+
+    /// Reserves space for this length if the file system can, without extending the file. [`Self::set_len`] releases it.
+    fn preallocate(&self, _length: u64) {}
 
     /// Writes all of it there.
     ///
@@ -271,6 +279,11 @@ impl Disk for RealDisk {
         Ok(found.f_bavail.saturating_mul(found.f_frsize))
     }
 
+    fn volume_bytes(&self) -> Option<u64> {
+        let found = rustix::fs::statvfs(&self.root).ok()?;
+        Some(found.f_blocks.saturating_mul(found.f_frsize))
+    }
+
     fn display(&self, path: &str) -> String {
         self.root.join(path).display().to_string()
     }
@@ -283,6 +296,12 @@ struct RealFile {
 }
 
 impl DiskFile for RealFile {
+    #[cfg(target_os = "linux")]
+    fn preallocate(&self, length: u64) {
+        // Writes work without the reservation.
+        let _ = rustix::fs::fallocate(&self.file, rustix::fs::FallocateFlags::KEEP_SIZE, 0, length);
+    }
+
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
         self.file.read_exact_at(into, offset)
     }

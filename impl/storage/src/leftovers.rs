@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::io;
 
+use fencepost::types::Timestamp;
 use uuid::Uuid;
 
 use crate::journal::{self, FileName};
@@ -18,13 +19,41 @@ pub(crate) struct Leftovers {
     pub(crate) logs: BTreeSet<PartitionId>,
     /// Journal files before this one.
     pub(crate) journal: Option<FileName>,
+    /// The paths of deleted segments, each with the end of its `file.delete.delay.ms`.
+    delayed: Vec<(String, Timestamp)>,
     /// The last error, which is not reported twice.
     reported: Option<String>,
 }
 
 impl Leftovers {
     pub(crate) fn is_empty(&self) -> bool {
-        self.topics.is_empty() && self.logs.is_empty() && self.journal.is_none()
+        self.topics.is_empty()
+            && self.logs.is_empty()
+            && self.journal.is_none()
+            && self.delayed.is_empty()
+    }
+
+    /// Postpones the removal of deleted segments in the logs that have a delay.
+    pub(crate) fn delay(
+        &mut self,
+        logs: &Logs,
+        now: Timestamp,
+        delay_ms: impl Fn(PartitionId) -> Option<i64>,
+    ) {
+        for &at in &self.logs {
+            if let Some((delay, log)) = delay_ms(at).zip(logs.get(at)) {
+                let paths = logs.files(at).mark_deleted(read(&log).stored());
+                self.delayed
+                    .extend(paths.into_iter().map(|it| (it, now.plus_millis(delay))));
+            }
+        }
+    }
+
+    /// Removes the deleted segments whose delay has ended, or without `now` all of them.
+    pub(crate) fn remove_delayed(&mut self, logs: &Logs, now: Option<Timestamp>) {
+        self.delayed.retain(|(path, due)| {
+            now.is_some_and(|now| now < *due) || logs.disk.remove(path).is_err()
+        });
     }
 
     /// Removes as much as possible. Returns the first error, unless the previous call had the same one.

@@ -73,6 +73,7 @@ mod background;
 mod bulk_sync;
 mod checkpoint;
 mod cleaner;
+mod cleaner_state;
 mod codec;
 pub mod compression;
 mod directory;
@@ -175,6 +176,7 @@ impl Storage {
         let defaults = Defaults {
             options,
             config: topic_defaults,
+            producer_check_ms: 600_000,
         };
         let (lock, format) = directory::claim(disk.as_ref())?;
         let (saved, mut metadata, mut stored) = match Checkpoint::read(disk.as_ref())? {

@@ -80,8 +80,16 @@ impl Reader {
             return (0, Offset::ZERO);
         };
         let stored = read(&log).stored().clone();
-        let bytes = stored.segments.iter().map(|it| it.log_bytes).sum();
-        (bytes, stored.end)
+        (stored.bytes(), stored.end)
+    }
+
+    /// The total and the usable bytes of the data directory's volume, if they are known.
+    #[must_use]
+    pub fn volume(&self) -> Option<[u64; 2]> {
+        Some([
+            self.logs.disk.volume_bytes()?,
+            self.logs.disk.available().ok()?,
+        ])
     }
 
     /// The path of the data directory, for display.

@@ -18,6 +18,8 @@ pub(crate) struct Defaults {
     pub(crate) options: Options,
     /// By topic config name. These take precedence over `options`.
     pub(crate) config: Config,
+    /// `producer.id.expiration.check.interval.ms`.
+    pub(crate) producer_check_ms: i64,
 }
 
 impl Defaults {
@@ -92,13 +94,18 @@ impl Settings<'_> {
         self.get("flush.ms").filter(|it| *it < i64::MAX as u64)
     }
 
+    /// `None` unless configured. Kafka's default protects reads in progress, which hold a lock here.
+    pub(crate) fn file_delete_delay_ms(&self) -> Option<i64> {
+        self.get("file.delete.delay.ms").filter(|it| *it > 0)
+    }
+
     fn max_compaction_lag_ms(&self) -> i64 {
         self.get("max.compaction.lag.ms").unwrap_or(i64::MAX)
     }
 
     pub(crate) fn segments(&self) -> SegmentLimits {
-        let Defaults { options, config } = self.defaults;
-        let mut default_bytes = parse(config, "segment.bytes").unwrap_or(options.segment_bytes);
+        let options = &self.defaults.options;
+        let mut default_bytes = options.segment_bytes;
         let mut ms = self.get("segment.ms").unwrap_or(options.segment_ms);
         if self.compacts() {
             default_bytes = default_bytes.min(COMPACTED_SEGMENT_BYTES);
@@ -106,7 +113,7 @@ impl Settings<'_> {
         }
         let bytes = self
             .get("internal.segment.bytes")
-            .or_else(|| self.of_topic("segment.bytes"));
+            .or_else(|| self.get("segment.bytes"));
         SegmentLimits {
             bytes: bytes.unwrap_or(default_bytes),
             ms,
@@ -114,6 +121,8 @@ impl Settings<'_> {
             index_bytes: self.get("segment.index.bytes").unwrap_or(10 << 20),
             index_interval: self.get("index.interval.bytes").unwrap_or(4096),
             producer_expiration_ms: options.producer_expiration_ms,
+            producer_check_ms: self.defaults.producer_check_ms,
+            preallocate: self.get("preallocate").unwrap_or(false),
         }
     }
 

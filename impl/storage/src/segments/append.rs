@@ -17,7 +17,7 @@ pub(crate) struct Appender<'a> {
     log: StoredLog,
     writer: SegmentWriter<'a>,
     producers: ProducerStates,
-    producer_expiration_ms: i64,
+    limits: SegmentLimits,
     now: Timestamp,
 }
 
@@ -36,7 +36,7 @@ impl<'a> Appender<'a> {
             log,
             writer: SegmentWriter::new(files, limits, segments, false),
             producers,
-            producer_expiration_ms: limits.producer_expiration_ms,
+            limits,
         }
     }
 
@@ -76,12 +76,33 @@ impl<'a> Appender<'a> {
         self.writer.roll(base)
     }
 
+    /// Drops producers that the partition has expired too.
+    ///
+    /// Expiry goes by record timestamps, so a producer of old records qualifies at once, but the partition keeps it until its
+    /// next periodic check. Dropping it earlier would lose sequence numbers in a restart. So a producer must have qualified
+    /// two check intervals ago, and have written nothing since.
+    fn expire_producers(&mut self) {
+        // Recovery has no clock.
+        if self.now.as_millis() < 0 {
+            return;
+        }
+        if let Some((then, end)) = self.log.last_expiry {
+            if self.now.millis_since(then) / 2 < self.limits.producer_check_ms {
+                return;
+            }
+            self.producers.expire_if(|state| {
+                then.millis_since(state.last_timestamp) >= self.limits.producer_expiration_ms
+                    && state.batches.iter().all(|it| it.last_offset < end)
+            });
+        }
+        self.log.last_expiry = Some((self.now, self.log.end));
+    }
+
     /// Writes a snapshot of the unexpired producers, and fsyncs everything unless that is deferred.
     pub(crate) fn finish(mut self) -> io::Result<StoredLog> {
+        self.expire_producers();
         let files = self.writer.files.clone();
         self.log.segments = self.writer.finish()?;
-        self.producers
-            .forget_silent(self.now, self.producer_expiration_ms);
         let has_producers = self.producers.iter().next().is_some();
         if has_producers {
             files.update_snapshot(&self.log, self.log.end, &self.producers)?;

@@ -32,6 +32,11 @@ pub(crate) fn must_roll(log: &StoredLog, limits: &CompactionLimits) -> bool {
     })
 }
 
+/// Whether the log needs compaction if no transaction is open. This reads no file.
+pub(crate) fn may_be_due(log: &StoredLog, limits: &CompactionLimits) -> bool {
+    cleanable(log, log.end, limits).is_some()
+}
+
 /// The end of the cleanable section, if it is dirty enough or overdue.
 fn cleanable(log: &StoredLog, below: Offset, limits: &CompactionLimits) -> Option<Offset> {
     let (_active, closed) = log.segments.split_last()?;
@@ -87,7 +92,9 @@ impl Compaction {
             return Ok(None);
         };
         let aborted = files.aborted(log)?;
-        let producers = files.producers(log)?;
+        let mut producers = files.producers(log)?;
+        // Snapshots keep expired producers for a while.
+        producers.forget_silent(limits.now, limits.segments.producer_expiration_ms);
         Ok(Some(Self {
             filter: Filter::new(end, log.end, &aborted, producers, &limits),
             markers: aborted.iter().map(|it| (it.last_offset, *it)).collect(),
@@ -95,6 +102,7 @@ impl Compaction {
             limits: SegmentLimits {
                 ms: i64::MAX,
                 jitter_ms: 0,
+                preallocate: false,
                 ..limits.segments
             },
             dirty_from: log.compacted_to,
@@ -131,13 +139,11 @@ impl Compaction {
         Ok(Step::Indexed)
     }
 
-    /// An estimate of the disk space that the next step needs.
-    pub(crate) fn next_bytes(&self, log: &StoredLog) -> u64 {
-        if !self.has_indexed {
-            return 0;
-        }
+    /// The bytes that the next step reads, and those that it writes if it removes nothing.
+    pub(crate) fn next_io(&self, log: &StoredLog) -> (u64, u64) {
         let group = &log.segments[self.next_group(log)];
-        group.iter().map(|it| it.log_bytes).sum()
+        let bytes = group.iter().map(|it| it.log_bytes).sum();
+        (bytes, if self.has_indexed { bytes } else { 0 })
     }
 
     /// The segments of the next step.

@@ -19,6 +19,7 @@ impl LogFiles<'_> {
     ) -> io::Result<(StoredLog, ProducerStates)> {
         let mut cut = log.clone();
         cut.end = to;
+        cut.last_expiry = None;
         // Of a log whose files are gone nothing is left below its end.
         cut.start = cut.start.min(to);
         cut.compacted_to = cut.compacted_to.min(to);

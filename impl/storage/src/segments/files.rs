@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::io;
 use std::sync::Arc;
 
-use super::layout::{Kind, dir, is_ours};
+use super::layout::{DELETED, Kind, dir, is_ours};
 use super::stored_log::StoredLog;
 use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile};
@@ -104,6 +104,21 @@ impl<'a> LogFiles<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Renames the `.log` files of deleted segments, which [`Self::tidy`] then leaves alone. Returns their new paths.
+    pub(crate) fn mark_deleted(&self, log: &StoredLog) -> Vec<String> {
+        let first = Kind::Log.name(log.segments.first().map_or(log.start, |it| it.base));
+        // After an error, `tidy` removes the file without a delay or reports why it cannot.
+        let names = self.names().unwrap_or_default();
+        let deleted = names
+            .range(..first)
+            .filter(|it| is_ours(it) && it.ends_with(".log"));
+        let renamed = deleted.filter_map(|name| {
+            let marked = format!("{name}{DELETED}");
+            self.rename(name, &marked).ok().map(|()| self.path(&marked))
+        });
+        renamed.collect()
     }
 
     /// Cuts off what was written behind the end of the log and never came to count.

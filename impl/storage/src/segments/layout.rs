@@ -13,6 +13,8 @@ use crate::metadata::PartitionId;
 pub(crate) const DIR: &str = "topics";
 /// The suffix of a compacted file until it replaces the original.
 pub(super) const SWAP: &str = ".swap";
+/// The suffix of a deleted segment during `file.delete.delay.ms`.
+pub(super) const DELETED: &str = ".deleted";
 
 /// The kinds of files that begin with an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

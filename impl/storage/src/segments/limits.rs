@@ -17,6 +17,10 @@ pub(crate) struct SegmentLimits {
     pub(crate) index_interval: u64,
     /// `producer.id.expiration.ms`.
     pub(crate) producer_expiration_ms: i64,
+    /// `producer.id.expiration.check.interval.ms`.
+    pub(crate) producer_check_ms: i64,
+    /// `preallocate`.
+    pub(crate) preallocate: bool,
 }
 
 /// When a log is compacted, and how long tombstones stay.

@@ -7,7 +7,7 @@ use std::io;
 use fencepost::types::Offset;
 
 use super::files::{LogFiles, is_unusable, unless_full};
-use super::layout::Kind;
+use super::layout::{DELETED, Kind, is_ours};
 use super::segment::Segment;
 use super::stored_log::StoredLog;
 use crate::findings::Finding;
@@ -24,6 +24,13 @@ impl LogFiles<'_> {
         names: &BTreeSet<String>,
         index_interval: u64,
     ) -> io::Result<()> {
+        // As in Kafka, a restart ends `file.delete.delay.ms`.
+        for name in names
+            .iter()
+            .filter(|it| it.strip_suffix(DELETED).is_some_and(is_ours))
+        {
+            self.disk.remove(&self.path(name))?;
+        }
         let mut mended = self.mend_snapshots(log, start, names)?;
         let segments = log.segments.iter().enumerate();
         for (number, segment) in segments.filter(|(_, it)| it.end > start) {

@@ -23,7 +23,7 @@ mod writer;
 
 pub(crate) use append::Appender;
 pub(crate) use check::claim_root;
-pub(crate) use compact::{Compaction, Step, must_roll};
+pub(crate) use compact::{Compaction, Step, may_be_due, must_roll};
 pub(crate) use files::{LogFiles, is_unusable};
 #[cfg(test)]
 pub(crate) use filter::KEY_OVERHEAD;

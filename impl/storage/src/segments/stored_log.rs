@@ -20,6 +20,8 @@ pub(crate) struct StoredLog {
     pub(crate) snapshot: Option<Offset>,
     /// Below it each key has one record.
     pub(crate) compacted_to: Offset,
+    /// The time and log end offset when producers were last expired. It is not persisted.
+    pub(crate) last_expiry: Option<(Timestamp, Offset)>,
 }
 
 impl Default for StoredLog {
@@ -31,11 +33,17 @@ impl Default for StoredLog {
             epochs: Vec::new(),
             snapshot: None,
             compacted_to: Offset::ZERO,
+            last_expiry: None,
         }
     }
 }
 
 impl StoredLog {
+    /// The size of all batches.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.segments.iter().map(|it| it.log_bytes).sum()
+    }
+
     /// Forgets segments that lie wholly below `to`.
     pub(crate) fn delete_below(&mut self, to: Offset) {
         self.start = self.start.max(to);
@@ -50,7 +58,7 @@ impl StoredLog {
         retention_ms: Option<i64>,
         retention_bytes: Option<u64>,
     ) -> Option<Offset> {
-        let mut bytes: u64 = self.segments.iter().map(|it| it.log_bytes).sum();
+        let mut bytes = self.bytes();
         let mut start = self.start;
         for (number, segment) in self.segments.iter().enumerate() {
             bytes -= segment.log_bytes;
@@ -67,14 +75,6 @@ impl StoredLog {
             start = start.max(segment.end);
         }
         (start > self.start).then_some(start)
-    }
-
-    /// Whether a closed segment has not been compacted yet.
-    pub(crate) fn has_dirty_segment(&self) -> bool {
-        self.segments
-            .iter()
-            .nth_back(1)
-            .is_some_and(|it| it.end > self.compacted_to)
     }
 
     /// The names of all referenced files.
@@ -97,6 +97,7 @@ impl StoredLog {
             epochs: self.epochs.clone(),
             snapshot: None,
             compacted_to: self.compacted_to,
+            last_expiry: None,
         }
     }
 }

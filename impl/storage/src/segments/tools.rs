@@ -2,6 +2,8 @@
 
 use std::io;
 
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+
 use super::files::LogFiles;
 use super::layout::{EPOCHS, PARTITION_METADATA};
 use super::stored_log::StoredLog;
@@ -13,7 +15,7 @@ impl LogFiles<'_> {
         for (epoch, start) in &log.epochs {
             epochs.push_str(&format!("{epoch} {start}\n"));
         }
-        let topic = base64(self.at.topic.as_bytes());
+        let topic = BASE64_URL_SAFE_NO_PAD.encode(self.at.topic.as_bytes());
         let metadata = format!("version: 0\ntopic_id: {topic}\n");
         for (name, text) in [(EPOCHS, epochs), (PARTITION_METADATA, metadata)] {
             if self.holds(name, text.as_bytes()) {
@@ -27,20 +29,4 @@ impl LogFiles<'_> {
         }
         Ok(())
     }
-}
-
-/// A uuid as Kafka prints it: URL-safe base64 without padding.
-fn base64(bytes: &[u8; 16]) -> String {
-    const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    let number = u128::from_be_bytes(*bytes);
-    let digit = |place: u32| {
-        // 22 digits hold 132 bits: the last four are zeros.
-        let shifted = if place == 21 {
-            number << 4
-        } else {
-            number >> (122 - 6 * place)
-        };
-        DIGITS[(shifted & 63) as usize] as char
-    };
-    (0..22).map(digit).collect()
 }

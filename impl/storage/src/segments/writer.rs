@@ -16,6 +16,8 @@ use crate::random::Random;
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1 << 20;
+/// Free space that preallocation leaves, so that it cannot fill the disk.
+const PREALLOCATION_HEADROOM: u64 = 512 << 20;
 
 /// Bytes on their way to the end of a file.
 #[derive(Debug)]
@@ -143,6 +145,12 @@ impl<'a> SegmentWriter<'a> {
         for kind in Kind::OF_SEGMENT {
             self.output(kind)?;
         }
+        let bytes = self.limits.bytes;
+        if self.limits.preallocate
+            && self.files.disk.available()?.saturating_sub(bytes) > PREALLOCATION_HEADROOM
+        {
+            self.output(Kind::Log)?.file.preallocate(bytes);
+        }
         Ok(())
     }
 
@@ -150,6 +158,11 @@ impl<'a> SegmentWriter<'a> {
     pub(super) fn close(&mut self) -> io::Result<()> {
         if let Some(entry) = self.segments.last_mut().and_then(Segment::index_time) {
             self.output(Kind::TimeIndex)?.push(&entry)?;
+        }
+        if self.limits.preallocate && !self.segments.is_empty() {
+            let log = self.output(Kind::Log)?;
+            log.write()?;
+            log.file.set_len(log.offset)?;
         }
         self.write_outputs()
     }

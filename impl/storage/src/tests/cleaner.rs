@@ -399,3 +399,61 @@ fn what_was_broken_off_is_gone_on_with_whenever_the_power_goes() {
     }
     assert!(steps > 10, "{steps}");
 }
+
+#[test]
+fn small_logs_share_their_checkpoints() {
+    let steps = |partitions| {
+        let disk = SimDisk::new(1);
+        let mut steps = 0;
+        let count = |_: &mut Background| {
+            steps += 1;
+            true
+        };
+        stored(&disk, partitions)
+            .background
+            .compact_while(LATE, count)
+            .unwrap();
+        assert!((0..partitions).all(|it| log_files(&disk, at(it)).len() == 3));
+        steps
+    };
+    assert_eq!(steps(40), steps(1));
+}
+
+#[test]
+fn logs_that_are_compacted_together_survive_power_loss_at_any_point() {
+    for cut in 1.. {
+        let disk = SimDisk::new(cut);
+        let mut storage = stored(&disk, 2);
+        disk.cut_power_at(disk.operations() + cut);
+        let is_done = storage.background.compact(LATE).is_ok();
+        drop(storage);
+        disk.lose_power();
+        let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
+        let logs = read_all(&storage, &recovered).unwrap();
+        let live: Vec<_> = (14..20)
+            .map(|it| record(it, format!("key {}", it % 4)))
+            .collect();
+        assert!((0..2).all(|it| logs[&at(it)].ends_with(&live)), "{cut}");
+        if is_done {
+            break;
+        }
+    }
+}
+
+#[test]
+fn a_throttled_pass_continues_in_later_runs() {
+    let disk = SimDisk::new(1);
+    let mut storage = stored(&disk, 1);
+    storage.background.set_cleaner_io_limit(1000.0);
+    let seconds = (0..100).find(|second| {
+        storage
+            .background
+            .compact(LATE.plus_millis(second * 1000))
+            .unwrap();
+        storage.background.cleaner.paused.is_none()
+    });
+    // Closed segments of 19.3 kB are indexed, read again and rewritten.
+    assert!(matches!(seconds, Some(57..=59)), "{seconds:?}");
+    drop(storage);
+    assert_eq!(left(&disk), [14, 15, 16, 17, 18, 19]);
+}

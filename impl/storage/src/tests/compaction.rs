@@ -76,7 +76,7 @@ fn left_with(
     let end = batches[batches.len() - 1].next_offset().get();
     let round = |number| {
         let (mut storage, _) = open(&disk, options).unwrap();
-        storage.background.key_bytes = keys * (1 + KEY_OVERHEAD);
+        storage.background.cleaner.key_bytes = keys * (1 + KEY_OVERHEAD);
         if number > 0 {
             // Nothing is compacted where nothing is new.
             let (at, batch) = (AT, records(end + number, &[1], 1));

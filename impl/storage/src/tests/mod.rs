@@ -16,6 +16,7 @@ mod lagging;
 mod made_anew;
 mod migrations;
 mod missing;
+mod producer_expiry;
 mod retention;
 mod scale;
 mod simulation;

@@ -145,7 +145,7 @@ impl Life {
             Err(error) => return Err(error.to_string()),
         };
         self.check(&storage, &recovered)?;
-        storage.background.key_bytes = self.key_bytes;
+        storage.background.cleaner.key_bytes = self.key_bytes;
         let [bulk_threshold, with_bulk_sync, with_fsync] =
             [5, 3, 3].map(|most| 1 + self.random.below(most) as usize);
         storage.background.step_limits = StepLimits {

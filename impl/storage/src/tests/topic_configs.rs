@@ -174,3 +174,66 @@ fn flush_ms_counts_from_the_oldest_unflushed_batch() {
         assert_eq!(topic.storage.writer.flushes() - before, fsyncs, "at {now}");
     }
 }
+
+#[test]
+fn deleted_segments_stay_until_the_delay_ends_or_the_broker_restarts() {
+    let mut topic = filled(
+        &[
+            ("internal.segment.bytes", "1"),
+            ("file.delete.delay.ms", "100"),
+        ],
+        4,
+    );
+    for (now, start, deleted) in [(10, 2, 2), (109, 3, 3), (110, 3, 1)] {
+        topic.change(Metadata::LogStart {
+            at: at(0),
+            offset: Offset::new(start),
+        });
+        topic.checkpoint(now);
+        assert_eq!(topic.file_sizes(".log.deleted").len(), deleted, "at {now}");
+        assert_eq!(topic.file_sizes(".log").len(), 4 - start as usize);
+        assert!(topic.storage.background.is_waiting());
+    }
+    topic.append(batch(110, "a=2"));
+    topic.checkpoint(110);
+    topic.restart();
+    assert_eq!(topic.file_sizes(".log.deleted"), [0; 0]);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn preallocate_reserves_the_active_segment_and_trims_a_closed_one() {
+    use std::os::unix::fs::MetadataExt;
+    use std::sync::Arc;
+
+    use fencepost::types::Timestamp;
+
+    use super::support::{create_topic, records, write};
+    use crate::{Entry, Options, RealDisk, Storage, segments};
+
+    let root = tempfile::tempdir().unwrap();
+    let disk = Arc::new(RealDisk::scratch(root.path()).unwrap());
+    let defaults = config(&[
+        ("preallocate", "true"),
+        ("segment.bytes", "1048576"),
+        ("segment.ms", "1"),
+    ]);
+    let (mut storage, _) = Storage::open_with_defaults(disk, Options::default(), defaults).unwrap();
+    storage.journal.append(create_topic(1));
+    for offset in 0..4 {
+        storage.journal.append(Entry::Batch {
+            at: at(0),
+            batch: records(offset, &[10], 1),
+        });
+        write(&mut storage).unwrap();
+        storage
+            .background
+            .checkpoint(Timestamp::from_millis(0))
+            .unwrap();
+    }
+    let reserved_mib = [0, 2].map(|base| {
+        let path = format!("{}/{base:020}.log", segments::dir(at(0)));
+        root.path().join(path).metadata().unwrap().blocks() / 2048
+    });
+    assert_eq!(reserved_mib, [0, 1]);
+}

@@ -238,6 +238,21 @@ fn a_request_past_a_limit_closes_only_its_connection() {
 }
 
 #[test]
+fn a_response_past_the_limit_closes_only_its_connection() {
+    let mut node = fixture(1);
+    // Each coordinator in the response repeats the host.
+    node.state.config.advertised.0 = "h".repeat(30_000);
+    let keys = (0..9000).map(|it| it.to_string().into()).collect();
+    let request = FindCoordinatorRequest::default().with_coordinator_keys(keys);
+    let logged = serve(&mut node, frame(4, &request)).map(drop).unwrap_err();
+    assert!(
+        logged.contains("268435456 bytes in its response"),
+        "{logged}"
+    );
+    assert_serving(&mut node);
+}
+
+#[test]
 fn partitions_are_limited_in_total() {
     let mut node = fixture(6);
     node.state.config.max_partitions = 10;

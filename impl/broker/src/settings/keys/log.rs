@@ -24,6 +24,16 @@ pub(super) const ALL: &[Definition] = &[
     field!("log.cleaner.dedupe.buffer.size", LONG_FROM_1, dedupe_buffer_bytes, "maximum memory for the keys of one compaction pass, in bytes").lenient(),
     field!("log.cleaner.enable", BOOLEAN, cleaner_enabled, "whether compaction runs; without it the internal topics also grow indefinitely"),
     Key {
+        name: "log.cleaner.io.max.bytes.per.second",
+        expected: "a positive number",
+        says: "limit on the average rate of compaction's reads and writes",
+        set: |settings, text| {
+            settings.cleaner_io_limit = text.parse().ok().filter(|it| *it > 0.0)?;
+            Some(())
+        },
+        get: |settings| format!("{:?}", settings.cleaner_io_limit).replace('e', "E"),
+    }.of_type(Type::Double).lenient(),
+    Key {
         name: "log.dir",
         expected: "one directory",
         says: "the data directory, unless log.dirs is set",

@@ -37,6 +37,7 @@ pub(super) const ALL: &[Definition] = &[
     topic_default!("log.message.timestamp.after.max.ms", LONG_FROM_0, "default message.timestamp.after.max.ms: how far a timestamp may be ahead of the broker's clock"),
     topic_default!("log.message.timestamp.before.max.ms", LONG_FROM_0, "default message.timestamp.before.max.ms: how far a timestamp may be behind the broker's clock"),
     topic_default!("log.message.timestamp.type", TIMESTAMP_TYPE, "default message.timestamp.type: whether the producer or the broker sets timestamps"),
+    topic_default!("log.preallocate", BOOLEAN, "default preallocate: whether a new segment reserves segment.bytes on disk (Linux)").lenient(),
     topic_default!("log.retention.bytes", RETENTION_BYTES, "default retention.bytes: the partition size above which the oldest segments are deleted"),
     topic_default!("log.retention.hours", RETENTION_INT, "default retention time, unless log.retention.minutes or log.retention.ms is set"),
     topic_default!("log.retention.minutes", RETENTION_INT, "default retention time, unless log.retention.ms is set"),
@@ -47,6 +48,7 @@ pub(super) const ALL: &[Definition] = &[
     topic_default!("log.roll.ms", LONG_FROM_1, "default segment.ms: the age at which a segment is rolled"),
     // Kafka requires 1 MiB, but configurations with less must still start.
     topic_default!("log.segment.bytes", INT_FROM_1, "default segment.bytes: the size at which a segment is rolled"),
+    topic_default!("log.segment.delete.delay.ms", LONG_FROM_0, "default file.delete.delay.ms: how long a deleted segment stays on disk; no delay unless set").lenient(),
     topic_default!("max.decompressed.message.bytes", RECORD_BYTES, "default maximum size of one record of a compressed batch").lenient(),
     topic_default!("message.max.bytes", INT_FROM_0, "default max.message.bytes: the maximum size of a batch"),
 ];
