@@ -7,11 +7,14 @@ use fencepost::fault::Fault;
 
 use durability::{Check, has_strace};
 
-const CHECKS: [Check; 4] = [
+const CHECKS: [Check; 7] = [
     durability::default_settings,
     durability::fsync_setting,
     durability::failed_journal_fsync,
     durability::many_partitions,
+    durability::compaction,
+    durability::restart,
+    durability::rollover,
 ];
 
 fn first_violation(fault: &str) -> Option<String> {

@@ -31,12 +31,12 @@ pub const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: APIs",
-        kafka: "also lists the APIs of share groups, streams groups, KRaft, quotas, SCRAM, delegation tokens and client metrics, and SaslAuthenticate, AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
+        kafka: "also lists the APIs of share groups, streams groups, KRaft, quotas, SCRAM, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
         fencepost: "does not list them",
         reason: "They are not implemented. Clients report an unsupported API, or fall back from DescribeTopicPartitions to Metadata.",
         covers: |it| {
             it.is("ApiVersions", "ApiKeys")
-                && matches!(int(&it.kafka["ApiKey"]), 34 | 36 | 38..=41 | 48..=51 | 55 | 64 | 71..)
+                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 48..=51 | 55 | 64 | 71..)
         },
     },
     Allowed {
@@ -344,11 +344,41 @@ pub const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeLogDirs: `TotalBytes` and `UsableBytes`",
-        kafka: "the size of the volume",
-        fencepost: "-1",
-        reason: "The protocol defines -1 as unknown. Partition sizes are reported.",
-        covers: |it| it.is("DescribeLogDirs", "Bytes") && it.fencepost == -1,
+        kafka: "those of its volume",
+        fencepost: "those of its volume",
+        reason: "Free space changes between the two responses, and the volumes may differ.",
+        covers: |it| {
+            it.is("DescribeLogDirs", "Bytes") && int(&it.kafka) > 0 && int(&it.fencepost) > 0
+        },
     },
+];
+
+/// Known differences that the workloads avoid, because the brokers' states would diverge.
+const AVOIDED: &[[&str; 4]] = &[
+    [
+        "A group's first JoinGroup is rejected for its protocols, or its first commit for its metadata size",
+        "leaves an empty group behind",
+        "creates no group",
+        "The group has no member or offset, and Kafka's next expiry check removes it.",
+    ],
+    [
+        "A consumer rejoins under its member ID with another instance ID",
+        "returns an empty assignment",
+        "returns the member's assignment",
+        "A rejoining member must accept either, and each partition still has one owner.",
+    ],
+    [
+        "Produce: a transactional batch with a negative sequence",
+        "remembers that sequence and rejects the producer's next valid batch",
+        "accepts the next valid batch",
+        "Both reject the invalid batch, and it should not affect later ones.",
+    ],
+    [
+        "A clean restart while a producer's record timestamps are older than `producer.id.expiration.ms`",
+        "expires the producer when it loads the snapshot",
+        "keeps it until the next periodic check",
+        "A retry across the restart is still deduplicated.",
+    ],
 ];
 
 /// A difference, and the request that caused it.
@@ -409,12 +439,9 @@ fn the_documented_differences_are_the_allow_list() {
     let (documented, after) = rest.split_once("\n\n").expect("text after the table");
     let rows: Vec<_> = ALLOWED
         .iter()
-        .map(|it| {
-            format!(
-                "| {} | {} | {} | {} |",
-                it.case, it.kafka, it.fencepost, it.reason
-            )
-        })
+        .map(|it| [it.case, it.kafka, it.fencepost, it.reason])
+        .chain(AVOIDED.iter().copied())
+        .map(|cells| format!("| {} |", cells.join(" | ")))
         .collect();
     let rows = rows.join("\n");
     if std::env::var_os("FENCEPOST_RECORD").is_some() {

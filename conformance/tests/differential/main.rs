@@ -22,7 +22,7 @@ use brokers::{Fencepost, Kafka};
 use session::{Outcome, Session, advertised};
 use workloads::{WORKLOADS, Workload};
 
-/// A difference counts if it occurs in this many consecutive runs of its sequence.
+/// A difference counts if it occurs in this many consecutive runs of its sequence, or if Fencepost's responses vary between them.
 const ATTEMPTS: usize = 3;
 
 #[test]
@@ -106,7 +106,11 @@ fn run(kafka: &mut Kafka, workload: &Workload, seed: u64, total: &mut Outcome) {
         if new.is_empty() {
             break;
         }
-        outcome = attempt();
+        let previous = std::mem::replace(&mut outcome, attempt());
+        if let Some(change) = previous.nondeterminism(&outcome) {
+            println!("INTERMITTENT {sequence}: Fencepost returned {change}");
+            break;
+        }
         for (summary, details) in new.extract_if(.., |it, _| !outcome.unexpected.contains_key(it)) {
             println!("INCONCLUSIVE {sequence} did not repeat {summary} {details}");
         }

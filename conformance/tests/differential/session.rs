@@ -12,7 +12,7 @@ use crate::boundary;
 use crate::brokers::{Fencepost, Kafka, NAMESPACE};
 use crate::client::{Client, Request, request};
 use crate::compare::{Difference, Ids};
-use crate::value::{int, items, visit};
+use crate::value::{find, int, items, visit};
 
 /// The default of `delete.retention.ms`.
 const DELETE_RETENTION_MS: i64 = 86_400_000;
@@ -31,6 +31,51 @@ pub struct Outcome {
     pub allowed: BTreeSet<usize>,
     /// Differences outside the allow-list: a summary that is the same in every run, and the full exchange.
     pub unexpected: BTreeMap<String, String>,
+    /// The error codes, epochs and offsets of each response, from Kafka and from Fencepost.
+    results: Vec<[String; 2]>,
+}
+
+impl Outcome {
+    /// Compares two runs of one sequence. Describes their first difference if only Fencepost's response changed.
+    pub fn nondeterminism(&self, rerun: &Self) -> Option<String> {
+        let (first, second) = self
+            .results
+            .iter()
+            .zip(&rerun.results)
+            .find(|(a, b)| a != b)?;
+        (first[0] == second[0]).then(|| format!("{}, then {}", first[1], second[1]))
+    }
+}
+
+/// The part of a response that is the same in every run.
+fn result(api: &str, response: &Value) -> String {
+    let fields = [
+        "ErrorCode",
+        "HighWatermark",
+        "LastStableOffset",
+        "CommittedOffset",
+        "ProducerEpoch",
+    ];
+    // Where a fetch ends depends on when segments were written.
+    let fields = fields
+        .into_iter()
+        .filter(|it| (api, *it) != ("Fetch", "ProducerEpoch"));
+    let values = fields.flat_map(|field| {
+        find(response, field)
+            .into_iter()
+            .map(move |it| format!("{field}={it}"))
+    });
+    format!("{api} {:?}", values.collect::<BTreeSet<_>>())
+}
+
+#[test]
+fn an_intermittent_difference_is_attributed_to_the_broker_that_varied() {
+    let run = |codes: [i64; 2]| Outcome {
+        results: vec![codes.map(|it| result("Produce", &json!({"ErrorCode": it})))],
+        ..Outcome::default()
+    };
+    assert!(run([0, 45]).nondeterminism(&run([0, 0])).is_some());
+    assert!(run([45, 0]).nondeterminism(&run([0, 0])).is_none());
 }
 
 /// A request in flight on connections of its own.
@@ -213,6 +258,9 @@ impl<'a> Session<'a> {
             .compared
             .entry((api.to_string(), *version))
             .or_default() += 1;
+        self.outcome
+            .results
+            .push([&kafka, &fencepost].map(|it| result(api, it)));
         let change = std::mem::take(&mut self.last_change);
         let exchange = || {
             format!(

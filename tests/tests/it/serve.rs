@@ -258,3 +258,43 @@ fn a_broker_that_takes_orders_ends_with_whoever_gives_them() {
     }
     assert!(broker.wait().expect("its state").success());
 }
+
+#[test]
+fn retention_follows_the_clock_offset() {
+    // The broker's clock reads an hour after 1970, and the records have timestamp 0.
+    let now = std::time::UNIX_EPOCH.elapsed().expect("a clock after 1970");
+    let offset = format!("--set=clock.offset.ms=-{}", now.as_millis() - 3_600_000);
+    let arguments = [
+        offset.as_str(),
+        "--set=log.retention.check.interval.ms=1",
+        "--set=log.cleaner.backoff.ms=1",
+    ];
+    let serve = Serve::start(program(), &arguments).expect("the broker starts");
+    let mut client = Connection::open(serve.address(), Duration::from_secs(60)).expect("a port");
+    let [fresh, expired] = [("fresh", "86400000"), ("expired", "1000")].map(|(name, retention)| {
+        let mut topic = TopicSpec::one_partition(name);
+        topic.configs = vec![("retention.ms".into(), retention.into())];
+        assert_eq!(
+            client.create_topic(&topic).expect("a response"),
+            ErrorCode::NONE
+        );
+        let mut batch = Batch::transactional(fencepost_conformance::wire::Producer::NONE, -1, "a");
+        batch.transactional = false;
+        let at = TopicPartition::new(name, 0);
+        assert_eq!(
+            client
+                .produce(12, None, &at, &batch)
+                .expect("a response")
+                .error,
+            ErrorCode::NONE
+        );
+        at
+    });
+    let mut log_start = |at| client.offset_of_time(at, -2).expect("a response").1;
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while log_start(&expired) == 0 {
+        assert!(Instant::now() < deadline, "retention deleted nothing");
+        sleep(Duration::from_millis(50));
+    }
+    assert_eq!([log_start(&fresh), log_start(&expired)], [0, 1]);
+}

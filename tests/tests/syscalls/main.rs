@@ -35,3 +35,18 @@ fn a_failed_journal_fsync_stops_the_broker() {
 fn a_checkpoint_of_many_partitions_waits_for_all_of_them() {
     run(durability::many_partitions);
 }
+
+#[test]
+fn recovery_fsyncs_the_journal_before_it_serves_records() {
+    run(durability::restart);
+}
+
+#[test]
+fn new_journal_files_and_segments_are_durable_before_use() {
+    run(durability::rollover);
+}
+
+#[test]
+fn compacted_segments_are_durable_before_they_replace_the_originals() {
+    run(durability::compaction);
+}

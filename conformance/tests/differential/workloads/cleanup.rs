@@ -94,7 +94,12 @@ fn roll(s: &mut Session, it: &Partition) -> Step<i64> {
     )
 }
 
-fn append(s: &mut Session, to: &Partition, producer: &mut Producer, timestamp: i64) -> Step<i64> {
+pub fn append(
+    s: &mut Session,
+    to: &Partition,
+    producer: &mut Producer,
+    timestamp: i64,
+) -> Step<i64> {
     let batch = producer.batch(s, to, timestamp);
     let response = s.send_version("Produce", 12, producer.produce_request(to, &batch))?;
     producer.acknowledge(to, &batch, &response);

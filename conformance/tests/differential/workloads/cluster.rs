@@ -17,6 +17,10 @@ pub const ACTIONS: &[Action] = &[
         s.fuzz("SaslHandshake", json!({"Mechanism": "PLAIN"}))
             .map(drop)
     }),
+    (1, |s, _| {
+        s.fuzz("SaslAuthenticate", json!({"AuthBytes": "a"}))
+            .map(drop)
+    }),
     (2, find_coordinator),
     (1, describe_cluster),
     (1, describe_log_dirs),

@@ -10,7 +10,8 @@ mod offsets;
 mod topics;
 mod transactions;
 
-use fixture::{Action, Fixture};
+use fixture::{Action, Fixture, Producer};
+use serde_json::json;
 
 use crate::session::{Session, Step};
 
@@ -77,11 +78,21 @@ fn random(s: &mut Session, steps: usize, actions: &[&[Action]]) -> Step {
 }
 
 fn restart(s: &mut Session) -> Step {
+    const YEAR_2020_MS: i64 = 1_577_836_800_000;
     let actions = [log::ACTIONS, transactions::ACTIONS, offsets::ACTIONS];
     let mut fixture = Fixture::new(s)?;
+    // A producer of old records keeps its sequence through checkpoints, a marker and the restart.
+    let (mut backfill, to) = (Producer::init(s, None)?, fixture.partitions[0].clone());
+    cleanup::append(s, &to, &mut backfill, YEAR_2020_MS)?;
     walk(s, &mut fixture, 200, &actions)?;
+    let marker = json!({
+        "ProducerId": backfill.id, "ProducerEpoch": backfill.epoch, "CoordinatorEpoch": 1000,
+        "Topics": [{"Name": to.topic, "PartitionIndexes": [to.index]}],
+    });
+    s.send_version("WriteTxnMarkers", 1, json!({"Markers": [marker]}))?;
     s.restart()?;
     fixture.refresh(s)?;
+    cleanup::append(s, &to, &mut backfill, YEAR_2020_MS)?;
     walk(s, &mut fixture, 200, &actions)
 }
 

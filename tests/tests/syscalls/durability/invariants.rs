@@ -1,6 +1,6 @@
 //! Ordering invariants over a trace. Tags link each request to the journal write that stores it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use super::trace::{Call, Kind, Trace};
@@ -104,6 +104,51 @@ pub fn checkpoints(trace: &Trace) -> Result<(), String> {
         true => Ok(()),
         false => Err("shutdown wrote no checkpoint of any segment".to_owned()),
     }
+}
+
+/// A compacted file replaces the original only after a durable checkpoint references it. Returns the number of swaps.
+pub fn swaps(trace: &Trace) -> Result<usize, String> {
+    let mut checked = 0;
+    for swap in trace.calls().filter(|it| it.links()) {
+        let Some(from) = swap.unlinked().filter(|it| has_extension(it, "swap")) else {
+            continue;
+        };
+        let earlier = trace.calls().filter(|it| it.returned < swap.entered);
+        let last = earlier
+            .filter(|it| it.path == from || it.is_checkpoint())
+            .last();
+        if !last.is_some_and(|it| it.is_checkpoint() && trace.is_durable(it, swap.entered)) {
+            return Err(format!(
+                "{} was swapped in before its checkpoint was durable",
+                from.display()
+            ));
+        }
+        checked += 1;
+    }
+    Ok(checked)
+}
+
+/// The journal that a killed broker left in the page cache is fsynced before its successor serves any record.
+pub fn recovery(killed: &Trace, restarted: &Trace) -> Result<(), String> {
+    let serves = |it: &Call| it.kind == Kind::Send && tags(&it.arguments).next().is_some();
+    let before_serving = || restarted.calls().take_while(|it| !serves(it));
+    let mut files = journal_files(killed).into_iter();
+    match files.find(|file| !before_serving().any(|it| it.kind == Kind::Fsync && it.path == *file))
+    {
+        Some(file) => Err(format!(
+            "records were served before {} was fsynced",
+            file.display()
+        )),
+        None => Ok(()),
+    }
+}
+
+/// The journal files that were written.
+pub fn journal_files(trace: &Trace) -> HashSet<&Path> {
+    let writes = trace
+        .calls()
+        .filter(|it| it.kind == Kind::Write && has_extension(&it.path, "wal"));
+    writes.map(|it| it.path.as_path()).collect()
 }
 
 fn are_durable<'a>(

@@ -10,6 +10,7 @@ use std::thread;
 use invariants::Guarantee;
 use process::TracedBroker;
 pub use process::has_strace;
+use trace::Kind;
 use workload::Client;
 
 /// Takes the command that starts a broker and returns the first violation. A problem of the test itself is a panic.
@@ -81,15 +82,87 @@ pub fn fsync_setting(command: &[&str]) -> Result<(), String> {
 
 /// A checkpoint of many partitions, for which the broker may use one `syncfs` in place of the fsyncs.
 pub fn many_partitions(command: &[&str]) -> Result<(), String> {
+    invariants::checkpoints(&with_many_partitions(command, "syncfs:delay_enter=20ms").stop())?;
+    let exit = with_many_partitions(command, "syncfs:error=EIO:when=1").try_stop()?;
+    // Without a failure, the file system is one on which the broker does not use `syncfs`.
+    if let Some(failed) = exit.trace.failures().find(|it| it.kind == Kind::Syncfs)
+        && (!exit.log.contains("Input/output error")
+            || exit
+                .trace
+                .calls()
+                .any(|it| it.is_checkpoint() && it.entered > failed.returned))
+    {
+        return Err(format!(
+            "the broker ignored a failed syncfs: {}",
+            exit.status
+        ));
+    }
+    Ok(())
+}
+
+fn with_many_partitions(command: &[&str], inject: &str) -> TracedBroker {
     const PARTITIONS: usize = 40;
-    let broker = TracedBroker::start(command, &[], "syncfs:delay_enter=20ms");
+    let broker = TracedBroker::start(command, &[], inject);
     let mut client = Client::connect(broker.address);
     let mut partition = client.create_topic(PARTITIONS, &[]);
     for _ in 0..PARTITIONS {
         assert_eq!(client.produce_until_failure(&partition, 1), 1);
         partition.partition += 1;
     }
-    invariants::checkpoints(&broker.stop())
+    broker
+}
+
+/// A broker is killed with acknowledged records in the page cache, and another serves them.
+pub fn restart(command: &[&str]) -> Result<(), String> {
+    let broker = TracedBroker::start(command, &["fsync=never"], SLOW_FSYNC);
+    let mut client = Client::connect(broker.address);
+    let partition = client.create_topic(1, &[]);
+    assert_eq!(client.produce_until_failure(&partition, 3), 3);
+    let (killed, broker) = broker.crash_and_restart(command, SLOW_FSYNC);
+    let mut client = Client::connect(broker.address);
+    client.consume(&partition, 3);
+    client.transact(&partition);
+    let trace = broker.stop();
+    assert_eq!(invariants::journal_files(&killed).len(), 1);
+    invariants::recovery(&killed, &trace)?;
+    assert_eq!(invariants::acknowledgements(&trace, Guarantee::Fsynced)?, 3);
+    invariants::checkpoints(&trace)
+}
+
+/// Enough data to roll the journal file and several segments.
+pub fn rollover(command: &[&str]) -> Result<(), String> {
+    const MEGABYTES: usize = 70;
+    let broker = TracedBroker::start(command, &[], SLOW_FSYNC);
+    let mut client = Client::connect(broker.address);
+    let partition = client.create_topic(1, &[("segment.bytes", "20000000")]);
+    assert!((0..MEGABYTES).all(|_| client.produce(&partition, 1_000_000)));
+    let trace = broker.stop();
+    assert_eq!(invariants::journal_files(&trace).len(), 2);
+    assert_eq!(
+        invariants::acknowledgements(&trace, Guarantee::Fsynced)?,
+        1 + MEGABYTES
+    );
+    invariants::checkpoints(&trace)
+}
+
+/// Compaction replaces segments, twice.
+pub fn compaction(command: &[&str]) -> Result<(), String> {
+    let broker = TracedBroker::start(command, &["log.cleaner.backoff.ms=1"], SLOW_FSYNC);
+    let mut client = Client::connect(broker.address);
+    let partition = client.create_topic(
+        1,
+        &[
+            ("cleanup.policy", "compact"),
+            ("max.compaction.lag.ms", "1"),
+        ],
+    );
+    for last_offset in [2, 5] {
+        assert_eq!(client.produce_until_failure(&partition, 3), 3);
+        client.await_compaction(&partition, last_offset);
+    }
+    let trace = broker.stop();
+    assert!(invariants::swaps(&trace)? >= 2);
+    invariants::checkpoints(&trace)
 }
 
 /// One fdatasync fails. A retry would succeed, as on Linux, which marks the unwritten pages clean.

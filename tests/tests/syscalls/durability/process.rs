@@ -3,6 +3,7 @@
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::SocketAddr;
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::rc::Rc;
 use std::sync::mpsc;
 use std::time::Duration;
 use std::{env, fs, thread};
@@ -33,7 +34,7 @@ pub fn has_strace() -> bool {
 pub struct TracedBroker {
     pub address: SocketAddr,
     child: Child,
-    directory: TempDir,
+    directory: Rc<TempDir>,
     /// Delivers stderr once both the broker and strace have closed it. The trace is complete by then.
     log: mpsc::Receiver<io::Result<String>>,
 }
@@ -52,6 +53,18 @@ impl TracedBroker {
             .canonicalize()
             .expect("a temporary directory");
         let directory = tempfile::tempdir_in(parent).expect("a temporary directory");
+        Self::start_in(Rc::new(directory), command, settings, inject)
+    }
+
+    /// Kills the broker with SIGKILL and starts another on its data directory. Also returns the trace of the first.
+    pub fn crash_and_restart(mut self, command: &[&str], inject: &str) -> (Trace, Self) {
+        self.child.kill().expect("the broker is running");
+        let directory = Rc::clone(&self.directory);
+        let trace = self.wait().expect("SIGKILL ends it").trace;
+        (trace, Self::start_in(directory, command, &[], inject))
+    }
+
+    fn start_in(directory: Rc<TempDir>, command: &[&str], settings: &[&str], inject: &str) -> Self {
         let data = directory.path().join("new/data");
         let mut child = Command::new("strace")
             // -D makes the broker our direct child.
@@ -61,6 +74,7 @@ impl TracedBroker {
             .args(["-e", &format!("inject={inject}")])
             .args(command)
             .arg("--set=listeners=127.0.0.1:0")
+            .arg("--set=log.retention.ms=-1")
             .arg("--set=offsets.topic.num.partitions=1")
             .arg("--set=transaction.state.log.num.partitions=1")
             .arg(format!("--set=log.dirs={}", data.display()))
@@ -86,10 +100,15 @@ impl TracedBroker {
         }
     }
 
-    /// Shuts the broker down cleanly.
-    pub fn stop(mut self) -> Trace {
+    /// Requests a shutdown, which may fail.
+    pub fn try_stop(mut self) -> Result<Exit, String> {
         drop(self.child.stdin.take());
-        let exit = self.wait().expect("a clean shutdown");
+        self.wait()
+    }
+
+    /// Shuts the broker down cleanly.
+    pub fn stop(self) -> Trace {
+        let exit = self.try_stop().expect("a clean shutdown");
         assert!(exit.status.success(), "{}", exit.log);
         exit.trace
     }

@@ -63,6 +63,11 @@ impl Trace {
         self.0.iter().filter(|it| it.succeeded)
     }
 
+    /// The calls that failed.
+    pub fn failures(&self) -> impl Iterator<Item = &Call> {
+        self.0.iter().filter(|it| !it.succeeded)
+    }
+
     /// Whether a power loss at line `deadline` would preserve a write or a new directory entry.
     ///
     /// Only the first fsync after the change counts: once that has failed, a later success proves nothing.
@@ -113,6 +118,11 @@ impl Call {
     /// Whether the call adds a directory entry.
     pub fn links(&self) -> bool {
         matches!(self.kind, Kind::Create | Kind::Rename { .. })
+    }
+
+    /// Whether the call publishes a checkpoint.
+    pub fn is_checkpoint(&self) -> bool {
+        self.links() && self.path.ends_with("checkpoint")
     }
 
     /// The directory entry that the call removes.

@@ -73,13 +73,32 @@ impl Client {
 
     /// Produces up to `count` records, one at a time. Returns how many were acknowledged.
     pub fn produce_until_failure(&mut self, partition: &TopicPartition, count: usize) -> usize {
-        let acknowledged = (0..count).take_while(|_| {
-            let mut batch = Batch::transactional(Producer::NONE, -1, &next_tag());
-            batch.transactional = false;
-            let produced = self.0.produce(12, None, partition, &batch);
-            produced.is_ok_and(|it| it.error == ErrorCode::NONE)
-        });
-        acknowledged.count()
+        (0..count)
+            .take_while(|_| self.produce(partition, 0))
+            .count()
+    }
+
+    /// Produces one record, always with the same key. Returns whether it was acknowledged.
+    pub fn produce(&mut self, partition: &TopicPartition, padding: usize) -> bool {
+        let mut batch =
+            Batch::transactional(Producer::NONE, -1, &(next_tag() + &" ".repeat(padding)));
+        batch.transactional = false;
+        batch.records[0].0 = Some("key".into());
+        let produced = self.0.produce(12, None, partition, &batch);
+        produced.is_ok_and(|it| it.error == ErrorCode::NONE)
+    }
+
+    /// Waits until compaction has removed every record below `offset`.
+    pub fn await_compaction(&mut self, partition: &TopicPartition, offset: i64) {
+        let started = Instant::now();
+        while read_batches(&self.fetch(partition, 0).into())
+            .expect("valid batches")
+            .first()
+            .is_none_or(|it| it.base_offset < offset)
+        {
+            assert!(started.elapsed() < TIMEOUT, "the log was not compacted");
+            std::thread::sleep(Duration::from_millis(50));
+        }
     }
 
     /// Long-polls the end of the log until it has read `count` records.
@@ -90,24 +109,29 @@ impl Client {
                 started.elapsed() < TIMEOUT,
                 "read {read} of {count} records"
             );
-            let from = FetchPartition::default()
-                .with_fetch_offset(offset)
-                .with_partition_max_bytes(1 << 20);
-            let topic = FetchTopic::default()
-                .with_topic(TopicName(partition.topic.clone().into()))
-                .with_partitions(vec![from]);
-            let request = FetchRequest::default()
-                .with_min_bytes(1)
-                .with_max_wait_ms(1000)
-                .with_topics(vec![topic]);
-            let response = self.0.call(12, &request).expect("a response");
-            let records = response.responses[0].partitions[0]
-                .records
-                .clone()
-                .unwrap_or_default();
+            let records = self.fetch(partition, offset);
             read += tags(&String::from_utf8_lossy(&records)).count();
-            let batches = read_batches(&records).expect("valid batches");
+            let batches = read_batches(&records.into()).expect("valid batches");
             offset = batches.last().map_or(offset, |it| it.last_offset + 1);
         }
+    }
+
+    fn fetch(&mut self, partition: &TopicPartition, offset: i64) -> Vec<u8> {
+        let from = FetchPartition::default()
+            .with_fetch_offset(offset)
+            .with_partition_max_bytes(1 << 20);
+        let topic = FetchTopic::default()
+            .with_topic(TopicName(partition.topic.clone().into()))
+            .with_partitions(vec![from]);
+        let request = FetchRequest::default()
+            .with_min_bytes(1)
+            .with_max_wait_ms(1000)
+            .with_topics(vec![topic]);
+        let response = self.0.call(12, &request).expect("a response");
+        response.responses[0].partitions[0]
+            .records
+            .clone()
+            .unwrap_or_default()
+            .into()
     }
 }
