@@ -280,6 +280,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.max_partitions = settings.max_partitions;
     node.any_replication_factor = settings.any_replication_factor;
     node.delete_topics = settings.delete_topics;
+    node.authorizer = settings.authorizer.clone();
     node.producer_expiry_interval = settings.producer_expiration_check;
     node.offset_expiry_interval = settings.offsets_retention_check;
     node.transactional_id_expiry_interval = settings.transactional_id_expiration_check;

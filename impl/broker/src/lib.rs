@@ -18,6 +18,7 @@ mod broker;
 mod clock;
 mod compat;
 mod faults;
+mod metadata_log;
 mod metrics;
 pub mod node;
 mod pattern;

@@ -13,6 +13,8 @@ use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResp
 
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::{TopicIndexes, claim, codes_by_topic, topic_partitions};
+use super::verdicts::Verdicts;
+use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 use crate::state::replicas::Replicas;
 use crate::state::topics::{TRANSACTIONS_TOPIC, is_internal};
@@ -33,6 +35,9 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
         return cx.respond_to_one(|outcome| {
             response.with_results_by_topic_v3_and_below(results(topics, &outcome))
         });
+    }
+    if let Err(error) = cx.access.require(Resource::Cluster) {
+        return cx.respond(&response.with_error_code(error.code()));
     }
     limit_repeats(request.transactions.iter().map(|it| &it.transactional_id))?;
     let transactions = request
@@ -65,10 +70,21 @@ fn submit(
         .into_iter()
         .map(|it| (it.name, it.partitions))
         .collect();
-    let partitions = topic_partitions(&topics).map(|at| {
+    let (mut verdict, mut denied) = (Ok(()), Vec::new());
+    if is_client {
+        verdict = cx
+            .access
+            .require(Resource::TransactionalId(&transaction.transactional_id));
+        denied.extend(
+            Verdicts::new(&cx.access, verdict, &topics)
+                .iter()
+                .map(|it| it.is_err()),
+        );
+    }
+    let partitions = topic_partitions(&topics).enumerate().map(|(index, at)| {
         let access = match at.topic.as_str() {
             // A client adds `__consumer_offsets` only through AddOffsetsToTxn.
-            name if is_client && is_internal(name) => PartitionAccess::Denied,
+            name if is_client && (denied[index] || is_internal(name)) => PartitionAccess::Denied,
             name if name == TRANSACTIONS_TOPIC || replicas.get(&at).is_none() => {
                 PartitionAccess::Unknown
             }
@@ -85,7 +101,7 @@ fn submit(
         transactional_id: TransactionalId::new(&transaction.transactional_id),
         claim: claim(transaction.producer_id.0, transaction.producer_epoch),
         partitions: partitions.collect(),
-        authorization: cx.rights().all,
+        authorization: cx.authorization(verdict),
     }));
     topics
 }

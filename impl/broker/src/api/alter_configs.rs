@@ -11,13 +11,15 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
-use super::describe_configs::TOPIC;
+use super::describe_configs::{TOPIC, authorize};
 use crate::protocol::rejection::ApiError;
+use crate::security::authorization::access::Access;
 use crate::state::topic_admin::TopicAdmin;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let request: AlterConfigsRequest = cx.decode()?;
     let resources = Resources::new(
+        &cx.access,
         request
             .resources
             .iter()
@@ -42,17 +44,23 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
             .with_error_code(code)
             .with_error_message(message)
     });
-    cx.respond(&AlterConfigsResponse::default().with_responses(responses.collect()))
+    let responses = responses.collect();
+    cx.respond(&AlterConfigsResponse::default().with_responses(responses))
 }
 
-/// The structural checks that AlterConfigs and IncrementalAlterConfigs share.
+/// The checks that AlterConfigs and IncrementalAlterConfigs share.
 pub(super) struct Resources<'a> {
+    access: &'a Access,
     duplicates: HashSet<(i8, &'a StrBytes)>,
 }
 
 impl<'a> Resources<'a> {
-    pub(super) fn new(resources: impl Iterator<Item = (i8, &'a StrBytes)>) -> Self {
+    pub(super) fn new(
+        access: &'a Access,
+        resources: impl Iterator<Item = (i8, &'a StrBytes)>,
+    ) -> Self {
         Self {
+            access,
             duplicates: resources.duplicates().collect(),
         }
     }
@@ -76,6 +84,7 @@ impl<'a> Resources<'a> {
                 return invalid(&format!("The value of {name} is null."));
             }
         }
+        authorize(self.access, resource.0, resource.1)?;
         match resource {
             (TOPIC, name) if name.is_empty() => invalid("The topic name is empty."),
             (TOPIC, _) => Ok(()),

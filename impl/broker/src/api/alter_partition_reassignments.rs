@@ -10,11 +10,17 @@ use kafka_protocol::messages::{
 };
 
 use super::context::{Handled, RequestContext};
+use crate::security::authorization::acl::Resource;
 use crate::state::controller::BROKER_ID;
 use crate::state::replicas::Replicas;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let request: AlterPartitionReassignmentsRequest = cx.decode()?;
+    let denied = cx
+        .access
+        .require(Resource::Cluster)
+        .err()
+        .map(|it| it.code());
     let topics = request.topics.into_iter().map(|topic| {
         let name = fencepost::types::TopicName::new(&topic.name);
         let partitions = topic.partitions.iter().map(|it| {
@@ -31,7 +37,7 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
             };
             ReassignablePartitionResponse::default()
                 .with_partition_index(at.partition)
-                .with_error_code(code)
+                .with_error_code(denied.unwrap_or(code))
                 .with_error_message(None)
         });
         ReassignableTopicResponse::default()
@@ -40,7 +46,10 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     });
     cx.respond(
         &AlterPartitionReassignmentsResponse::default()
-            .with_allow_replication_factor_change(request.allow_replication_factor_change)
+            .with_error_code(denied.unwrap_or(0))
+            .with_allow_replication_factor_change(
+                request.allow_replication_factor_change || denied.is_some(),
+            )
             .with_error_message(None)
             .with_responses(topics.collect()),
     )

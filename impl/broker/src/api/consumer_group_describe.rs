@@ -14,23 +14,32 @@ use kafka_protocol::messages::{
 };
 use uuid::Uuid;
 
-use super::authorized_operations::GROUP_OPERATIONS;
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::text;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Groups;
 
 pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let request: ConsumerGroupDescribeRequest = cx.decode()?;
     limit_repeats(&request.group_ids)?;
     let described = request.group_ids.into_iter().map(|name| {
+        if let Err(error) = cx.access.require(Resource::Group(&name)) {
+            return DescribedGroup::default()
+                .with_group_id(name)
+                .with_error_code(error.code());
+        }
         if name.is_empty() {
             return DescribedGroup::default().with_error_code(ResponseError::InvalidGroupId.code());
         }
         let id = GroupId::new(&name);
         let group = match groups.coordinator_of(&id).describe_consumer_group(&id) {
-            Ok(group) if request.include_authorized_operations => {
-                describe(group).with_authorized_operations(GROUP_OPERATIONS)
-            }
+            Ok(group) if !may_describe_topics(&cx.access, &group) => DescribedGroup::default()
+                .with_error_code(ResponseError::TopicAuthorizationFailed.code()),
+            Ok(group) if request.include_authorized_operations => describe(group)
+                .with_authorized_operations(
+                    cx.access.authorized_operations(Resource::Group(&name)),
+                ),
             Ok(group) => describe(group),
             Err(error) => {
                 let message = match error {
@@ -44,7 +53,17 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
         };
         group.with_group_id(name)
     });
-    cx.respond(&ConsumerGroupDescribeResponse::default().with_groups(described.collect()))
+    let described = described.collect();
+    cx.respond(&ConsumerGroupDescribeResponse::default().with_groups(described))
+}
+
+/// KAFKA-18813: an assignment reveals the names and partitions of its topics.
+fn may_describe_topics(access: &Access, group: &ConsumerGroupDescription) -> bool {
+    let mut topics = group
+        .members
+        .iter()
+        .flat_map(|it| it.assignment.iter().chain(&it.target));
+    topics.all(|(_, name, _)| access.require(Resource::Topic(name.as_str())).is_ok())
 }
 
 fn describe(group: ConsumerGroupDescription) -> DescribedGroup {

@@ -1,5 +1,7 @@
 //! ConsumerGroupHeartbeat (KIP-848).
 
+use std::cell::LazyCell;
+
 use fencepost::group::consumer::{ConsumerHeartbeat, HeartbeatAnswer};
 use fencepost::group::{Event, Response};
 use fencepost::records::consumer_group::TopicPartitions as Held;
@@ -13,6 +15,8 @@ use uuid::Uuid;
 use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::pattern::resolver::RegexResolver;
+use crate::pattern::visible::{Subscriber, VisibleMatches};
+use crate::security::authorization::acl::Resource;
 use crate::state::ids::IdGenerator;
 use crate::state::pending::Outcome;
 use crate::state::replicas::Groups;
@@ -24,6 +28,7 @@ pub(super) fn handle(
     mut cx: RequestContext<'_>,
     groups: &Groups,
     resolver: &mut RegexResolver,
+    visible: &mut VisibleMatches,
     ids: &mut IdGenerator,
 ) -> Handled {
     let heartbeat = Box::new(from_wire(&cx, cx.decode()?, ids));
@@ -32,15 +37,22 @@ pub(super) fn handle(
             .with_error_code(code)
             .with_error_message(Some(message.into()))
     };
+    let topics = heartbeat
+        .topics
+        .iter()
+        .flatten()
+        .map(|it| Resource::Topic(it.as_str()));
+    let mut resources = std::iter::once(Resource::Group(heartbeat.group.as_str())).chain(topics);
+    if let Err(error) = resources.try_for_each(|it| cx.access.require(it)) {
+        return cx.respond(&rejected(error.code(), error.to_string()));
+    }
     let requested = heartbeat.topic_regex.as_deref().filter(|it| !it.is_empty());
     let id = heartbeat.group.clone();
     let coordinator = groups.coordinator_of(&id);
-    let subscribed = coordinator
-        .consumer_group(&id)
-        .into_iter()
-        .flat_map(|it| it.regexes());
+    let group = coordinator.consumer_group(&id);
+    let subscribed = group.into_iter().flat_map(|it| it.regexes());
     let topics = coordinator.topics().cloned().unwrap_or_default();
-    let regexes = match resolver.resolve(requested, subscribed, &topics) {
+    let mut regexes = match resolver.resolve(requested, subscribed, &topics) {
         Ok(regexes) => regexes,
         Err(error) => {
             let code = ResponseError::InvalidRegularExpression.code();
@@ -50,6 +62,28 @@ pub(super) fn handle(
             ));
         }
     };
+    let regex_of_member = LazyCell::new(|| {
+        let mut members = coordinator
+            .describe_consumer_group(&id)
+            .ok()?
+            .members
+            .into_iter();
+        members
+            .find(|it| it.member_id == heartbeat.member_id)?
+            .member
+            .topic_regex
+    });
+    let subscribes_to = &|regex: &str| regex_of_member.as_deref() == Some(regex);
+    visible.restrict(
+        &mut regexes,
+        &Subscriber {
+            access: &cx.access,
+            group: &id,
+            requested,
+            subscribes_to,
+        },
+    );
+    drop(regex_of_member);
     cx.submit_to_group(id.as_str(), |request, _| Event::ConsumerHeartbeat {
         request,
         heartbeat,

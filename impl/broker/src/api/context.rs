@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use fencepost::coordinator::{self, Correlation, partition_for};
+use fencepost::coordinator::{self, Authorization, Correlation, partition_for};
 use fencepost::group;
 use fencepost::types::{GroupId, RequestId, Timestamp, TopicPartition};
 use itertools::Itertools;
@@ -15,6 +15,7 @@ use kafka_protocol::protocol::{Decodable, Encodable};
 use crate::protocol::Head;
 use crate::protocol::limits::MAX_RESPONSE_BYTES;
 use crate::protocol::rejection::RequestError;
+use crate::security::authorization::access::{Access, Verdict};
 use crate::security::session::Session;
 use crate::state::checks::Writes;
 use crate::state::config::NodeConfig;
@@ -42,6 +43,7 @@ pub(super) struct RequestContext<'a> {
     pub(super) head: &'a Head,
     pub(super) host: Option<IpAddr>,
     pub(super) session: Arc<Session>,
+    pub(super) access: Access,
     /// Already checked against the schema and the size limits.
     pub(super) body: Bytes,
     /// The decoded and validated form of a Produce request.
@@ -89,6 +91,11 @@ impl RequestContext<'_> {
 
     pub(super) fn rights(&self) -> Rights {
         self.hooks.rights()
+    }
+
+    /// A verdict for the transaction coordinator, which decides its precedence among other errors.
+    pub(super) fn authorization(&self, verdict: Verdict) -> Authorization {
+        verdict.map_or(Authorization::Denied, |()| self.rights().all)
     }
 
     /// This broker's host and port on the client's listener.

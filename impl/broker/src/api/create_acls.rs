@@ -1,16 +1,65 @@
-//! CreateAcls, as Kafka serves it without an authorizer.
+//! CreateAcls (KIP-140).
 
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
 use kafka_protocol::ResponseError;
+use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::create_acls_response::AclCreationResult;
 use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};
 
 use super::context::{Handled, RequestContext};
-use super::describe_acls::NO_AUTHORIZER;
+use super::convert::error_fields;
+use super::describe_acls::admit;
+use crate::metadata_log::record::Record;
+use crate::protocol::rejection::ApiError;
+use crate::security::authorization::acl::{Acl, Operation, PatternType, Permission, ResourceType};
+use crate::state::metadata_writer::MetadataWriter;
 
-pub(super) fn handle(cx: RequestContext<'_>) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Handled {
     let request: CreateAclsRequest = cx.decode()?;
-    let result = AclCreationResult::default()
-        .with_error_code(ResponseError::SecurityDisabled.code())
-        .with_error_message(Some(NO_AUTHORIZER.into()));
-    cx.respond(&CreateAclsResponse::default().with_results(vec![result; request.creations.len()]))
+    let admitted = admit(&cx.access);
+    let acls = request
+        .creations
+        .iter()
+        .map(|it| admitted.clone().and_then(|()| validate(it)))
+        .collect_vec();
+    let new: BTreeSet<_> = acls
+        .iter()
+        .flatten()
+        .filter(|it| !log.image.authorizer().acls().contains(it))
+        .collect();
+    log.append(
+        &cx.session.principal,
+        new.into_iter()
+            .cloned()
+            .map(|acl| Record::Acl { acl, exists: true }),
+    );
+    let results = acls.iter().map(error_fields).map(|(code, message)| {
+        AclCreationResult::default()
+            .with_error_code(code)
+            .with_error_message(message)
+    });
+    cx.respond(&CreateAclsResponse::default().with_results(results.collect()))
+}
+
+fn validate(creation: &AclCreation) -> Result<Acl, ApiError> {
+    let invalid = |message: &str| ApiError::new(ResponseError::InvalidRequest, message);
+    let acl = from_wire(creation).ok_or_else(|| {
+        invalid("An ACL needs a specific resource type, pattern type, operation and permission.")
+    })?;
+    acl.validate().map_err(invalid)?;
+    Ok(acl)
+}
+
+fn from_wire(it: &AclCreation) -> Option<Acl> {
+    Some(Acl {
+        principal: it.principal.to_string(),
+        resource_type: ResourceType::from_code(it.resource_type)?,
+        name: it.resource_name.to_string(),
+        pattern_type: PatternType::from_code(it.resource_pattern_type)?,
+        host: it.host.to_string(),
+        operation: Operation::from_code(it.operation)?,
+        permission: Permission::from_code(it.permission_type)?,
+    })
 }

@@ -10,6 +10,8 @@ use kafka_protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::Resource;
 use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topics::is_internal;
@@ -35,7 +37,12 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
         .topics
         .iter()
         .filter(|it| !duplicates.contains(&it.name));
-    let others = others.map(|topic| (&topic.name, grow(&mut admin, topic, request.validate_only)));
+    let others = others.map(|topic| {
+        (
+            &topic.name,
+            grow(&cx.access, &mut admin, topic, request.validate_only),
+        )
+    });
     let results = rejected.chain(others).map(|(name, result)| {
         let (code, message) = error_fields(&result);
         CreatePartitionsTopicResult::default()
@@ -43,14 +50,17 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
             .with_error_code(code)
             .with_error_message(message)
     });
-    cx.respond(&CreatePartitionsResponse::default().with_results(results.collect()))
+    let results = results.collect();
+    cx.respond(&CreatePartitionsResponse::default().with_results(results))
 }
 
 fn grow(
+    access: &Access,
     admin: &mut TopicAdmin<'_>,
     topic: &CreatePartitionsTopic,
     validate_only: bool,
 ) -> Result<(), ApiError> {
+    access.require(Resource::Topic(&topic.name))?;
     if is_internal(&topic.name) {
         let message = "The partition count of an internal topic is fixed: it determines the coordinator of each ID.";
         return Err(ApiError::new(ResponseError::InvalidTopicException, message));

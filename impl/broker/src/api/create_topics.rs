@@ -14,6 +14,8 @@ use kafka_protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::{Operation, Resource};
 use crate::settings::describe::{Describer, Source};
 use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
@@ -44,9 +46,17 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
                 ResponseError::InvalidRequest,
                 "Duplicate topic name.",
             )),
-            false => create(&mut admin, &describer, topic, request.validate_only),
+            false => create(
+                &cx.access,
+                &mut admin,
+                &describer,
+                topic,
+                request.validate_only,
+            ),
         };
-        if let Err(error) = &created {
+        if let Err(error) = &created
+            && error.error != ResponseError::TopicAuthorizationFailed
+        {
             admin.log_rejection(&topic.name, error);
         }
         let (code, message) = error_fields(&created);
@@ -56,16 +66,19 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
             .with_error_code(code)
             .with_error_message(message)
     });
-    cx.respond(&CreateTopicsResponse::default().with_topics(results.collect()))
+    let results = results.collect();
+    cx.respond(&CreateTopicsResponse::default().with_topics(results))
 }
 
 /// As in Kafka, the name is checked first: clients treat TOPIC_ALREADY_EXISTS as success.
 fn create(
+    access: &Access,
     admin: &mut TopicAdmin<'_>,
     describer: &Describer<'_>,
     topic: &CreatableTopic,
     validate_only: bool,
 ) -> Result<CreatableTopicResult, ApiError> {
+    access.require_cluster_or(Resource::Topic(&topic.name))?;
     admin.check_name(&topic.name)?;
     let mut requested = requested_config(topic)?;
     let config = admin.check_config(&topic.name, requested.clone())?;
@@ -95,6 +108,12 @@ fn create(
         .with_num_partitions(partitions)
         .with_replication_factor(1)
         .with_configs(Some(configs.collect()));
+    // KIP-525.
+    let result = match access.allows_to(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
+        true => result,
+        false => CreatableTopicResult::default()
+            .with_topic_config_error_code(ResponseError::TopicAuthorizationFailed.code()),
+    };
     Ok(result.with_topic_id(match validate_only {
         true => admin.unused_id(),
         false => admin.create(&topic.name, partitions, config)?,

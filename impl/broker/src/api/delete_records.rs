@@ -8,6 +8,7 @@ use kafka_protocol::messages::delete_records_response::{
 use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 use super::context::{Handled, RequestContext};
+use crate::security::authorization::acl::Resource;
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topics::is_internal;
 
@@ -17,14 +18,12 @@ const HIGH_WATERMARK: i64 = -1;
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let request: DeleteRecordsRequest = cx.decode()?;
     let topics = request.topics.into_iter().map(|topic| {
+        let verdict = cx.access.require(Resource::Topic(&topic.name));
         let partitions = topic.partitions.iter().map(|it| {
             let result =
                 DeleteRecordsPartitionResult::default().with_partition_index(it.partition_index);
-            match delete(
-                &mut admin,
-                &TopicPartition::new(&topic.name, it.partition_index),
-                it.offset,
-            ) {
+            let at = TopicPartition::new(&topic.name, it.partition_index);
+            match verdict.and_then(|()| delete(&mut admin, &at, it.offset)) {
                 Ok(start) => result.with_low_watermark(start.get()),
                 Err(error) => result.with_low_watermark(-1).with_error_code(error.code()),
             }
@@ -33,7 +32,8 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
             .with_partitions(partitions.collect())
             .with_name(topic.name)
     });
-    cx.respond(&DeleteRecordsResponse::default().with_topics(topics.collect()))
+    let topics = topics.collect();
+    cx.respond(&DeleteRecordsResponse::default().with_topics(topics))
 }
 
 fn delete(

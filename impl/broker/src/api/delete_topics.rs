@@ -10,6 +10,8 @@ use uuid::Uuid;
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::topic_admin::TopicAdmin;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
@@ -35,17 +37,40 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
         })
         .collect_vec();
     let duplicates: HashSet<_> = resolved.iter().flat_map(|it| &it.0).duplicates().collect();
+    let access = cx.access.clone();
+    let may_delete_all = access.allows(Resource::Cluster);
+    // A rejection must not reveal which name an ID has.
+    let is_hidden = |name: &str| {
+        !may_delete_all && !access.allows_to(Operation::Describe, Resource::Topic(name))
+    };
     let results = resolved.iter().map(|(name, id, is_well_formed)| {
         let deleted = match name {
             _ if !is_well_formed => Err(ResponseError::InvalidRequest),
-            Some(name) if duplicates.contains(name) => Err(ResponseError::InvalidRequest),
-            Some(name) => admin.delete(name).map_err(|it| it.error),
+            Some(name) if id.is_nil() && is_hidden(name) => access
+                .require_to(Operation::Describe, Resource::Topic(name))
+                .map(|()| *id),
+            Some(name) if duplicates.contains(name) && !is_hidden(name) => {
+                Err(ResponseError::InvalidRequest)
+            }
+            Some(name) => delete(&access, &mut admin, name),
             None => Err(ResponseError::UnknownTopicId),
         };
+        let hides_name = *is_well_formed
+            && !id.is_nil()
+            && deleted.is_err()
+            && name.as_ref().is_some_and(|it| is_hidden(it));
         DeletableTopicResult::default()
-            .with_name(name.clone())
+            .with_name(name.clone().filter(|_| !hides_name))
             .with_topic_id(deleted.unwrap_or(*id))
             .with_error_code(deleted.err().map_or(0, |it| it.code()))
     });
     cx.respond(&DeleteTopicsResponse::default().with_responses(results.collect()))
+}
+
+/// As in Kafka, Describe suffices to learn that a topic does not exist.
+fn delete(access: &Access, admin: &mut TopicAdmin<'_>, name: &str) -> Result<Uuid, ResponseError> {
+    if admin.topics.topic(name).is_some() {
+        access.require_cluster_or(Resource::Topic(name))?;
+    }
+    admin.delete(name).map_err(|it| it.error)
 }

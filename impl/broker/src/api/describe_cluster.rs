@@ -4,9 +4,9 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
-use super::authorized_operations::CLUSTER_OPERATIONS;
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
 use crate::state::controller::{BROKER_ID, Controller};
 
@@ -29,7 +29,7 @@ pub(super) fn handle(
         return cx.respond(&response.with_error_code(error.code()));
     }
     if request.include_cluster_authorized_operations {
-        response.cluster_authorized_operations = CLUSTER_OPERATIONS;
+        response.cluster_authorized_operations = cx.access.authorized_operations(Resource::Cluster);
     }
     let (host, port) = &cx.advertised(config);
     let broker = DescribeClusterBroker::default()

@@ -14,7 +14,10 @@ use kafka_protocol::protocol::StrBytes;
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::Resource;
 use crate::settings::describe::Entry;
+use crate::settings::value::Type;
 use crate::state::config::NodeConfig;
 use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::{check_legal_name, unknown_topic};
@@ -51,7 +54,8 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
         _ => Err(invalid("Only topics, groups and brokers have configs.")),
     };
     let results = request.resources.iter().map(|resource| {
-        let entries = entries_of(resource.resource_type, &resource.resource_name);
+        let entries = authorize(&cx.access, resource.resource_type, &resource.resource_name)
+            .and_then(|()| entries_of(resource.resource_type, &resource.resource_name));
         let (code, message) = error_fields(&entries);
         // As in Kafka, an empty list of keys selects all.
         let keys: HashSet<_> = resource.configuration_keys.iter().flatten().collect();
@@ -68,10 +72,20 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             .with_error_message(Some(message.unwrap_or_default()))
             .with_configs(configs.collect())
     });
-    cx.respond(&DescribeConfigsResponse::default().with_results(results.collect()))
+    let results = results.collect();
+    cx.respond(&DescribeConfigsResponse::default().with_results(results))
+}
+
+pub(super) fn authorize(access: &Access, resource_type: i8, name: &str) -> Result<(), ApiError> {
+    Ok(access.require(match resource_type {
+        TOPIC => Resource::Topic(name),
+        GROUP => Resource::Group(name),
+        _ => Resource::Cluster,
+    })?)
 }
 
 fn result(entry: &Entry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
+    let is_sensitive = entry.kind == Type::Password;
     let synonyms = entry
         .synonyms
         .iter()
@@ -79,7 +93,7 @@ fn result(entry: &Entry, request: &DescribeConfigsRequest) -> DescribeConfigsRes
         .map(|it| {
             DescribeConfigsSynonym::default()
                 .with_name(it.name.clone())
-                .with_value(Some(it.value.clone()))
+                .with_value((!is_sensitive).then(|| it.value.clone()))
                 .with_source(it.source as i8)
         });
     let documentation = entry
@@ -87,7 +101,8 @@ fn result(entry: &Entry, request: &DescribeConfigsRequest) -> DescribeConfigsRes
         .filter(|_| request.include_documentation);
     DescribeConfigsResourceResult::default()
         .with_name(entry.name.clone())
-        .with_value(entry.value.clone())
+        .with_value(entry.value.clone().filter(|_| !is_sensitive))
+        .with_is_sensitive(is_sensitive)
         .with_config_source(entry.source() as i8)
         .with_config_type(entry.kind as i8)
         .with_synonyms(synonyms.collect())

@@ -5,9 +5,9 @@ use fencepost::types::GroupId;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use kafka_protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
 
-use super::authorized_operations::GROUP_OPERATIONS;
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::text;
+use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Groups;
 
 /// The first version that returns GROUP_ID_NOT_FOUND in addition to the state Dead (KIP-1043).
@@ -17,6 +17,11 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let (request, version): (DescribeGroupsRequest, _) = (cx.decode()?, cx.version());
     limit_repeats(&request.groups)?;
     let described = request.groups.into_iter().map(|name| {
+        if let Err(error) = cx.access.require(Resource::Group(&name)) {
+            return DescribedGroup::default()
+                .with_group_id(name)
+                .with_error_code(error.code());
+        }
         let id = GroupId::new(&name);
         let dead = || DescribedGroup::default().with_group_state(text("Dead"));
         let mut group = match groups.coordinator_of(&id).describe_group(&id) {
@@ -28,11 +33,12 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
             Err(error) => DescribedGroup::default().with_error_code(error.code()),
         };
         if group.error_code == 0 && request.include_authorized_operations {
-            group.authorized_operations = GROUP_OPERATIONS;
+            group.authorized_operations = cx.access.authorized_operations(Resource::Group(&name));
         }
         group.with_group_id(name)
     });
-    cx.respond(&DescribeGroupsResponse::default().with_groups(described.collect()))
+    let described = described.collect();
+    cx.respond(&DescribeGroupsResponse::default().with_groups(described))
 }
 
 fn describe(group: GroupDescription) -> DescribedGroup {

@@ -9,11 +9,15 @@ use kafka_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::{TopicIndexes, text, topic_partitions};
+use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Replicas;
 use crate::state::store::Store;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store) -> Handled {
     let request: DescribeLogDirsRequest = cx.decode()?;
+    if let Err(error) = cx.access.require(Resource::Cluster) {
+        return cx.respond(&DescribeLogDirsResponse::default().with_error_code(error.code()));
+    }
     let requested: TopicIndexes = match request.topics {
         Some(topics) => topics
             .into_iter()

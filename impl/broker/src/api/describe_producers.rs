@@ -11,6 +11,7 @@ use kafka_protocol::messages::{DescribeProducersRequest, DescribeProducersRespon
 
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::{by_topic, topic_partitions};
+use super::verdicts::Verdicts;
 use crate::state::replicas::Replicas;
 use crate::state::topics::is_valid_name;
 
@@ -23,10 +24,13 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
         .collect();
     limit_repeats(topic_partitions(&topics))?;
     let found = topic_partitions(&topics)
-        .map(|at| match is_valid_name(at.topic.as_str()) {
-            true => replicas
-                .get(&at)
-                .ok_or(ResponseError::UnknownTopicOrPartition),
+        .zip(Verdicts::new(&cx.access, Ok(()), &topics).iter())
+        .map(|(at, verdict)| match is_valid_name(at.topic.as_str()) {
+            true => verdict.and(
+                replicas
+                    .get(&at)
+                    .ok_or(ResponseError::UnknownTopicOrPartition),
+            ),
             false => Err(ResponseError::InvalidTopicException),
         })
         .collect_vec();

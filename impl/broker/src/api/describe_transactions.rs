@@ -7,6 +7,8 @@ use kafka_protocol::messages::{DescribeTransactionsRequest, DescribeTransactions
 
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::text;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 
 pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
@@ -15,10 +17,11 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     for id in &request.transactional_ids {
         cx.submit_to_coordinator(Request::DescribeTransactions(DescribeTransactions {
             transactional_id: TransactionalId::new(id),
-            authorization: cx.rights().all,
+            authorization: cx.authorization(cx.access.require(Resource::TransactionalId(id))),
         }));
     }
-    cx.respond_to_all(|outcomes| {
+    let access = cx.access.clone();
+    cx.respond_to_all(move |outcomes| {
         let states = request
             .transactional_ids
             .into_iter()
@@ -26,7 +29,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
             .map(|(id, outcome)| {
                 let state = match outcome {
                     Outcome::Coordinator(Answer::DescribeTransactions(Ok(found))) => {
-                        describe(&found)
+                        describe(&access, &found)
                     }
                     rejected => TransactionState::default().with_error_code(rejected.code()),
                 };
@@ -36,12 +39,13 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     })
 }
 
-fn describe(found: &TransactionDescription) -> TransactionState {
+fn describe(access: &Access, found: &TransactionDescription) -> TransactionState {
     // The partitions are sorted.
     let topics = found
         .partitions
         .as_slice()
         .chunk_by(|a, b| a.topic == b.topic)
+        .filter(|all| access.allows(Resource::Topic(all[0].topic.as_str())))
         .map(|all| {
             TopicData::default()
                 .with_topic(text(all[0].topic.as_str()).into())

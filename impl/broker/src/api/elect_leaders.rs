@@ -8,6 +8,7 @@ use kafka_protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Replicas;
 
 const PREFERRED: i8 = 0;
@@ -15,10 +16,11 @@ const UNCLEAN: i8 = 1;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let request: ElectLeadersRequest = cx.decode()?;
+    let denied = cx.access.require(Resource::Cluster).err();
     let is_valid = matches!(request.election_type, PREFERRED | UNCLEAN);
     // A request for all partitions lists every topic, without the partitions that need no election.
     let topics = request.topic_partitions.unwrap_or_else(|| {
-        let all = replicas.topics.iter();
+        let all = replicas.topics.iter().filter(|_| denied.is_none());
         all.map(|(name, _)| TopicPartitions::default().with_topic(text(name).into()))
             .collect()
     });
@@ -35,6 +37,8 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
                     "The partition does not exist.",
                 ),
             };
+            let (error, message) =
+                denied.map_or((error, message), |it| (it, "Cluster authorization failed."));
             PartitionResult::default()
                 .with_partition_id(*index)
                 .with_error_code(error.code())
@@ -44,7 +48,9 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
             .with_partition_result(partitions.collect())
             .with_topic(topic.topic)
     });
-    let code = if is_valid {
+    let code = if let Some(error) = denied.filter(|_| cx.version() > 0) {
+        error.code()
+    } else if is_valid {
         0
     } else {
         ResponseError::InvalidRequest.code()

@@ -7,16 +7,20 @@ use kafka_protocol::messages::{EndTxnRequest, EndTxnResponse};
 use super::context::{Handled, RequestContext};
 use super::convert::{claim, transaction_result};
 use crate::protocol::producer::on_wire;
+use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 
 pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     let (request, version): (EndTxnRequest, _) = (cx.decode()?, cx.version());
+    let verdict = cx
+        .access
+        .require(Resource::TransactionalId(&request.transactional_id));
     cx.submit_to_coordinator(Request::EndTxn(EndTxn {
         version,
         transactional_id: TransactionalId::new(&request.transactional_id),
         claim: claim(request.producer_id.0, request.producer_epoch),
         result: transaction_result(request.committed),
-        authorization: cx.rights().all,
+        authorization: cx.authorization(verdict),
     }));
     cx.respond_to_one(move |outcome| {
         let mut response = EndTxnResponse::default().with_error_code(outcome.code());

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{FetchRequest, FetchResponse};
 use super::context::{Handled, RequestContext, Response, encode};
 use super::convert::{isolation_level, text};
 use crate::state::fetches::Fetch;
-use crate::state::fetches::read::FetchLimits;
+use crate::state::fetches::read::{FetchLimits, Fetcher};
 use crate::state::fetches::sessions::{Key, Partitions, SessionRequest, SessionResponse, Wanted};
 use crate::state::pending::Body;
 use crate::state::topics::Topics;
@@ -55,6 +55,10 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
         })
     });
     Ok(Response::Fetch(Fetch {
+        fetcher: match request.replica_id.0 >= 0 || request.replica_state.replica_id.0 >= 0 {
+            true => Fetcher::Replica(cx.access.clone()),
+            false => Fetcher::Consumer(cx.access.clone()),
+        },
         session: SessionRequest {
             session_id: request.session_id,
             epoch: request.session_epoch,

@@ -6,6 +6,7 @@ use kafka_protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
 use crate::state::controller::BROKER_ID;
 
@@ -27,12 +28,21 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
             _ => Some(ResponseError::InvalidRequest),
         });
     let (host, port) = &cx.advertised(config);
-    let (code, node_id, host, port) = match error {
-        None => (0, BROKER_ID, text(host), i32::from(*port)),
-        Some(error) => (error.code(), -1, text(""), -1),
+    let (access, host) = (cx.access.clone(), text(host));
+    let locate = |key: &str| {
+        let verdict = match request.key_type {
+            GROUP => access.require(Resource::Group(key)),
+            TRANSACTION => access.require(Resource::TransactionalId(key)),
+            _ => Ok(()),
+        };
+        match verdict.err().or(error) {
+            None => (0, BROKER_ID, host.clone(), i32::from(*port)),
+            Some(error) => (error.code(), -1, text(""), -1),
+        }
     };
     let response = FindCoordinatorResponse::default();
     if cx.version() < BATCHED_VERSION {
+        let (code, node_id, host, port) = locate(&request.key);
         return cx.respond(
             &response
                 .with_error_code(code)
@@ -42,11 +52,12 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
         );
     }
     let coordinators = request.coordinator_keys.into_iter().map(|key| {
+        let (code, node_id, host, port) = locate(&key);
         Coordinator::default()
             .with_key(key)
             .with_error_code(code)
             .with_node_id(node_id.into())
-            .with_host(host.clone())
+            .with_host(host)
             .with_port(port)
     });
     cx.respond(&response.with_coordinators(coordinators.collect()))

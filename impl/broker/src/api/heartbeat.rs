@@ -15,7 +15,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
         &request.member_id,
         request.group_instance_id.as_deref(),
     );
-    match classic_member::generation(groups, &request.group_id, &member) {
+    match classic_member::generation(&cx.access, groups, &request.group_id, &member) {
         Err(error) => cx.reject(error),
         Ok(generation) => cx.submit_to_group(&request.group_id, |request, group| {
             Event::Heartbeat(Heartbeat {

@@ -26,6 +26,7 @@ const SUBTRACT: i8 = 3;
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let request: IncrementalAlterConfigsRequest = cx.decode()?;
     let resources = Resources::new(
+        &cx.access,
         request
             .resources
             .iter()
@@ -56,7 +57,8 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
             .with_error_code(code)
             .with_error_message(message)
     });
-    cx.respond(&IncrementalAlterConfigsResponse::default().with_responses(responses.collect()))
+    let responses = responses.collect();
+    cx.respond(&IncrementalAlterConfigsResponse::default().with_responses(responses))
 }
 
 fn apply(config: &mut Config, change: &AlterableConfig) -> Result<(), ApiError> {

@@ -10,6 +10,8 @@ use kafka_protocol::protocol::StrBytes;
 use super::context::{Handled, RequestContext, encode};
 use crate::protocol::producer::on_wire;
 use crate::protocol::{Reader, WireError, malformed};
+use crate::security::authorization::access::{Access, Verdict};
+use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::pending::Outcome;
 
 /// The version that adds two-phase commit. The codec crate does not support it.
@@ -21,8 +23,10 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         TWO_PHASE_VERSION => decode_two_phase(Reader::new(cx.body.clone()))?,
         _ => cx.decode()?,
     };
-    // Only -1 means none. Reading another negative value as none would fence the current producer.
-    if request.producer_id.0 < -1 || request.producer_epoch < -1 {
+    if let Err(error) = authorize(&cx.access, &request) {
+        cx.reject(error);
+    } else if request.producer_id.0 < -1 || request.producer_epoch < -1 {
+        // Only -1 means none. Reading another negative value as none would fence the current producer.
         cx.reject(ResponseError::InvalidRequest);
     } else {
         cx.submit_to_coordinator(Request::InitProducerId(InitProducerId {
@@ -51,6 +55,21 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
             on_wire(initialized.map(|it| it.producer));
         encode(version, &response).map(Some)
     })
+}
+
+fn authorize(access: &Access, request: &InitProducerIdRequest) -> Verdict {
+    let Some(id) = &request.transactional_id else {
+        return if access.allows_some_topic() {
+            Ok(())
+        } else {
+            access.require(Resource::Cluster)
+        };
+    };
+    access.require(Resource::TransactionalId(id))?;
+    if request.enable_2_pc {
+        access.require_to(Operation::TwoPhaseCommit, Resource::TransactionalId(id))?;
+    }
+    Ok(())
 }
 
 fn decode_two_phase(mut reader: Reader) -> Result<InitProducerIdRequest, WireError> {

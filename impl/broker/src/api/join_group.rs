@@ -9,6 +9,7 @@ use kafka_protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
 use crate::state::ids::IdGenerator;
 use crate::state::pending::Outcome;
@@ -58,7 +59,9 @@ pub(super) fn handle(
         .flatten();
     // INVALID_SESSION_TIMEOUT, which the coordinator returns, takes precedence over `group.max.size` (KIP-389).
     let timeouts = config.group.min_session_timeout_ms..=config.group.max_session_timeout_ms;
-    if timeouts.contains(&join.session_timeout_ms)
+    if let Err(error) = cx.access.require(Resource::Group(&request.group_id)) {
+        cx.reject(error);
+    } else if timeouts.contains(&join.session_timeout_ms)
         && !coordinator.has_room(&join, config.group_max_size)
     {
         reject_as_full(&mut cx, join);

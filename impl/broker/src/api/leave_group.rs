@@ -7,12 +7,16 @@ use kafka_protocol::messages::leave_group_response::MemberResponse;
 use kafka_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
 use super::context::{Handled, RequestContext};
+use crate::security::authorization::acl::Resource;
 
 /// The first version that batches members (KIP-345).
 const BATCHED_VERSION: i16 = 3;
 
 pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     let (request, version): (LeaveGroupRequest, _) = (cx.decode()?, cx.version());
+    if let Err(error) = cx.access.require(Resource::Group(&request.group_id)) {
+        return cx.respond(&LeaveGroupResponse::default().with_error_code(error.code()));
+    }
     if request.group_id.is_empty() {
         return cx.respond(
             &LeaveGroupResponse::default().with_error_code(ResponseError::InvalidGroupId.code()),

@@ -8,6 +8,7 @@ use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Groups;
 
 pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
@@ -25,8 +26,12 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
         move |value: &str| filter.is_empty() || filter.contains(&value.to_ascii_lowercase())
     });
     let mut response = ListGroupsResponse::default();
+    let sees_all = cx.access.allows(Resource::Cluster);
     let mut list = |id: &GroupId, group_type, protocol_type: &str, state| {
-        if states(state) && types(group_type) {
+        if states(state)
+            && types(group_type)
+            && (sees_all || cx.access.allows(Resource::Group(id.as_str())))
+        {
             response.groups.push(
                 ListedGroup::default()
                     .with_group_id(text(id.as_str()).into())

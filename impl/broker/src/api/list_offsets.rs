@@ -11,6 +11,7 @@ use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::{by_topic, isolation_level, topic_partitions};
+use super::verdicts::Verdicts;
 use crate::state::jobs::{Job, Task};
 use crate::state::offset_search::{FoundOffset, Lookup, OffsetQuery};
 use crate::state::pending::Outcome;
@@ -41,7 +42,11 @@ pub(super) fn handle(
     let isolation = isolation_level(request.isolation_level)?;
     let repeated: HashSet<_> = topic_partitions(&topics).duplicates().collect();
     let requested = request.topics.iter().flat_map(|it| &it.partitions);
-    for (at, it) in topic_partitions(&topics).zip(requested) {
+    let verdicts = Verdicts::new(&cx.access, Ok(()), &topics);
+    for ((at, it), verdict) in topic_partitions(&topics)
+        .zip(requested)
+        .zip(verdicts.iter())
+    {
         let query = OffsetQuery {
             at,
             isolation,
@@ -56,7 +61,10 @@ pub(super) fn handle(
         } else {
             replicas.topics.check_leader_epoch(it.current_leader_epoch)
         };
-        match valid.and_then(|()| query.look_up(replicas, store)) {
+        match verdict
+            .and(valid)
+            .and_then(|()| query.look_up(replicas, store))
+        {
             Ok(Lookup::Found(found)) => cx.complete(Outcome::Offset(found)),
             Ok(Lookup::Search(search)) => jobs.push(Job(Task::Search(cx.defer(), search))),
             Err(error) => cx.reject(error),

@@ -12,6 +12,7 @@ use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::pattern::error::PatternError;
 use crate::pattern::matcher::{Budget, Pattern};
+use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 
 const STATES: [State; 8] = [
@@ -48,6 +49,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         longer_than_ms: (request.duration_filter >= 0).then_some(request.duration_filter),
     }));
     let pattern = request.transactional_id_pattern.clone().unwrap_or_default();
+    let access = cx.access.clone();
     cx.respond_to_one(move |outcome| {
         let response = ListTransactionsResponse::default()
             .with_error_code(outcome.code())
@@ -55,7 +57,10 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         let Outcome::Coordinator(Answer::ListTransactions(Ok(listed))) = outcome else {
             return response;
         };
-        let states = listed.iter().map(|it| {
+        let visible = listed
+            .iter()
+            .filter(|it| access.allows(Resource::TransactionalId(it.transactional_id.as_str())));
+        let states = visible.map(|it| {
             TransactionState::default()
                 .with_transactional_id(text(it.transactional_id.as_str()).into())
                 .with_producer_id(it.producer_id.get().into())

@@ -9,9 +9,10 @@ use kafka_protocol::messages::metadata_response::{
 };
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 
-use super::authorized_operations::{CLUSTER_OPERATIONS, TOPIC_OPERATIONS};
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::controller::{BROKER_ID, Controller};
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topics::{Topics, is_internal, is_valid_name};
@@ -47,6 +48,7 @@ pub(super) fn handle(
         None => admin
             .topics
             .iter()
+            .filter(|(name, _)| cx.access.allows(Resource::Topic(name)))
             .filter_map(|(name, _)| describe(admin.topics, name))
             .collect_vec(),
         // An ID takes precedence over the name beside it.
@@ -59,17 +61,24 @@ pub(super) fn handle(
                 )
             })
             .map(|it| {
-                find_or_create(&mut admin, it, &mut creations_left)
+                find_or_create(&cx.access, &mut admin, it, &mut creations_left)
                     .unwrap_or_else(|error| rejected(it, error))
             })
             .collect(),
     };
     if request.include_topic_authorized_operations {
-        for topic in topics
-            .iter_mut()
-            .filter(|it| it.error_code != ResponseError::UnknownTopicId.code())
-        {
-            topic.topic_authorized_operations = TOPIC_OPERATIONS;
+        let undescribed = [
+            ResponseError::UnknownTopicId,
+            ResponseError::TopicAuthorizationFailed,
+        ]
+        .map(|it| it.code());
+        for topic in &mut topics {
+            if let Some(name) = &topic.name
+                && !undescribed.contains(&topic.error_code)
+            {
+                topic.topic_authorized_operations =
+                    cx.access.authorized_operations(Resource::Topic(name));
+            }
         }
     }
     let (host, port) = &cx.advertised(admin.config);
@@ -83,12 +92,13 @@ pub(super) fn handle(
         .with_controller_id(BROKER_ID.into())
         .with_topics(topics);
     if request.include_cluster_authorized_operations {
-        response.cluster_authorized_operations = CLUSTER_OPERATIONS;
+        response.cluster_authorized_operations = cx.access.authorized_operations(Resource::Cluster);
     }
     cx.respond(&response)
 }
 
 fn find_or_create(
+    access: &Access,
     admin: &mut TopicAdmin<'_>,
     requested: &MetadataRequestTopic,
     creations_left: &mut usize,
@@ -99,11 +109,16 @@ fn find_or_create(
         .filter(|_| requested.topic_id.is_nil())
     else {
         let name = admin.topics.name(requested.topic_id);
+        name.map_or(Ok(()), |it| access.require(Resource::Topic(it)))?;
         return name
             .and_then(|name| describe(admin.topics, name))
             .ok_or(ResponseError::UnknownTopicId);
     };
+    access.require(Resource::Topic(name))?;
     if admin.topics.topic(name).is_none() {
+        if *creations_left > 0 && !access.allows_to(Operation::Create, Resource::Cluster) {
+            access.require_to(Operation::Create, Resource::Topic(name))?;
+        }
         if !is_valid_name(name) {
             return Err(ResponseError::InvalidTopicException);
         }

@@ -1,14 +1,14 @@
 //! Request handlers, one file for each Kafka API.
 //!
-//! A handler decodes its request, submits operations to the state machines, and builds the response from their outcomes. Its
-//! parameters are the parts of the node that it may use.
+//! A handler decodes and authorizes its request, submits operations to the state machines, and builds the response from their
+//! outcomes. Its parameters are the parts of the node that it may use. Authorization precedes any check that a resource exists.
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
 mod alter_configs;
 mod alter_partition_reassignments;
+mod alter_user_scram_credentials;
 mod api_versions;
-mod authorized_operations;
 mod classic_member;
 mod consumer_group_describe;
 mod consumer_group_heartbeat;
@@ -28,6 +28,7 @@ mod describe_groups;
 mod describe_log_dirs;
 mod describe_producers;
 mod describe_transactions;
+mod describe_user_scram_credentials;
 mod elect_leaders;
 mod end_txn;
 pub(crate) mod fetch;
@@ -52,15 +53,19 @@ mod sasl_handshake;
 mod sync_group;
 mod txn_offset_commit;
 mod update_features;
+mod verdicts;
 mod write_txn_markers;
 
 pub(crate) use context::Response;
 use kafka_protocol::messages::ApiKey;
 
+use crate::metadata_log::image::Image;
 use crate::pattern::resolver::RegexResolver;
+use crate::pattern::visible::VisibleMatches;
 use crate::protocol::apis::Api;
 use crate::protocol::rejection::RequestError;
 use crate::protocol::split;
+use crate::security::authorization::access::Access;
 use crate::state::State;
 use crate::state::checks::Request;
 use crate::state::config::NodeConfig;
@@ -69,6 +74,7 @@ use crate::state::controller::Controller;
 use crate::state::hooks::Hooks;
 use crate::state::ids::IdGenerator;
 use crate::state::jobs::Job;
+use crate::state::metadata_writer::MetadataWriter;
 use crate::state::pending::Origin;
 use crate::state::replicas::Replicas;
 use crate::state::store::Store;
@@ -94,6 +100,12 @@ pub(crate) fn handle(
             let cx = RequestContext {
                 head: &head,
                 host: state.connections.host(connection),
+                access: Access::new(
+                    state.metadata.authorizer(),
+                    &request.session,
+                    api.key,
+                    state.timers.now(),
+                ),
                 session: request.session,
                 body,
                 writes: request.writes,
@@ -111,7 +123,9 @@ pub(crate) fn handle(
                 controller: &mut state.controller,
                 ids: &mut state.ids,
                 jobs: &mut state.jobs,
+                image: &mut state.metadata,
                 regexes: &mut state.regexes,
+                visible_matches: &mut state.visible_matches,
                 replicas: &mut state.replicas,
                 store: &mut state.store,
             };
@@ -137,7 +151,9 @@ struct Parts<'a> {
     controller: &'a mut Controller,
     ids: &'a mut IdGenerator,
     jobs: &'a mut Vec<Job>,
+    image: &'a mut Image,
     regexes: &'a mut RegexResolver,
+    visible_matches: &'a mut VisibleMatches,
     replicas: &'a mut Replicas,
     store: &'a mut Store,
 }
@@ -148,10 +164,19 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         controller,
         ids,
         jobs,
+        image,
         regexes,
+        visible_matches,
         replicas,
         store,
     } = parts;
+    let (leader_epoch, now) = (replicas.topics.leader_epoch, cx.now);
+    let log = |image, store| MetadataWriter {
+        image,
+        store,
+        leader_epoch,
+        now,
+    };
     match key {
         ApiKey::Produce => produce::handle(cx, &replicas.topics, store),
         ApiKey::Fetch => fetch::handle(cx, &replicas.topics),
@@ -189,8 +214,8 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::EndTxn => end_txn::handle(cx),
         ApiKey::WriteTxnMarkers => write_txn_markers::handle(cx, replicas),
         ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx),
-        ApiKey::CreateAcls => create_acls::handle(cx),
-        ApiKey::DeleteAcls => delete_acls::handle(cx),
+        ApiKey::CreateAcls => create_acls::handle(cx, log(image, store)),
+        ApiKey::DeleteAcls => delete_acls::handle(cx, log(image, store)),
         ApiKey::DescribeAcls => describe_acls::handle(cx),
         ApiKey::DescribeConfigs => describe_configs::handle(cx, config, &replicas.topics),
         ApiKey::AlterConfigs => {
@@ -208,13 +233,19 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::AlterPartitionReassignments => alter_partition_reassignments::handle(cx, replicas),
         ApiKey::ListPartitionReassignments => list_partition_reassignments::handle(cx),
         ApiKey::OffsetDelete => offset_delete::handle(cx, replicas),
+        ApiKey::DescribeUserScramCredentials => {
+            describe_user_scram_credentials::handle(cx, image.users())
+        }
+        ApiKey::AlterUserScramCredentials => {
+            alter_user_scram_credentials::handle(cx, log(image, store))
+        }
         ApiKey::UpdateFeatures => update_features::handle(cx, config, controller, store),
         ApiKey::DescribeCluster => describe_cluster::handle(cx, config, controller),
         ApiKey::DescribeProducers => describe_producers::handle(cx, replicas),
         ApiKey::DescribeTransactions => describe_transactions::handle(cx),
         ApiKey::ListTransactions => list_transactions::handle(cx),
         ApiKey::ConsumerGroupHeartbeat => {
-            consumer_group_heartbeat::handle(cx, &replicas.groups, regexes, ids)
+            consumer_group_heartbeat::handle(cx, &replicas.groups, regexes, visible_matches, ids)
         }
         ApiKey::ConsumerGroupDescribe => consumer_group_describe::handle(cx, &replicas.groups),
         _ => Err(RequestError::Unsupported),

@@ -10,6 +10,8 @@ use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::{by_topic, member_identity, offset_to_commit};
+use super::verdicts::Verdicts;
+use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Replicas;
 
 /// The first version with member epochs (KIP-848) and GROUP_ID_NOT_FOUND.
@@ -36,6 +38,12 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
                 .collect(),
         ));
     }
+    let verdicts = Verdicts::new(
+        &cx.access,
+        cx.access.require(Resource::Group(&request.group_id)),
+        &topics,
+    );
+    let offsets = verdicts.authorized(offsets);
     let exists: Vec<_> = offsets
         .iter()
         .map(|it| replicas.get(&it.partition).is_some())
@@ -52,7 +60,9 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
         .and_then(|it| it.member(&member.member_id));
     let has_epoch = consumer.is_some_and(|it| !it.speaks_classic());
     let is_unknown = coordinator.status() == Status::Serving && !coordinator.has_group(&group);
-    if version < MEMBER_EPOCH_VERSION && has_epoch {
+    if let Err(error) = verdicts.any() {
+        cx.reject(error);
+    } else if version < MEMBER_EPOCH_VERSION && has_epoch {
         cx.reject(ResponseError::UnsupportedVersion);
     } else if version >= MEMBER_EPOCH_VERSION && member.generation.is_some() && is_unknown {
         cx.reject(ResponseError::GroupIdNotFound);
@@ -68,12 +78,16 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
             retention_ms,
         });
     }
-    let partition = move |index, (mut code, exists): (i16, bool)| {
+    let translate = move |(code, exists): (i16, bool)| {
         if !exists {
-            code = ResponseError::UnknownTopicOrPartition.code();
+            ResponseError::UnknownTopicOrPartition.code()
         } else if has_epoch && code == ResponseError::IllegalGeneration.code() {
-            code = ResponseError::StaleMemberEpoch.code();
+            ResponseError::StaleMemberEpoch.code()
+        } else {
+            code
         }
+    };
+    let partition = |index, code| {
         OffsetCommitResponsePartition::default()
             .with_partition_index(index)
             .with_error_code(code)
@@ -88,6 +102,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
             .partition_codes(exists.len())
             .into_iter()
             .zip(exists);
+        let codes = verdicts.merge(codes.map(translate));
         OffsetCommitResponse::default().with_topics(by_topic(topics, codes, partition, topic))
     })
 }

@@ -10,11 +10,16 @@ use kafka_protocol::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::{by_topic, topic_partitions};
+use super::verdicts::Verdicts;
+use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 use crate::state::replicas::Replicas;
 
 pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let request: OffsetDeleteRequest = cx.decode()?;
+    if let Err(error) = cx.access.require(Resource::Group(&request.group_id)) {
+        return cx.respond(&OffsetDeleteResponse::default().with_error_code(error.code()));
+    }
     if request.group_id.is_empty() {
         return cx.respond(
             &OffsetDeleteResponse::default().with_error_code(ResponseError::InvalidGroupId.code()),
@@ -34,7 +39,8 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
             )
         })
         .collect();
-    let partitions = topic_partitions(&topics).collect_vec();
+    let verdicts = Verdicts::new(&cx.access, Ok(()), &topics);
+    let partitions = verdicts.authorized(topic_partitions(&topics));
     let exists = partitions
         .iter()
         .map(|at| replicas.get(at).is_some())
@@ -44,7 +50,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
         group,
         partitions,
     });
-    cx.respond_to_one(|outcome| {
+    cx.respond_to_one(move |outcome| {
         let response = OffsetDeleteResponse::default().with_error_code(outcome.code());
         let Outcome::Group(Response::DeleteOffsets(Ok(results))) = outcome else {
             return response;
@@ -58,7 +64,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
             });
         response.with_topics(by_topic(
             topics,
-            codes,
+            verdicts.merge(codes),
             |index, code| {
                 OffsetDeleteResponsePartition::default()
                     .with_partition_index(index)

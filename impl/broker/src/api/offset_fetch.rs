@@ -1,9 +1,10 @@
 //! OffsetFetch.
 
+use fencepost::error_code::ErrorCode;
 use fencepost::group::{Answer, Event, OffsetFetch, Response};
-use fencepost::types::{GroupId, LeaderEpoch, MemberId};
+use fencepost::types::{GroupId, LeaderEpoch, MemberId, TopicPartition};
 use indexmap::IndexMap;
-use itertools::Itertools;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
@@ -12,7 +13,10 @@ use kafka_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::{TopicIndexes, codes_by_topic, text, topic_partitions};
+use super::verdicts::Verdicts;
 use crate::protocol::rejection::{RequestError, error_from_code};
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 use crate::state::replicas::Groups;
 
@@ -38,27 +42,30 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
                 .map(|it| (it.name, it.partition_indexes))
                 .collect()
         });
-        match groups
+        let membership = groups
             .coordinator_of(&id)
             .may_fetch_offsets(&id, member.as_ref(), group.member_epoch)
-        {
-            Ok(()) => submit(
-                &mut cx,
-                &group.group_id,
-                topics.as_ref(),
-                request.require_stable,
-            )?,
-            Err(error) => cx.reject(error_from_code(error.code())),
-        }
-        ids.push(group.group_id);
+            .map_err(|it| error_from_code(it.code()));
+        let denied = submit(
+            &mut cx,
+            &group.group_id,
+            membership,
+            topics.as_ref(),
+            request.require_stable,
+        )?;
+        ids.push((group.group_id, denied));
     }
-    cx.respond_to_all(|outcomes| {
-        let groups = ids.into_iter().zip(outcomes).map(|(id, outcome)| {
-            OffsetFetchResponseGroup::default()
-                .with_group_id(id)
-                .with_error_code(outcome.code())
-                .with_topics(committed(outcome))
-        });
+    let access = cx.access.clone();
+    cx.respond_to_all(move |outcomes| {
+        let groups = ids
+            .into_iter()
+            .zip(outcomes)
+            .map(|((id, denied), outcome)| {
+                OffsetFetchResponseGroup::default()
+                    .with_group_id(id)
+                    .with_error_code(outcome.code())
+                    .with_topics(committed(&access, outcome, denied))
+            });
         OffsetFetchResponse::default().with_groups(groups.collect())
     })
 }
@@ -70,9 +77,11 @@ fn handle_single(mut cx: RequestContext<'_>, request: OffsetFetchRequest) -> Han
             .map(|it| (it.name, it.partition_indexes))
             .collect()
     });
-    submit(
+    let access = cx.access.clone();
+    let denied = submit(
         &mut cx,
         &request.group_id,
+        Ok(()),
         requested.as_ref(),
         request.require_stable,
     )?;
@@ -102,28 +111,45 @@ fn handle_single(mut cx: RequestContext<'_>, request: OffsetFetchRequest) -> Han
                 ));
             }
         }
-        let topics = committed(outcome).into_iter().map(|batched| {
-            let partitions = batched.partitions.into_iter().map(|it| {
-                partition(it.partition_index, it.error_code)
-                    .with_committed_offset(it.committed_offset)
-                    .with_committed_leader_epoch(it.committed_leader_epoch)
-                    .with_metadata(it.metadata)
+        let topics = committed(&access, outcome, denied)
+            .into_iter()
+            .map(|batched| {
+                let partitions = batched.partitions.into_iter().map(|it| {
+                    partition(it.partition_index, it.error_code)
+                        .with_committed_offset(it.committed_offset)
+                        .with_committed_leader_epoch(it.committed_leader_epoch)
+                        .with_metadata(it.metadata)
+                });
+                topic(batched.name, partitions.collect())
             });
-            topic(batched.name, partitions.collect())
-        });
         response.with_topics(topics.collect())
     })
 }
 
-/// Without `topics`, all offsets of the group are fetched.
+/// Without `topics`, all offsets of the group are fetched. Returns the requested partitions that are not authorized.
 fn submit(
     cx: &mut RequestContext<'_>,
     group: &str,
+    membership: Result<(), ResponseError>,
     topics: Option<&TopicIndexes>,
     require_stable: bool,
-) -> Result<(), RequestError> {
-    let partitions = topics.map(|it| topic_partitions(it).collect_vec());
-    limit_repeats(partitions.iter().flatten())?;
+) -> Result<Vec<TopicPartition>, RequestError> {
+    if let Err(error) = cx.access.require(Resource::Group(group)).and(membership) {
+        cx.reject(error);
+        return Ok(Vec::new());
+    }
+    limit_repeats(topics.into_iter().flat_map(topic_partitions))?;
+    let mut denied = Vec::new();
+    let partitions = topics.map(|topics| {
+        let verdicts = Verdicts::new(&cx.access, Ok(()), topics);
+        denied.extend(
+            verdicts
+                .iter()
+                .zip(topic_partitions(topics))
+                .filter_map(|(verdict, at)| verdict.is_err().then_some(at)),
+        );
+        verdicts.authorized(topic_partitions(topics))
+    });
     cx.submit_to_group(group, |request, group| {
         Event::OffsetFetch(OffsetFetch {
             request,
@@ -132,15 +158,25 @@ fn submit(
             require_stable,
         })
     });
-    Ok(())
+    Ok(denied)
 }
 
-fn committed(outcome: Outcome) -> Vec<OffsetFetchResponseTopics> {
+fn committed(
+    access: &Access,
+    outcome: Outcome,
+    denied: Vec<TopicPartition>,
+) -> Vec<OffsetFetchResponseTopics> {
     let Outcome::Group(Response::Classic(Answer::OffsetFetch(Ok(results)))) = outcome else {
         return Vec::new();
     };
     let mut topics: IndexMap<_, Vec<_>> = IndexMap::new();
-    for (at, result) in results {
+    let visible = results
+        .into_iter()
+        .filter(|(at, _)| access.allows(Resource::Topic(at.topic.as_str())));
+    let denied = denied
+        .into_iter()
+        .map(|at| (at, Err(ErrorCode::TopicAuthorizationFailed)));
+    for (at, result) in visible.chain(denied) {
         let partition = OffsetFetchResponsePartitions::default()
             .with_partition_index(at.partition)
             .with_committed_offset(-1);

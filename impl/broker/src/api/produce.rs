@@ -12,7 +12,8 @@ use kafka_protocol::messages::produce_response::{
 
 use super::context::{Handled, RequestContext};
 use crate::protocol::rejection::RequestError;
-use crate::state::checks::RejectedBatch;
+use crate::security::authorization::acl::Resource;
+use crate::state::checks::{RejectedBatch, transaction_of};
 use crate::state::pending::Outcome;
 use crate::state::queue::Work;
 use crate::state::store::Store;
@@ -35,15 +36,22 @@ pub(super) fn handle(mut cx: RequestContext<'_>, topics: &Topics, store: &mut St
         .ok_or_else(|| RequestError::Malformed("the body cannot be decoded".to_owned()))?;
     let (request, mut checked) = (writes.request, writes.records.into_iter());
     store.check_health();
+    let transaction = transaction_of(&request).map_or(Ok(()), |it| cx.access.require(it));
     let (mut batches, mut layout) = (Vec::new(), Vec::new());
     for topic in request.topic_data {
         let name = topics
             .resolve(&topic.name, topic.topic_id)
             .filter(|_| cx.version() < TOPIC_ID_VERSION || !topic.topic_id.is_nil());
+        let verdict = transaction
+            .and_then(|()| name.map_or(Ok(()), |it| cx.access.require(Resource::Topic(it))));
         let indexes = topic.partition_data.iter().map(|it| it.index).collect_vec();
         for (index, checked) in indexes.iter().zip(&mut checked) {
             let at = name.map(|name| TopicPartition::new(name, *index));
-            batches.push(admit(at, request.acks, checked, topics, store));
+            batches.push(
+                verdict
+                    .map_err(Into::into)
+                    .and_then(|()| admit(at, request.acks, checked, topics, store)),
+            );
         }
         layout.push((topic.name, topic.topic_id, indexes));
     }

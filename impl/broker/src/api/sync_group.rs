@@ -27,7 +27,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let differs = |sent: &Option<StrBytes>, actual: &Option<StrBytes>| {
         sent.is_some() && actual.is_some() && sent != actual
     };
-    match classic_member::generation(groups, &request.group_id, &member) {
+    match classic_member::generation(&cx.access, groups, &request.group_id, &member) {
         Err(error) => cx.reject(error),
         // KIP-559.
         Ok(_)

@@ -9,7 +9,9 @@ use kafka_protocol::messages::txn_offset_commit_response::{
 use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use super::context::{Handled, RequestContext};
-use super::convert::{claim, codes_by_topic, member_identity, offset_to_commit};
+use super::convert::{by_topic, claim, member_identity, offset_to_commit};
+use super::verdicts::Verdicts;
+use crate::security::authorization::acl::Resource;
 
 pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     let (request, version): (TxnOffsetCommitRequest, _) = (cx.decode()?, cx.version());
@@ -32,11 +34,23 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
                 .collect(),
         ));
     }
+    let verdict = cx
+        .access
+        .require(Resource::TransactionalId(&request.transactional_id))
+        .and_then(|()| cx.access.require(Resource::Group(&request.group_id)));
+    let verdicts = Verdicts::new(&cx.access, verdict, &topics);
+    let offsets = verdicts.authorized(offsets);
+    let count = offsets.len();
     let producer = claim(request.producer_id.0, request.producer_epoch);
-    match (producer.producer_id, producer.producer_epoch) {
-        (None, _) => cx.reject(ResponseError::InvalidProducerIdMapping),
-        (_, None) => cx.reject(ResponseError::InvalidProducerEpoch),
-        (Some(producer_id), Some(producer_epoch)) => {
+    match (
+        verdicts.any(),
+        producer.producer_id,
+        producer.producer_epoch,
+    ) {
+        (Err(error), ..) => cx.reject(error),
+        (_, None, _) => cx.reject(ResponseError::InvalidProducerIdMapping),
+        (_, _, None) => cx.reject(ResponseError::InvalidProducerEpoch),
+        (Ok(()), Some(producer_id), Some(producer_epoch)) => {
             cx.submit_to_group(&request.group_id, |id, group| {
                 Event::TxnOffsetCommit(TxnOffsetCommit {
                     request: id,
@@ -57,10 +71,10 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
             })
         }
     }
-    cx.respond_to_one(|outcome| {
-        TxnOffsetCommitResponse::default().with_topics(codes_by_topic(
+    cx.respond_to_one(move |outcome| {
+        TxnOffsetCommitResponse::default().with_topics(by_topic(
             topics,
-            &outcome,
+            verdicts.merge(outcome.partition_codes(count)),
             |index, code| {
                 TxnOffsetCommitResponsePartition::default()
                     .with_partition_index(index)

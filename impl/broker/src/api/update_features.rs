@@ -11,6 +11,7 @@ use super::api_versions::{GROUP_LEVEL, GROUP_VERSION, TRANSACTION_VERSION};
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
+use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
 use crate::state::controller::Controller;
 use crate::state::store::Store;
@@ -28,6 +29,13 @@ pub(super) fn handle(
     store: &mut Store,
 ) -> Handled {
     let request: UpdateFeaturesRequest = cx.decode()?;
+    if let Err(error) = cx.access.require(Resource::Cluster) {
+        return cx.respond(
+            &UpdateFeaturesResponse::default()
+                .with_error_code(error.code())
+                .with_error_message(None),
+        );
+    }
     let updates = request.feature_updates;
     // One invalid update rejects them all.
     let levels: Result<Vec<_>, _> = updates

@@ -13,11 +13,16 @@ use kafka_protocol::messages::{TopicName, WriteTxnMarkersResponse};
 use super::context::{Handled, RequestContext, encode};
 use super::convert::{by_topic, topic_partitions, transaction_result};
 use crate::protocol::markers::{AskedMarker, read_markers};
+use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::pending::Outcome;
 use crate::state::queue::Work;
 use crate::state::replicas::Replicas;
 
 pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
+    let verdict = match cx.access.allows_to(Operation::Alter, Resource::Cluster) {
+        true => Ok(()),
+        false => cx.access.require(Resource::Cluster),
+    };
     let mut markers = Vec::new();
     for mut marker in read_markers(cx.version(), cx.body.clone())? {
         let topics = marker
@@ -26,7 +31,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
             .map(|(name, it)| (TopicName(name), it))
             .collect();
         for at in topic_partitions(&topics) {
-            match validate(&marker, &at, replicas) {
+            match verdict.and_then(|()| validate(&marker, &at, replicas)) {
                 Ok(marker) => cx.submit(None, |request| {
                     Work::marker(at, WriteTxnMarker { request, ..marker })
                 }),

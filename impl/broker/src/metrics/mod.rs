@@ -75,6 +75,8 @@ pub(crate) struct Metrics {
     groups: Family<State, Gauge>,
     topics: Gauge,
     partitions: Gauge,
+    acls: Gauge,
+    denials: Family<Request, Counter>,
     journal_bytes: Gauge,
     uptime: Seconds,
     memory: Gauge,
@@ -183,6 +185,13 @@ impl Metrics {
                 "Partitions, excluding internal topics (kafka.server:type=ReplicaManager,name=PartitionCount)",
                 Gauge::default(),
             ),
+            acls: add(all, "fencepost_acls", "Stored ACLs", Gauge::default()),
+            denials: add(
+                all,
+                "fencepost_authorization_denials",
+                "Denied operations, one per resource; filtered listings do not count",
+                Family::default(),
+            ),
             journal_bytes: add(
                 all,
                 "fencepost_journal_bytes",
@@ -241,6 +250,11 @@ impl Metrics {
         self.connections.set(gauge(connections));
         self.topics.set(gauge(node.topics));
         self.partitions.set(gauge(node.partitions));
+        self.acls.set(gauge(node.acls));
+        for (api, total) in &node.denials {
+            let counter = self.denials.get_or_create(&Request(*api));
+            counter.inc_by(total.saturating_sub(counter.get()));
+        }
         self.lags.clear();
         for (at, lag) in &node.lags {
             self.lags.get_or_create(&Partition(at.clone())).set(*lag);

@@ -1,5 +1,7 @@
 //! A snapshot of the node for the metrics endpoint.
 
+use std::collections::BTreeMap;
+
 use fencepost::coordinator::{
     LedPartition, Ownership, Slot, TransactionMetadata, TransactionState,
 };
@@ -33,6 +35,9 @@ pub(crate) struct Measured {
     pub(crate) lags: Vec<(TopicPartition, i64)>,
     /// How many groups are in each state.
     pub(crate) groups: [(&'static str, usize); 6],
+    pub(crate) acls: usize,
+    /// Denied operations by API key.
+    pub(crate) denials: BTreeMap<i16, u64>,
     now: Timestamp,
     coordinated: Vec<LedPartition>,
 }
@@ -53,6 +58,8 @@ impl Measured {
             partitions: topics.user_partitions(),
             lags: lags(topics),
             groups: groups_by_state(groups),
+            acls: state.metadata.authorizer().acls().len(),
+            denials: state.config.denials.counts(),
             now: state.timers.now(),
             coordinated: state
                 .coordinator

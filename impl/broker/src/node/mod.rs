@@ -86,6 +86,7 @@ impl Node {
             injector: Injector::new(state.config.tamper),
             state,
         };
+        node.state.activate_metadata();
         lead_all(&mut node.router());
         node
     }

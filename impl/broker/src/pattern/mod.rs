@@ -10,3 +10,4 @@ pub(crate) mod resolver;
 mod syntax;
 #[cfg(test)]
 mod tests;
+pub(crate) mod visible;

@@ -8,6 +8,7 @@ use super::lengths::{self, Shape};
 use super::limits::Size;
 use super::rejection::RequestError;
 use super::schemas::*;
+use crate::security::authorization::table::permissions;
 
 /// The versions of an API that share a schema.
 pub(crate) struct Api {
@@ -17,6 +18,8 @@ pub(crate) struct Api {
 }
 
 const fn api(key: ApiKey, versions: RangeInclusive<i16>, schema: &'static Shape) -> Api {
+    // Fails the build for an API that does not declare its authorization.
+    permissions(key);
     Api {
         key,
         versions,
@@ -76,6 +79,8 @@ pub(crate) static APIS: &[Api] = &[
         &LIST_PARTITION_REASSIGNMENTS,
     ),
     api(OffsetDelete, 0..=0, &OFFSET_DELETE),
+    api(DescribeUserScramCredentials, 0..=0, &DESCRIBE_SCRAM),
+    api(AlterUserScramCredentials, 0..=0, &ALTER_SCRAM),
     api(UpdateFeatures, 0..=2, &UPDATE_FEATURES),
     api(DescribeCluster, 0..=2, &DESCRIBE_CLUSTER),
     api(DescribeProducers, 0..=0, &DESCRIBE_PRODUCERS),

@@ -59,13 +59,17 @@ impl Size {
 /// The most top-level entries, which is lower where each is expensive.
 pub(crate) fn max_resources(api: ApiKey) -> usize {
     use ApiKey::{
-        AlterConfigs, CreateTopics, DeleteTopics, DescribeConfigs, IncrementalAlterConfigs,
-        JoinGroup, LeaveGroup, UpdateFeatures,
+        AlterConfigs, AlterUserScramCredentials, CreateAcls, CreateTopics, DeleteAcls,
+        DeleteTopics, DescribeConfigs, IncrementalAlterConfigs, JoinGroup, LeaveGroup,
+        UpdateFeatures,
     };
     match api {
         JoinGroup | UpdateFeatures => 100,
         AlterConfigs
+        | AlterUserScramCredentials
+        | CreateAcls
         | CreateTopics
+        | DeleteAcls
         | DeleteTopics
         | DescribeConfigs
         | IncrementalAlterConfigs

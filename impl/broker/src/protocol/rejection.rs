@@ -36,6 +36,12 @@ impl ApiError {
     }
 }
 
+impl From<ResponseError> for ApiError {
+    fn from(error: ResponseError) -> Self {
+        Self::new(error, error.to_string())
+    }
+}
+
 /// Why the broker closes a connection in place of a response.
 #[derive(Debug, Error)]
 pub(crate) enum RequestError {

@@ -368,6 +368,22 @@ pub static DESCRIBE_ACLS: Shape = shape(2, ACL);
 /// CreateAcls and DeleteAcls.
 pub static ACLS: Shape = shape(2, &[Field::always(Array(ACL))]);
 
+pub static DESCRIBE_SCRAM: Shape = shape(0, &[Field::always(Array(&[TEXT]))]);
+
+pub static ALTER_SCRAM: Shape = shape(
+    0,
+    &[
+        Field::always(Array(&[TEXT, INT8])),
+        Field::always(Array(&[
+            TEXT,
+            INT8,
+            INT32,
+            Field::always(Blob),
+            Field::always(Blob),
+        ])),
+    ],
+);
+
 pub static ALTER_CONFIGS: Shape = shape(
     2,
     &[

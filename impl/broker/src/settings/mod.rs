@@ -25,6 +25,7 @@ use fencepost::types::TransactionVersion;
 use fencepost_storage::{Config, Fsync};
 use thiserror::Error;
 
+use crate::security::authorization::authorizer::AuthorizerConfig;
 pub use key::Key;
 pub use keys::KEYS;
 use listeners::Names;
@@ -156,6 +157,7 @@ pub struct Settings {
     pub metrics: Option<SocketAddr>,
     pub(crate) sockets: SocketSettings,
     pub(crate) delete_topics: bool,
+    pub(crate) authorizer: AuthorizerConfig,
     pub(crate) any_replication_factor: bool,
     pub(crate) max_partitions: usize,
     pub(crate) cleaner_enabled: bool,
@@ -206,6 +208,7 @@ impl Default for Settings {
             metrics: None,
             sockets: SocketSettings::default(),
             delete_topics: true,
+            authorizer: AuthorizerConfig::default(),
             any_replication_factor: false,
             max_partitions: 100_000,
             cleaner_enabled: true,

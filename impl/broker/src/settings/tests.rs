@@ -146,7 +146,7 @@ fn all_errors_are_reported_with_their_lines() {
 #[test]
 fn unsupported_guarantees_are_rejected() {
     for pair in [
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "authorizer.class.name=com.example.Authorizer",
         "config.providers=env",
         "process.roles=controller",
         "remote.log.storage.system.enable=true",

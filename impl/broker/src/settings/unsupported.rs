@@ -7,7 +7,6 @@ use super::value::Type;
 
 /// Constants that DescribeConfigs reports, because clients and tools look them up.
 pub(super) const REPORTED: &[(&str, Type, &str)] = &[
-    ("authorizer.class.name", Type::String, ""),
     ("broker.id", Type::Int, "1"),
     ("default.replication.factor", Type::Int, "1"),
     ("node.id", Type::Int, "1"),
@@ -42,12 +41,11 @@ const RESTRICTED: &[Restricted] = &[
     Restricted {
         names: &[
             "alter.config.policy.class.name",
-            "authorizer.class.name",
             "client.quota.callback.class",
             "create.topic.policy.class.name",
         ],
         accepts: str::is_empty,
-        reason: "authorizers, policies and client quotas are not supported",
+        reason: "policies and client quotas are not supported",
     },
     Restricted {
         names: &["process.roles"],
@@ -75,7 +73,6 @@ const RESTRICTED: &[Restricted] = &[
 /// settings that [`KEYS`](super::KEYS) lacks.
 const IGNORED: &[&str] = &[
     "add.partitions.to.txn.",
-    "allow.everyone.if.no.acl.found",
     "alter.log.dirs.",
     "auto.include.jmx.reporter",
     "auto.leader.rebalance.enable",
@@ -159,7 +156,6 @@ const IGNORED: &[&str] = &[
     "socket.connection.setup.timeout.max.ms",
     "socket.connection.setup.timeout.ms",
     "ssl.",
-    "super.users",
     "telemetry.max.bytes",
     "transaction.state.log.load.buffer.size",
     "unclean.leader.election.enable",

@@ -11,7 +11,7 @@ use fencepost::partition::{CheckedRecords, RecordRules};
 use fencepost::types::Timestamp;
 use fencepost_storage::compression::KafkaCodecs;
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::ProduceRequest;
+use kafka_protocol::messages::{ApiKey, ProduceRequest};
 use kafka_protocol::protocol::Decodable;
 use uuid::Uuid;
 
@@ -20,12 +20,16 @@ use crate::protocol::apis::Api;
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::rejection::error_from_code;
 use crate::protocol::split;
+use crate::security::authorization::access::Access;
+use crate::security::authorization::acl::Resource;
+use crate::security::authorization::authorizer::Authorizer;
 use crate::security::session::Session;
 
 const PRODUCE: i16 = 0;
-/// The attributes byte of a batch, and its codec bits.
+/// The attributes byte of a batch, its codec bits and its transactional bit.
 const ATTRIBUTES: usize = 22;
 const COMPRESSION: u8 = 7;
+const TRANSACTIONAL: u8 = 0x10;
 /// Smaller uncompressed requests are cheap to validate.
 const MANY_BYTES: usize = 256 << 10;
 /// The most record errors (KIP-467) in one response.
@@ -100,15 +104,25 @@ impl Unchecked {
     /// Whether validation is too slow for a thread that serves other connections.
     #[must_use]
     pub fn takes_long(&self) -> bool {
-        let data = self.request.topic_data.iter();
-        let mut batches = data.flat_map(|it| &it.partition_data);
-        let is_compressed = |records: &Bytes| {
-            let attributes = records.get(ATTRIBUTES);
-            attributes.is_some_and(|it| it & COMPRESSION != 0)
-        };
-        self.frame.len() > MANY_BYTES
-            || batches.any(|it| it.records.as_ref().is_some_and(is_compressed))
+        self.frame.len() > MANY_BYTES || has_attribute(&self.request, COMPRESSION)
     }
+}
+
+/// Only the first batch of a partition counts, because validation rejects a second one.
+fn has_attribute(request: &ProduceRequest, bits: u8) -> bool {
+    let partitions = request.topic_data.iter().flat_map(|it| &it.partition_data);
+    partitions
+        .filter_map(|it| it.records.as_ref()?.get(ATTRIBUTES))
+        .any(|it| it & bits != 0)
+}
+
+/// The transactional ID to authorize. The batches decide, not the presence of the ID (CVE-2018-17196).
+pub(crate) fn transaction_of(request: &ProduceRequest) -> Option<Resource<'_>> {
+    let id = request
+        .transactional_id
+        .as_ref()
+        .map_or("", |it| it.as_str());
+    has_attribute(request, TRANSACTIONAL).then_some(Resource::TransactionalId(id))
 }
 
 /// A Produce request and the result of its validation.
@@ -117,8 +131,10 @@ pub(crate) struct Writes {
     pub(crate) request: ProduceRequest,
     /// For each topic, the ID whose rules were applied. `None` for an unknown topic.
     pub(crate) topics: Vec<Option<Uuid>>,
-    /// For each partition, in request order. `None` for an unknown topic.
+    /// For each partition, in request order. `None` for an unknown or unauthorized topic.
     pub(crate) records: Vec<Option<Result<CheckedRecords, RejectedBatch>>>,
+    /// The version of the ACLs, if they kept a batch from being validated.
+    denied_at: Option<u64>,
 }
 
 /// A batch that does not reach its partition.
@@ -151,12 +167,13 @@ type TopicRules = (RecordRules, CompressionConfig);
 #[derive(Debug, Default)]
 struct Known {
     ids: HashMap<String, Uuid>,
-    rules: HashMap<Uuid, TopicRules>,
+    rules: HashMap<Uuid, (Arc<str>, TopicRules)>,
+    authorizer: Authorizer,
     shift: Shift,
 }
 
 impl Checks {
-    /// Validates the records of a request. `now` is the system time.
+    /// Validates the records of a request. Unauthorized batches are not opened. `now` is the system time.
     #[must_use]
     pub fn check(&self, unchecked: Unchecked, now: Timestamp) -> Request {
         let validator = Validator {
@@ -166,8 +183,14 @@ impl Checks {
             codecs: KafkaCodecs::for_request(),
             record_errors_left: MAX_RECORD_ERRORS,
         };
+        let access = Access::new(
+            &self.read().authorizer,
+            &unchecked.session,
+            ApiKey::Produce,
+            now,
+        );
         Request {
-            writes: Some(self.writes(unchecked.request, validator)),
+            writes: Some(self.writes(unchecked.request, &access, validator)),
             frame: unchecked.frame,
             session: unchecked.session,
         }
@@ -177,34 +200,55 @@ impl Checks {
     pub(crate) fn may_recompress(&self, unchecked: &Unchecked) -> bool {
         let topics = unchecked.request.topic_data.iter();
         let mut rules = topics.filter_map(|it| self.rules(&it.name, it.topic_id));
-        rules.any(|(_, (_, compression))| compression.rules.codec.is_some())
+        rules.any(|(.., (_, compression))| compression.rules.codec.is_some())
     }
 
-    fn writes(&self, request: ProduceRequest, mut validator: Validator) -> Writes {
+    fn writes(&self, request: ProduceRequest, access: &Access, mut validator: Validator) -> Writes {
+        let (version, mut denied_at) = (access.authorizer().version(), None);
+        let may_transact = transaction_of(&request).is_none_or(|it| access.allows(it));
         let (mut topics, mut records) = (Vec::new(), Vec::new());
         for topic in &request.topic_data {
             // The lock is released before validation, so that the node never waits for it.
             let known = self.rules(&topic.name, topic.topic_id);
-            topics.push(known.map(|(id, _)| id));
+            topics.push(known.as_ref().map(|(id, ..)| *id));
+            let rules = known.and_then(|(_, name, rules)| {
+                if may_transact && access.allows(Resource::Topic(&name)) {
+                    return Some(rules);
+                }
+                // The handler reports the denial.
+                denied_at = Some(version);
+                None
+            });
             for data in &topic.partition_data {
                 let given = data.records.clone().unwrap_or_default();
-                records.push(known.map(|(_, rules)| validator.validate(given, &rules)));
+                records.push(rules.map(|rules| validator.validate(given, &rules)));
             }
         }
         Writes {
             request,
             topics,
             records,
+            denied_at,
         }
     }
 
-    fn rules(&self, name: &str, id: Uuid) -> Option<(Uuid, TopicRules)> {
+    /// Whether a batch that was not validated may have become authorized since.
+    pub(crate) fn has_stale_denial(&self, writes: &Writes) -> bool {
+        writes
+            .denied_at
+            .is_some_and(|it| it != self.read().authorizer.version())
+    }
+
+    fn rules(&self, name: &str, id: Uuid) -> Option<(Uuid, Arc<str>, TopicRules)> {
         let known = self.read();
         let id = match id.is_nil() {
             true => *known.ids.get(name)?,
             false => id,
         };
-        known.rules.get(&id).map(|rules| (id, *rules))
+        known
+            .rules
+            .get(&id)
+            .map(|(name, rules)| (id, Arc::clone(name), *rules))
     }
 
     pub(crate) fn set_rules(
@@ -216,13 +260,17 @@ impl Checks {
     ) {
         let mut known = self.write();
         known.ids.insert(name.to_owned(), id);
-        known.rules.insert(id, (rules, compression));
+        known.rules.insert(id, (name.into(), (rules, compression)));
     }
 
     pub(crate) fn forget(&self, name: &str, id: Uuid) {
         let mut known = self.write();
         known.ids.remove(name);
         known.rules.remove(&id);
+    }
+
+    pub(crate) fn set_authorizer(&self, authorizer: &Authorizer) {
+        self.write().authorizer = authorizer.clone();
     }
 
     pub(crate) fn set_shift(&self, shift: Shift) {

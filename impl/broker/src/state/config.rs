@@ -11,6 +11,9 @@ use fencepost::types::TransactionVersion;
 use fencepost_storage::Config;
 
 use crate::compat::Tamper;
+use crate::metadata_log::image::Image;
+use crate::security::authorization::authorizer::{Authorizer, AuthorizerConfig};
+use crate::security::authorization::denials::Denials;
 use crate::security::credentials::{CredentialStore, ScramUsers};
 use crate::settings::describe::Describer;
 
@@ -64,13 +67,14 @@ pub struct NodeConfig {
     pub(crate) producer_expiry_interval: Duration,
     /// `max.partitions`: the most partitions in all user topics together.
     pub(crate) max_partitions: usize,
+    pub(crate) authorizer: AuthorizerConfig,
+    /// Shared by the nodes of one process, so that the counts survive a change of leader.
+    pub(crate) denials: Denials,
     /// `delete.topic.enable`.
     pub(crate) delete_topics: bool,
     /// Where the node publishes the SCRAM credentials for its connections.
-    #[allow(dead_code)]
     pub(crate) credentials: CredentialStore,
     /// The SCRAM credentials of a cluster that has none.
-    #[allow(dead_code)]
     pub(crate) initial_credentials: ScramUsers,
     /// `accept.any.replication.factor`.
     pub(crate) any_replication_factor: bool,
@@ -110,6 +114,8 @@ impl NodeConfig {
             offset_expiry_interval: Duration::from_secs(600),
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
+            authorizer: AuthorizerConfig::default(),
+            denials: Denials::default(),
             delete_topics: true,
             credentials: CredentialStore::default(),
             initial_credentials: ScramUsers::new(),
@@ -122,6 +128,14 @@ impl NodeConfig {
                 ("unclean.leader.election.enable", "false"),
             ]),
         }
+    }
+
+    /// The image of an empty metadata log.
+    pub(crate) fn empty_image(&self) -> Image {
+        Image::new(Authorizer::new(
+            self.authorizer.clone(),
+            self.denials.clone(),
+        ))
     }
 
     pub(crate) fn describer(&self) -> Describer<'_> {

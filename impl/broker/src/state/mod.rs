@@ -10,6 +10,7 @@ pub(crate) mod hooks;
 pub(crate) mod ids;
 pub(crate) mod jobs;
 pub(crate) mod leadership;
+pub(crate) mod metadata_writer;
 pub(crate) mod offset_search;
 pub(crate) mod pending;
 pub(crate) mod queue;
@@ -28,13 +29,16 @@ pub(crate) mod watch;
 use fencepost::coordinator::Coordinator;
 
 use crate::clock::Clock;
+use crate::metadata_log::image::Image;
 use crate::pattern::resolver::RegexResolver;
+use crate::pattern::visible::VisibleMatches;
 use config::NodeConfig;
 use connections::Connections;
 use controller::Controller;
 use fetches::Fetches;
 use ids::IdGenerator;
 use jobs::Job;
+use metadata_writer::MetadataWriter;
 use pending::Pending;
 use queue::Queue;
 use replicas::Replicas;
@@ -56,6 +60,8 @@ pub(crate) struct State {
     pub(crate) fetches: Fetches,
     pub(crate) connections: Connections,
     pub(crate) regexes: RegexResolver,
+    pub(crate) visible_matches: VisibleMatches,
+    pub(crate) metadata: Image,
     pub(crate) jobs: Vec<Job>,
     pub(crate) watch: Box<dyn Watch>,
 }
@@ -68,6 +74,8 @@ impl State {
         let replicas = Replicas::new(&config, &mut ids);
         let timers = Timers::new(&config, clock);
         replicas.topics.checks.set_shift(timers.shift);
+        let metadata = config.empty_image();
+        replicas.topics.checks.set_authorizer(metadata.authorizer());
         Self {
             timers,
             ids,
@@ -80,9 +88,22 @@ impl State {
             fetches: Fetches::new(config.fetch_session_slots, config.fetch_max_bytes),
             connections: Connections::default(),
             regexes: RegexResolver::default(),
+            visible_matches: VisibleMatches::default(),
+            metadata,
             jobs: Vec::new(),
             watch,
             config,
         }
+    }
+
+    /// Puts the loaded metadata log into service.
+    pub(crate) fn activate_metadata(&mut self) {
+        let mut log = MetadataWriter {
+            image: &mut self.metadata,
+            store: &mut self.store,
+            leader_epoch: self.replicas.topics.leader_epoch,
+            now: self.timers.now(),
+        };
+        log.activate(&self.config);
     }
 }

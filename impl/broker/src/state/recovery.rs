@@ -12,6 +12,7 @@ use super::config::NodeConfig;
 use super::replicas::Groups;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
+use crate::metadata_log::METADATA_PARTITION;
 
 /// Why a node cannot start from its data directory.
 #[derive(Debug, Error)]
@@ -60,6 +61,17 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     state.replicas.topics.leader_epoch = LeaderEpoch::new(epoch);
     state.replicas.txn_log.coordinator_epoch = epoch;
     state.controller.recover(&recovered.metadata);
+    // The metadata log stays out of the topic catalogue.
+    recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
+    if let Some((log, reader)) = recovered
+        .partitions
+        .get(&METADATA_PARTITION)
+        .zip(state.store.reader())
+    {
+        state
+            .metadata
+            .load(reader, log.log_start_offset..log.log_end_offset)?;
+    }
     for (id, topic) in &recovered.metadata.topics {
         let partitions = (0..topic.partitions).map(|partition| {
             let id = PartitionId {

@@ -10,6 +10,7 @@ use fencepost_storage::{Entry, Group, Journal, Metadata, PartitionId, Position, 
 use super::replicas::Replicas;
 use super::tail_cache::TailCache;
 use super::topics::Topics;
+use crate::metadata_log::{METADATA_PARTITION, METADATA_TOPIC};
 
 /// Bytes per read when a log is loaded.
 const CHUNK: usize = 4 << 20;
@@ -100,6 +101,11 @@ impl Store {
         if let Some(disk) = &mut self.disk {
             disk.cache.push(id, &batch);
         }
+        self.append_uncached(id, batch);
+    }
+
+    /// Appends a batch that no replica keeps in memory.
+    pub(crate) fn append_uncached(&mut self, id: PartitionId, batch: RecordBatch) {
         self.position = self.append_entry(Entry::Batch { at: id, batch });
     }
 
@@ -168,7 +174,9 @@ impl Store {
     /// Reports corrupt or missing files, unless their records have been deleted since.
     pub(crate) fn report_findings(&mut self, replicas: &Replicas, except: Option<PartitionId>) {
         for finding in self.reader().map(Reader::take_findings).unwrap_or_default() {
-            if except != Some(finding.at())
+            if finding.at() == METADATA_PARTITION {
+                self.report(format!("{METADATA_TOPIC}-0: {finding}"));
+            } else if except != Some(finding.at())
                 && let Some(at) = replicas.topics.partition_name(finding.at())
                 && let Some(replica) = replicas.get(&at)
                 && !finding.is_past(replica.log().start_offset())

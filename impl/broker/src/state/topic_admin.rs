@@ -11,6 +11,7 @@ use super::ids::IdGenerator;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
+use crate::metadata_log::METADATA_TOPIC;
 use crate::protocol::ErrorCode;
 use crate::protocol::rejection::{ApiError, response_error};
 use crate::settings::topic;
@@ -66,10 +67,10 @@ impl<'a> TopicAdmin<'a> {
     /// Checks that a new topic may have this name.
     pub(crate) fn check_name(&self, name: &str) -> Result<(), ApiError> {
         check_legal_name(name)?;
-        if name == "__cluster_metadata" {
+        if name == METADATA_TOPIC {
             return Err(ApiError::new(
                 ResponseError::InvalidRequest,
-                "This name is reserved for Kafka's metadata log.",
+                "This name is reserved for the metadata log.",
             ));
         }
         if self.topics.topic(name).is_some() {

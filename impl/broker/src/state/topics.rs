@@ -293,16 +293,17 @@ impl Topics {
         }
     }
 
-    /// Whether each topic of a Produce request is still the one whose rules validated its records.
+    /// Whether each topic of a Produce request is still the one whose rules validated its records, and its denials still apply.
     pub(crate) fn are_as_checked(&self, writes: &Writes) -> bool {
-        writes
-            .request
-            .topic_data
-            .iter()
-            .zip(&writes.topics)
-            .all(|(data, checked)| {
-                let name = self.resolve(&data.name, data.topic_id);
-                name.and_then(|name| self.topic(name)).map(|it| it.id) == *checked
-            })
+        !self.checks.has_stale_denial(writes)
+            && writes
+                .request
+                .topic_data
+                .iter()
+                .zip(&writes.topics)
+                .all(|(data, checked)| {
+                    let name = self.resolve(&data.name, data.topic_id);
+                    name.and_then(|name| self.topic(name)).map(|it| it.id) == *checked
+                })
     }
 }

@@ -1,5 +1,6 @@
 //! Every broker setting that takes effect, one file per area.
 
+mod authorization;
 mod groups;
 mod log;
 mod network;
@@ -8,15 +9,22 @@ mod transactions;
 
 use super::key::{Definition, Key};
 
-const AREAS: [&[Definition]; 5] = [
+const AREAS: &[&[Definition]] = &[
     network::ALL,
     log::ALL,
     topics::ALL,
     transactions::ALL,
     groups::ALL,
+    authorization::ALL,
 ];
-const COUNT: usize =
-    AREAS[0].len() + AREAS[1].len() + AREAS[2].len() + AREAS[3].len() + AREAS[4].len();
+const COUNT: usize = {
+    let (mut area, mut count) = (0, 0);
+    while area < AREAS.len() {
+        count += AREAS[area].len();
+        area += 1;
+    }
+    count
+};
 
 /// Every setting that takes effect.
 pub const KEYS: &[Key] = &{
@@ -35,5 +43,9 @@ pub const KEYS: &[Key] = &{
 };
 
 pub(super) fn find(name: &str) -> Option<&'static Definition> {
-    AREAS.into_iter().flatten().find(|it| it.key.name == name)
+    AREAS
+        .iter()
+        .copied()
+        .flatten()
+        .find(|it| it.key.name == name)
 }

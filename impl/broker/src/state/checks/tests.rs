@@ -57,6 +57,7 @@ fn produce_all(
         frame: Bytes::new(),
         request: ProduceRequest::default().with_topic_data(vec![topic]),
         version: 13,
+        session: Session::anonymous(),
     };
     let writes = checks.check(unchecked, NOW).writes.unwrap();
     writes.records.into_iter().flatten().collect()

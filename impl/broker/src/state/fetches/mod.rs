@@ -14,7 +14,7 @@ use crate::state::ids::IdGenerator;
 use crate::state::jobs::{Job, SegmentRead, Task};
 use crate::state::pending::Origin;
 use crate::state::store::LogChange;
-use read::{Draft, FetchLimits, Logs};
+use read::{Draft, FetchLimits, Fetcher, Logs};
 use sessions::{Context, Key, Partitions, SessionRequest, SessionResponse, Sessions};
 
 /// The upper bound of `fetch.max.wait.ms`.
@@ -26,6 +26,7 @@ const MAX_LARGE_WAIT: Duration = Duration::from_secs(1);
 /// A decoded Fetch request.
 #[derive(Debug)]
 pub(crate) struct Fetch {
+    pub(crate) fetcher: Fetcher,
     pub(crate) session: SessionRequest,
     pub(crate) partitions: Partitions,
     pub(crate) forgotten: Vec<Key>,
@@ -36,6 +37,7 @@ pub(crate) struct Fetch {
 #[derive(Debug)]
 struct Waiting {
     origin: Origin,
+    fetcher: Fetcher,
     context: Context,
     /// For an incremental fetch, only the partitions that may have something to report.
     partitions: Partitions,
@@ -141,6 +143,7 @@ impl Fetches {
         let wait_limit = if is_large { MAX_LARGE_WAIT } else { MAX_WAIT };
         let waiting = Waiting {
             origin,
+            fetcher: fetch.fetcher,
             context,
             partitions,
             limits: fetch.limits.capped(self.max_bytes),
@@ -236,7 +239,7 @@ impl Fetches {
             }
             Draft::new(waiting.limits.capped(self.available_bytes))
         };
-        if let Some(range) = draft.fill(&waiting.partitions, logs, read) {
+        if let Some(range) = draft.fill(&waiting.partitions, &waiting.fetcher, logs, read) {
             // The deadline cannot complete a fetch whose read is in progress.
             self.by_deadline.remove(&(waiting.deadline, number));
             waiting.reading = Some(draft);

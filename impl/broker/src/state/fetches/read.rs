@@ -12,6 +12,8 @@ use kafka_protocol::messages::fetch_response::{AbortedTransaction, EpochEndOffse
 use super::leader_epochs::epoch_end_offset;
 use super::sessions::{Key, Partitions, Wanted, has_records};
 use crate::protocol::rejection::response_error;
+use crate::security::authorization::access::{Access, Verdict};
+use crate::security::authorization::acl::Resource;
 use crate::state::hooks::Hooks;
 use crate::state::jobs::{SegmentRange, SegmentRead};
 use crate::state::replicas::Replicas;
@@ -33,6 +35,28 @@ impl FetchLimits {
             min_bytes: self.min_bytes.min(max_bytes),
             max_bytes,
             ..self
+        }
+    }
+}
+
+/// The sender of a fetch. It is authorized at each read, because a session outlives ACLs and does not belong to a principal.
+#[derive(Debug)]
+pub(crate) enum Fetcher {
+    Consumer(Access),
+    /// Claiming a replica ID grants nothing by itself (CVE-2018-1288).
+    Replica(Access),
+}
+
+impl Fetcher {
+    fn authorize(&self, wanted: &Wanted) -> Verdict {
+        match self {
+            Self::Consumer(access) => wanted
+                .at
+                .iter()
+                .try_for_each(|at| access.require(Resource::Topic(at.topic.as_str()))),
+            Self::Replica(access) => access
+                .require(Resource::Cluster)
+                .or(Err(ResponseError::TopicAuthorizationFailed)),
         }
     }
 }
@@ -94,12 +118,17 @@ impl Draft {
     pub(super) fn fill(
         &mut self,
         partitions: &Partitions,
+        fetcher: &Fetcher,
         logs: &Logs<'_>,
         mut read: Option<SegmentRead>,
     ) -> Option<SegmentRange> {
         while let Some((key, wanted)) = partitions.get_index(self.partitions.len()) {
+            let read = read.take();
             let is_from_segments = read.is_some();
-            let data = match self.read_partition(key, wanted, logs, read.take()) {
+            let data = match fetcher
+                .authorize(wanted)
+                .and_then(|()| self.read_partition(key, wanted, logs, read))
+            {
                 Ok(Found::InSegments(range)) => return Some(range),
                 Ok(Found::Data(fetched, bytes)) => {
                     self.bytes += bytes;

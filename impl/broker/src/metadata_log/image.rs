@@ -1,0 +1,120 @@
+//! The state that the records of the metadata log add up to.
+
+use std::io;
+use std::ops::Range;
+
+use fencepost::batch::RecordBatch;
+use fencepost::types::Offset;
+use fencepost_storage::Reader;
+
+use super::record::Record;
+use super::{METADATA_PARTITION, METADATA_TOPIC};
+use crate::security::authorization::authorizer::Authorizer;
+use crate::security::credentials::{CredentialStore, ScramUsers};
+
+const READ_BYTES: usize = 4 << 20;
+
+/// After an error the image is incomplete and must not be used: a missing record could be a Deny or a revocation.
+#[derive(Debug)]
+pub(crate) struct Image {
+    authorizer: Authorizer,
+    users: ScramUsers,
+    published: Option<CredentialStore>,
+    end_offset: Offset,
+}
+
+impl Image {
+    /// The image of an empty log. `authorizer` must have no ACLs.
+    pub(crate) fn new(authorizer: Authorizer) -> Self {
+        Self {
+            authorizer,
+            users: ScramUsers::new(),
+            published: None,
+            end_offset: Offset::ZERO,
+        }
+    }
+
+    /// Applies the rest of a stored log that spans these offsets.
+    pub(crate) fn load(&mut self, reader: &Reader, log: Range<Offset>) -> io::Result<()> {
+        // Compaction never moves the log start offset, so files were lost.
+        if log.start > Offset::ZERO {
+            return Err(unusable(format!(
+                "the records below offset {} are missing",
+                log.start
+            )));
+        }
+        while self.end_offset < log.end {
+            let batches = reader
+                .read(METADATA_PARTITION, self.end_offset, log.end, READ_BYTES)
+                .map_err(unusable)?;
+            if batches.is_empty() {
+                // Compaction has removed the last tombstones.
+                self.end_offset = log.end;
+            }
+            batches.iter().try_for_each(|it| self.apply(it))?;
+        }
+        Ok(())
+    }
+
+    /// Applies the next batch: on the leader, on a follower and during recovery. Other threads see all its ACLs or none.
+    pub(crate) fn apply(&mut self, batch: &RecordBatch) -> io::Result<()> {
+        let records = batch.records().map_err(unusable)?.map(|record| {
+            let record = record.map_err(unusable)?;
+            let decoded = record.key.and_then(|key| Record::decode(key, record.value));
+            decoded.ok_or_else(|| {
+                unusable(format!(
+                    "the record at offset {} is corrupt or from a later release",
+                    record.offset
+                ))
+            })
+        });
+        let records = records.collect::<io::Result<Vec<_>>>()?;
+        let mut acls = self.authorizer.acls_mut();
+        for record in records {
+            match record {
+                Record::Acl { acl, exists } => acls.set(acl, exists),
+                Record::Scram {
+                    user,
+                    mechanism,
+                    credential,
+                } => {
+                    if let Some(store) = &self.published {
+                        store.set(&user, mechanism, credential.clone());
+                    }
+                    match credential {
+                        Some(credential) => self.users.insert((user, mechanism), credential),
+                        None => self.users.remove(&(user, mechanism)),
+                    };
+                }
+            }
+        }
+        self.end_offset = batch.next_offset();
+        Ok(())
+    }
+
+    /// Makes connections authenticate against this image from now on. Call it after loading, or old passwords would briefly work.
+    pub(crate) fn publish(&mut self, store: &CredentialStore) {
+        store.replace(self.users.clone());
+        self.published = Some(store.clone());
+    }
+
+    pub(crate) fn authorizer(&self) -> &Authorizer {
+        &self.authorizer
+    }
+
+    pub(crate) fn users(&self) -> &ScramUsers {
+        &self.users
+    }
+
+    pub(crate) fn end_offset(&self) -> Offset {
+        self.end_offset
+    }
+}
+
+fn unusable(cause: impl std::fmt::Display) -> io::Error {
+    let message = format!(
+        "{METADATA_TOPIC}-0 cannot be loaded: {cause}. It holds the ACLs and credentials, so the broker does not run without it. \
+         Restore the data directory from a backup"
+    );
+    io::Error::new(io::ErrorKind::InvalidData, message)
+}
