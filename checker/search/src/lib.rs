@@ -2,7 +2,8 @@
 //!
 //! * [`run_bfs`] visits every reachable state, level by level, on any number of threads. Counts, digest, traces and
 //!   even the numbering of the states are those of a sequential breadth-first search, whatever the thread count.
-//! * [`run_bfs_stored`] does the same with checkpoints, and with a frontier that spills to disk.
+//! * [`run_bfs_stored`] does the same with checkpoints, and with a frontier that spills to disk. [`run_bfs_within`]
+//!   spills the visited set too.
 //! * [`run_dfs`] needs less memory, [`run_simulation`] walks at random; [`minimise`] shortens what they find.
 //! * [`Checks`] says what to judge: properties on every state, on terminal states (those with no successor), and
 //!   witnesses of reachability.
@@ -37,7 +38,7 @@ mod visited;
 mod ways;
 
 pub use bench::{BenchReport, BenchRow, Effort, bench_bfs, bench_known_models, bench_spawn_bfs};
-pub use bfs::{run_bfs, run_bfs_observed, run_bfs_stored};
+pub use bfs::{run_bfs, run_bfs_observed, run_bfs_stored, run_bfs_within};
 pub use checks::{Checks, TooManyProperties};
 pub use dfs::run_dfs;
 pub use estimate::{Estimate, estimate, estimate_within};

@@ -30,7 +30,7 @@ pub struct Outcome<S, A> {
     pub seconds: f64,
     /// The most states that waited at once.
     pub peak_frontier: u64,
-    /// Bytes that the visited set and the links hold, for each visited state; the frontier's states are not in it.
+    /// Bytes that the visited set and the links hold in memory, for each visited state; the frontier's states are not in it.
     pub bytes_per_state: f64,
     /// The chance that two of the visited states were taken for one, so that one was missed.
     pub collision_probability: f64,
@@ -133,7 +133,7 @@ pub enum Reason {
     Stopped,
     /// A state has more than 65,536 actions; those beyond were not taken.
     TooManyActions,
-    /// More than 4,294,967,295 states: they can no longer be numbered.
+    /// The state numbers ran out: 2^48 in a breadth-first search, 2^32 in a liveness check.
     TooManyStates,
     /// More than 64 fairness classes; nothing was searched.
     TooManyClasses,

@@ -11,15 +11,15 @@ const MOST_TERMINAL: usize = 4096;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Ways {
     /// The lowest-numbered hit of each bit and way.
-    first: BTreeMap<(u32, u16), u32>,
+    first: BTreeMap<(u32, u16), u64>,
     /// The lowest-numbered states that violate bits for having no successor, in order. Their ways are found in the
     /// end: while a state is expanded, its predecessor is no longer at hand.
-    terminal: Vec<(u32, u64)>,
+    terminal: Vec<(u64, u64)>,
 }
 
 impl Ways {
     /// State number `state` breaks these bits in this way.
-    pub(crate) fn record(&mut self, bits: u64, way: u16, state: u32) {
+    pub(crate) fn record(&mut self, bits: u64, way: u16, state: u64) {
         for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
             let first = self.first.entry((bit, way)).or_insert(state);
             *first = state.min(*first);
@@ -27,7 +27,7 @@ impl Ways {
     }
 
     /// State number `state` violates these bits for having no successor.
-    pub(crate) fn record_terminal(&mut self, bits: u64, state: u32) {
+    pub(crate) fn record_terminal(&mut self, bits: u64, state: u64) {
         // Nearly always at the end: a thread mostly goes through the states in order.
         let at = self.terminal.partition_point(|(before, _)| *before < state);
         if at < MOST_TERMINAL {
@@ -46,22 +46,22 @@ impl Ways {
     }
 
     /// Bit, way and number of each first hit.
-    pub(crate) fn first(&self) -> impl Iterator<Item = (u32, u16, u32)> {
+    pub(crate) fn first(&self) -> impl Iterator<Item = (u32, u16, u64)> {
         self.first
             .iter()
             .map(|((bit, way), state)| (*bit, *way, *state))
     }
 
     /// Number and bits of the states without a successor.
-    pub(crate) fn terminal(&self) -> &[(u32, u64)] {
+    pub(crate) fn terminal(&self) -> &[(u64, u64)] {
         &self.terminal
     }
 
     /// The first hits of all ways, with those into terminal states, where `way_of` says how each of those ends.
     pub(crate) fn all(
         &self,
-        mut way_of: impl FnMut(u32) -> Option<u16>,
-    ) -> BTreeMap<(u32, u16), (u32, HitPlace)> {
+        mut way_of: impl FnMut(u64) -> Option<u16>,
+    ) -> BTreeMap<(u32, u16), (u64, HitPlace)> {
         let mut all: BTreeMap<_, _> = self
             .first
             .iter()
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn the_lowest_terminal_states_are_kept_in_whatever_order_they_come() {
-        let most = MOST_TERMINAL as u32;
+        let most = MOST_TERMINAL as u64;
         let mut ways = Ways::default();
         for state in (most..2 * most).chain(0..most / 2) {
             ways.record_terminal(1, state);

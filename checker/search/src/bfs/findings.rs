@@ -80,7 +80,7 @@ impl<M: Model> Findings<M> {
     pub(super) fn ask(&mut self, fingerprint: Fingerprint) {
         let list = &mut self.lists[self.sharing.shard_of(fingerprint)];
         list.fingerprints.push(fingerprint);
-        // A round has far fewer candidates than numbers: `round` looks ahead.
+        // Fits: `round` limits the number of parents.
         list.positions.push(self.links.len() as u32);
     }
 
@@ -118,7 +118,7 @@ pub(super) fn claim(shard: &mut Shard<'_>, list: &ShardList, candidates: usize) 
     for (fingerprints, positions) in chunks {
         // The memory for the next ones is on its way while these are added.
         expect(shard);
-        let mut new = shard.claim(fingerprints);
+        let mut new = shard.claim_in_memory(fingerprints);
         while new != 0 {
             let position = positions[new.trailing_zeros() as usize] as usize;
             marks[position / 64] |= 1 << (position % 64);

@@ -31,7 +31,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         });
         let ways = self.ways();
         let reproducible = violations.is_some() && witnesses.is_some() && ways.is_some();
-        let distinct = self.links.len() as u64;
+        let distinct = self.links.len();
         let outside_boundary = self.sum(|worker| worker.outside_boundary);
         let outcome = Outcome {
             distinct,

@@ -9,7 +9,7 @@ use crate::storage::{Place, Spool, StorageError};
 /// spool, segments beyond its limit wait on disk.
 pub(super) struct Frontier<S> {
     /// The number of the first waiting state.
-    first: u32,
+    first: u64,
     segments: VecDeque<Segment<S>>,
     /// States of the first segment that no longer wait.
     skipped: usize,
@@ -47,7 +47,7 @@ impl<S> Frontier<S> {
     }
 
     /// Empties the frontier; its first state will have this number.
-    pub(super) fn restart(&mut self, first: u32) -> Result<(), StorageError> {
+    pub(super) fn restart(&mut self, first: u64) -> Result<(), StorageError> {
         self.first = first;
         self.segments.clear();
         self.skipped = 0;
@@ -103,9 +103,9 @@ impl<S> Frontier<S> {
     }
 
     /// The waiting states with their numbers, without the first `skip`, as far as they are in memory.
-    pub(super) fn iter_from(&self, skip: usize) -> impl Iterator<Item = (u32, &S)> {
+    pub(super) fn iter_from(&self, skip: usize) -> impl Iterator<Item = (u64, &S)> {
         // Numbers fit: the search stops before it runs out of them.
-        let numbers = self.first + skip as u32..;
+        let numbers = self.first + skip as u64..;
         let mut skip = self.skipped + skip;
         let mut segments = self.segments.iter();
         while let Some(segment) = segments.clone().next()
@@ -130,7 +130,7 @@ impl<S> Frontier<S> {
 
     /// The first `count` states, which are in memory, no longer wait. Gives the room that they took.
     pub(super) fn consume(&mut self, count: usize) -> Vec<Room<S>> {
-        self.first += count as u32;
+        self.first += count as u64;
         self.len -= count;
         self.skipped += count;
         let mut rooms = Vec::new();
@@ -153,11 +153,11 @@ mod tests {
     use super::*;
     use crate::storage::Spill;
 
-    fn numbers_follow_the_states(spool: Option<Spool<u32>>) {
+    fn numbers_follow_the_states(spool: Option<Spool<u64>>) {
         let mut frontier = Frontier::new(spool);
         for round in [10, 20] {
             frontier.restart(round).unwrap();
-            let of = |states: &[u32]| -> Vec<_> { states.iter().map(|s| s + round).collect() };
+            let of = |states: &[u64]| -> Vec<_> { states.iter().map(|s| s + round).collect() };
             for segment in [&[0, 1, 2][..], &[], &[3], &[4, 5]] {
                 frontier.push(of(segment).into()).unwrap();
             }
@@ -189,8 +189,8 @@ mod tests {
         for keep in [0, 2, 3, 4, 100] {
             let spill = Spill {
                 keep,
-                encode: |state: &u32, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
-                decode: |bytes| Some(u32::from_le_bytes(bytes.try_into().ok()?)),
+                encode: |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
+                decode: |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
             };
             let spool = Spool::create(directory.path(), "spool", spill).unwrap();
             numbers_follow_the_states(Some(spool));

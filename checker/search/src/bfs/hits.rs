@@ -9,14 +9,14 @@ use crate::outcome::HitPlace;
 pub(super) struct FirstHits {
     /// Bits hit so far.
     bits: u64,
-    first: [(u32, HitPlace); MAX_NAMES],
+    first: [(u64, HitPlace); MAX_NAMES],
 }
 
 impl FirstHits {
     pub(super) fn new() -> Self {
         Self {
             bits: 0,
-            first: [(u32::MAX, HitPlace::State); MAX_NAMES],
+            first: [(u64::MAX, HitPlace::State); MAX_NAMES],
         }
     }
 
@@ -27,13 +27,13 @@ impl FirstHits {
 
     /// State number `state` hits these bits.
     #[inline]
-    pub(super) fn record(&mut self, bits: u64, state: u32, place: HitPlace) {
+    pub(super) fn record(&mut self, bits: u64, state: u64, place: HitPlace) {
         if bits != 0 {
             self.record_each(bits, state, place);
         }
     }
 
-    fn record_each(&mut self, bits: u64, state: u32, place: HitPlace) {
+    fn record_each(&mut self, bits: u64, state: u64, place: HitPlace) {
         self.bits |= bits;
         for (bit, first) in self.first.iter_mut().enumerate() {
             // A state that is hit as such, before it is expanded, keeps that place.
@@ -50,7 +50,7 @@ impl FirstHits {
     }
 
     /// Bit, number of the state, and place of each first hit.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, u32, HitPlace)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, u64, HitPlace)> {
         (0..MAX_NAMES as u32)
             .zip(&self.first)
             .filter(|(bit, _)| self.bits >> bit & 1 == 1)

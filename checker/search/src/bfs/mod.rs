@@ -26,6 +26,8 @@ mod room;
 mod round;
 mod worker;
 
+use std::path::Path;
+
 use crew::Crew;
 use findings::Findings;
 use frontier::Frontier;
@@ -83,6 +85,23 @@ pub fn run_bfs_stored<M: SearchModel>(
     options: &Options,
     storage: &Storage<M::State>,
 ) -> Result<Outcome<M::State, M::Action>, StorageError> {
+    run_bfs_within(model, checks, options, storage, None)
+}
+
+/// [`run_bfs_stored`] with a budget in bytes for the visited set, which spills to `storage.directory` beyond it.
+///
+/// The budget changes no result, and may differ when the search is resumed. Less than 256 KiB counts as 256 KiB. It
+/// excludes the frontier and the parent links, which take under three bytes per state.
+///
+/// # Errors
+/// As [`run_bfs_stored`]. Spilling the visited set needs a Unix system.
+pub fn run_bfs_within<M: SearchModel>(
+    model: &M,
+    checks: &Checks<M>,
+    options: &Options,
+    storage: &Storage<M::State>,
+    visited_memory: Option<usize>,
+) -> Result<Outcome<M::State, M::Action>, StorageError> {
     let spool = |name| {
         let spill = storage.spill.clone();
         spill
@@ -91,6 +110,7 @@ pub fn run_bfs_stored<M: SearchModel>(
     };
     let spools = [spool("frontier-a.spool")?, spool("frontier-b.spool")?];
     let mut search = Search::new(Task { model, checks }, options, (), spools);
+    search.budget = visited_memory.map(|bytes| (bytes, storage.directory.as_path()));
     let mut journal = if storage.resume {
         let (journal, records) = Journal::resume(&storage.directory, &storage.label)?;
         search.restore(records)?;
@@ -118,6 +138,8 @@ struct Search<'a, M: SearchModel, O> {
     /// How the visited set is cut into shards.
     sharing: Sharing,
     visited: Visited,
+    /// The bytes that the visited set may hold, and the directory to which it spills.
+    budget: Option<(usize, &'a Path)>,
     links: Links,
     /// The level being expanded.
     frontier: Frontier<M::State>,
@@ -152,7 +174,8 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             findings: (0..shares).map(|_| Findings::new(sharing)).collect(),
             sharing,
             visited: Visited::new(),
-            links: Links::new(),
+            budget: None,
+            links: Links::default(),
             frontier: Frontier::new(spool),
             next: Frontier::new(other),
             levels: Vec::new(),
@@ -187,10 +210,23 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         }
     }
 
+    /// Keeps the visited set within its budget, and reports its I/O errors.
+    fn limit_memory(&mut self) -> Result<(), StorageError> {
+        let Some((bytes, directory)) = self.budget else {
+            return Ok(());
+        };
+        self.visited
+            .limit_memory(bytes, directory)
+            .map_err(|source| StorageError::Io {
+                path: directory.to_owned(),
+                source,
+            })
+    }
+
     /// What was found last is now to be expanded.
     fn go_to_next_level(&mut self) -> Result<(), StorageError> {
         std::mem::swap(&mut self.frontier, &mut self.next);
-        self.next.restart(self.links.len() as u32)
+        self.next.restart(self.links.len())
     }
 
     /// False when a bound was met by the very last state, so that nothing was cut.
@@ -206,7 +242,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             if !self.task.model.within_boundary(&state) {
                 worker.outside_boundary += 1;
             } else if self.visited.insert(self.task.fingerprint(&state)) {
-                worker.admit_initial(&self.task, self.links.len() as u32, &state);
+                worker.admit_initial(&self.task, self.links.len(), &state);
                 self.links.push_root(position);
                 states.push(state);
             }
@@ -234,7 +270,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
     fn progress(&self) -> Progress {
         Progress {
             depth: self.levels.len() as u32,
-            distinct: self.links.len() as u64,
+            distinct: self.links.len(),
             generated: self.workers.iter().map(|worker| worker.generated).sum(),
             frontier: (self.frontier.len() + self.next.len()) as u64,
             elapsed: self.limits.elapsed(),

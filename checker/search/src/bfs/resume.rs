@@ -2,7 +2,7 @@
 
 use super::Search;
 use super::hits::FirstHits;
-use crate::links::Link;
+use crate::links::PackedLinks;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::HitPlace;
@@ -15,7 +15,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     /// The level that is about to be expanded, and the totals up to now.
     pub(super) fn record_level(&self) -> LevelRecord {
         let (violated, reached) = self.hits();
-        let first = self.links.len() - self.frontier.len();
+        let first = self.links.len() - self.frontier.len() as u64;
         LevelRecord {
             generated: self.sum(|worker| worker.generated),
             terminal: self.sum(|worker| worker.terminal),
@@ -27,9 +27,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             violated: violated.iter().collect(),
             reached: reached.iter().collect(),
             ways: self.seen_ways(),
-            links: (first..self.links.len())
-                .map(|state| self.links.get(state))
-                .collect(),
+            links: self.links.iter_from(first).collect(),
         }
     }
 
@@ -39,7 +37,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             // Killed before the first level was written.
             return self.admit_initial_states();
         }
-        for (done, record) in records.iter().enumerate() {
+        for (done, record) in records.into_iter().enumerate() {
             let other_model = || StorageError::OtherModel { level: done + 1 };
             if done == 0 {
                 self.admit_initial_states()?;
@@ -51,22 +49,21 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             if self.visited.digest().bits() != record.digest {
                 return Err(other_model());
             }
-        }
-        if let Some(last) = records.last() {
-            self.take_totals(last);
+            self.take_totals(&record);
         }
         Ok(())
     }
 
     /// Derives the next level from the one in the frontier; `None` when the model does not give it.
-    fn derive(&mut self, links: &[Link]) -> Result<Option<()>, StorageError> {
+    fn derive(&mut self, links: &PackedLinks) -> Result<Option<()>, StorageError> {
         let model = self.task.model;
         let mut states = Vec::new();
         let mut parent_position = 0;
         let mut enabled = Vec::new();
-        let first = self.links.len() - self.frontier.len();
-        for siblings in links.chunk_by(|left, right| left.parent == right.parent) {
-            let Some(position) = (siblings[0].parent as usize).checked_sub(first) else {
+        let first = self.links.len() - self.frontier.len() as u64;
+        let mut links = links.iter().peekable();
+        while let Some(number) = links.peek().map(|link| link.parent()) {
+            let Some(position) = number.checked_sub(first).map(|it| it as usize) else {
                 return Ok(None);
             };
             if position < parent_position || position - parent_position >= self.frontier.len() {
@@ -80,8 +77,8 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             enabled.clear();
             model.actions(parent, &mut enabled);
             let mut actions = (0..=u16::MAX).zip(enabled.drain(..));
-            for link in siblings {
-                let action = actions.find(|(position, _)| *position == link.action);
+            while let Some(link) = links.next_if(|link| link.parent() == number) {
+                let action = actions.find(|(position, _)| *position == link.action());
                 let Some(state) = action.and_then(|(_, action)| model.next_state(parent, action))
                 else {
                     return Ok(None);
@@ -89,19 +86,21 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                 if !self.visited.insert(self.task.fingerprint(&state)) {
                     return Ok(None);
                 }
-                self.links.push(*link);
+                self.links.extend(&[link]);
                 states.push(state);
             }
             if states.len() >= SEGMENT {
+                self.limit_memory()?;
                 self.next.push(std::mem::take(&mut states).into())?;
             }
         }
         self.next.push(states.into())?;
+        self.limit_memory()?;
         Ok(Some(()))
     }
 
     fn take_totals(&mut self, record: &LevelRecord) {
-        let hits = |list: &[(u32, u32, HitPlace)]| {
+        let hits = |list: &[(u32, u64, HitPlace)]| {
             let mut hits = FirstHits::new();
             for (bit, state, place) in list {
                 hits.record(1 << bit, *state, *place);

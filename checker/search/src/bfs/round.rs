@@ -6,6 +6,7 @@ use super::findings::{Findings, Marks, claim, count, unite};
 use super::room::ROOM;
 use super::worker::{Admitted, MOST_ACTIONS, Table, Worker};
 use super::{SHARES_EACH, Search};
+use crate::links::MAX_STATES;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::Reason;
@@ -26,8 +27,8 @@ const SPARE_ROOMS: usize = (1 << 14) / ROOM;
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     /// Takes some states from the frontier and adds their new successors to the next level. Says which bound is met.
     pub(super) fn round(&mut self) -> Result<Option<Reason>, StorageError> {
-        // As many parents as can have their successors numbered.
-        let most = (u32::MAX as usize).saturating_sub(self.links.len()) / MOST_ACTIONS;
+        // Every successor needs a state number, and a 32-bit index within the round.
+        let most = (MAX_STATES - self.links.len()).min(u32::MAX.into()) as usize / MOST_ACTIONS;
         if most == 0 {
             return Ok(Some(Reason::TooManyStates));
         }
@@ -42,6 +43,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                 self.next.push(states)?;
             }
         }
+        self.limit_memory()?;
         let waiting = (self.frontier.len() + self.next.len()) as u64;
         self.peak_frontier = self.peak_frontier.max(waiting);
         for room in self.frontier.consume(parents) {
@@ -150,8 +152,8 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         let mut jobs = Vec::new();
         for ((found, share), marks) in self.findings.iter_mut().zip(shares).zip(marks) {
             // Fits: `round` looked ahead.
-            let number = first as u32;
-            first += count(marks);
+            let number = first;
+            first += count(marks) as u64;
             let skip = share.start;
             jobs.push(move |worker: &mut Worker<M, O>| {
                 worker.admit(task, frontier, skip, found, marks, number)

@@ -51,7 +51,7 @@ pub(super) struct Worker<M: Model, O> {
     pub(super) spare: Vec<Room<M::State>>,
     recent: Recent,
     /// The last parent that was expanded.
-    last: u32,
+    last: u64,
     batch: Batch<M>,
     /// Room for the actions of one state.
     enabled: Vec<M::Action>,
@@ -105,7 +105,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     pub(super) fn expand<'s>(
         &mut self,
         task: &Task<'_, M>,
-        parents: impl Iterator<Item = (u32, &'s M::State)>,
+        parents: impl Iterator<Item = (u64, &'s M::State)>,
         mut table: Table<'_>,
         found: &mut Findings<M>,
     ) where
@@ -145,7 +145,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     fn take_steps(
         &mut self,
         task: &Task<'_, M>,
-        number: u32,
+        number: u64,
         from: &M::State,
         table: &mut Table<'_>,
         found: &mut Findings<M>,
@@ -177,11 +177,8 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 self.batch.ask(fingerprint);
             }
             self.batch.states.keep();
-            self.batch.links.push(Link {
-                parent: number,
-                // Below `MOST_ACTIONS`.
-                action: position as u16,
-            });
+            // The position is below `MOST_ACTIONS`.
+            self.batch.links.push(Link::new(number, position as u16));
             self.batch.actions.extend(kept);
             if self.batch.is_full() {
                 self.look_up(task, table, found);
@@ -239,7 +236,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         skip: usize,
         found: &mut Findings<M>,
         marks: &Marks,
-        first: u32,
+        first: u64,
     ) -> Admitted<M::State> {
         let mut admitted = Admitted {
             states: Rooms::new(),
@@ -259,7 +256,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 let violated = violating.next_if(|(violating, _)| *violating == position);
                 position += 1;
                 if O::ACTIVE {
-                    while parent.is_some_and(|(number, _)| number < link.parent) {
+                    while parent.is_some_and(|(number, _)| number < link.parent()) {
                         parent = parents.next();
                     }
                     if let (Some((_, from)), Some(action)) = (parent, actions.next()) {
@@ -271,11 +268,11 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                     if let Some((_, violated)) = violated {
                         self.violated.record(violated, number, HitPlace::State);
                         if task.checks.tells_ways() {
-                            while parent.is_some_and(|(number, _)| number < link.parent) {
+                            while parent.is_some_and(|(number, _)| number < link.parent()) {
                                 parent = parents.next();
                             }
                             if let Some((_, from)) = parent {
-                                self.tell_way(task, from, link.action, violated, number);
+                                self.tell_way(task, from, link.action(), violated, number);
                             }
                         }
                     }
@@ -299,7 +296,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         from: &M::State,
         position: u16,
         violated: u64,
-        number: u32,
+        number: u64,
     ) {
         let broken = violated & !task.checks.violated(task.model, from);
         if broken != 0
@@ -310,7 +307,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     }
 
     /// An initial state was visited for the first time.
-    pub(super) fn admit_initial(&mut self, task: &Task<'_, M>, number: u32, state: &M::State) {
+    pub(super) fn admit_initial(&mut self, task: &Task<'_, M>, number: u64, state: &M::State) {
         let violated = task.checks.violated(task.model, state);
         self.violated.record(violated, number, HitPlace::State);
         self.admit_state(task, number, state);
@@ -318,7 +315,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
 
     /// A state has its number. Witnesses are looked for here, once for each.
     #[inline]
-    fn admit_state(&mut self, task: &Task<'_, M>, number: u32, state: &M::State) {
+    fn admit_state(&mut self, task: &Task<'_, M>, number: u64, state: &M::State) {
         let reached = task.checks.reached(task.model, state);
         self.reached.record(reached, number, HitPlace::State);
         if O::ACTIVE {

@@ -1,6 +1,6 @@
 //! The checkpoint: a file to which each completed level is appended.
 //!
-//! A level is kept as the steps that first reached its states, six bytes a state; the states themselves are derived
+//! A level is kept as the steps that first reached its states; the states themselves are derived
 //! again by replay on resuming, which also proves that the model is the same. Each record ends with a checksum: what a
 //! killed process left half-written is cut off.
 
@@ -11,42 +11,21 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::StorageError;
+use super::record::{self, Format, LevelRecord};
 use crate::fingerprint::StateHasher;
-use crate::links::Link;
-use crate::outcome::HitPlace;
-use crate::ways::Ways;
 
 const FILE: &str = "search.checkpoint";
-/// The last byte is the version of the format.
-const MAGIC: [u8; 8] = *b"FPSRCH\0\x02";
+/// Followed by one byte, the format.
+const MAGIC: &[u8] = b"FPSRCH\0";
 const CHECKSUM: usize = 16;
 /// Small levels follow each other faster than a disk can sync.
 const SYNC_EVERY: Duration = Duration::from_secs(1);
-
-/// A level that was completely found but not yet expanded, and the totals at that time.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct LevelRecord {
-    pub(crate) generated: u64,
-    pub(crate) terminal: u64,
-    pub(crate) deadlocks: u64,
-    pub(crate) outside_boundary: u64,
-    pub(crate) peak_frontier: u64,
-    pub(crate) too_many_actions: bool,
-    /// Of all states up to this level.
-    pub(crate) digest: u128,
-    /// Bit, state and place of each first hit so far.
-    pub(crate) violated: Vec<(u32, u32, HitPlace)>,
-    pub(crate) reached: Vec<(u32, u32, HitPlace)>,
-    /// The ways in which properties were broken so far.
-    pub(crate) ways: Ways,
-    /// How each state of the level was first reached, in order.
-    pub(crate) links: Vec<Link>,
-}
 
 /// The open checkpoint of a search.
 pub(crate) struct Journal {
     path: PathBuf,
     file: File,
+    format: Format,
     /// Levels in the file.
     levels: usize,
     synced: Instant,
@@ -56,17 +35,14 @@ impl Journal {
     /// Begins an empty checkpoint.
     pub(crate) fn begin(directory: &Path, label: &str) -> Result<Self, StorageError> {
         let path = directory.join(FILE);
-        let header = header(label);
-        fs::create_dir_all(directory)
-            .and_then(|()| File::create(&path))
-            .and_then(|mut file| file.write_all(&header).map(|()| file))
-            .map(|file| Self {
-                path: path.clone(),
-                file,
-                levels: 0,
-                synced: Instant::now(),
-            })
-            .map_err(|source| StorageError::Io { path, source })
+        let file = fs::create_dir_all(directory).and_then(|()| create(&path, label));
+        Ok(Self {
+            file: file.map_err(failed(&path))?,
+            path,
+            format: Format::V3,
+            levels: 0,
+            synced: Instant::now(),
+        })
     }
 
     /// Opens a checkpoint and reads its complete levels.
@@ -75,19 +51,9 @@ impl Journal {
         label: &str,
     ) -> Result<(Self, Vec<LevelRecord>), StorageError> {
         let path = directory.join(FILE);
-        let failed = |source| StorageError::Io {
-            path: path.clone(),
-            source,
-        };
-        let mut file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .open(&path)
-            .map_err(failed)?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(failed)?;
-        let mut rest = Bytes(&bytes);
-        let Some(found) = read_header(&mut rest) else {
+        let file = OpenOptions::new().read(true).write(true).open(&path);
+        let mut file = file.map_err(failed(&path))?;
+        let Some((format, found)) = read_header(&mut file).map_err(failed(&path))? else {
             return Err(StorageError::NotACheckpoint { path });
         };
         if found != label {
@@ -96,23 +62,12 @@ impl Journal {
                 expected: label.to_owned(),
             });
         }
-        let mut records = Vec::new();
-        let mut end = bytes.len() - rest.0.len();
-        while let Some(record) = read_frame(&mut rest).and_then(|payload| parse(Bytes(payload))) {
-            records.push(record);
-            end = bytes.len() - rest.0.len();
-        }
-        let mut cut = |end: u64| -> io::Result<()> {
-            file.set_len(end)?;
-            file.seek(io::SeekFrom::Start(end))?;
-            Ok(())
-        };
-        cut(end as u64).map_err(failed)?;
-        let levels = records.len();
+        let records = recover_records(&mut file, format).map_err(failed(&path))?;
         let journal = Self {
             path,
             file,
-            levels,
+            format,
+            levels: records.len(),
             synced: Instant::now(),
         };
         Ok((journal, records))
@@ -125,172 +80,107 @@ impl Journal {
 
     /// Appends a level. It outlives the process at once, and a loss of power after a second or so.
     pub(crate) fn append(&mut self, record: &LevelRecord) -> Result<(), StorageError> {
-        let payload = format(record);
-        let mut frame = (payload.len() as u64).to_le_bytes().to_vec();
-        frame.extend_from_slice(&payload);
-        frame.extend_from_slice(&checksum(&payload));
-        let sync = self.synced.elapsed() >= SYNC_EVERY;
-        if sync {
-            self.synced = Instant::now();
+        // Not on opening: a checkpoint of another model must stay usable by the release that wrote it.
+        if self.format != Format::V3 {
+            self.upgrade().map_err(failed(&self.path))?;
         }
-        self.file
-            .write_all(&frame)
-            .and_then(|()| if sync { self.file.sync_data() } else { Ok(()) })
-            .map_err(|source| StorageError::Io {
-                path: self.path.clone(),
-                source,
-            })?;
+        write_frame(&mut self.file, &record::encode(record)).map_err(failed(&self.path))?;
+        if self.synced.elapsed() >= SYNC_EVERY {
+            self.synced = Instant::now();
+            self.file.sync_data().map_err(failed(&self.path))?;
+        }
         self.levels += 1;
         Ok(())
     }
+
+    /// Atomically rewrites the file in the newest format.
+    fn upgrade(&mut self) -> io::Result<()> {
+        self.file.rewind()?;
+        let (format, label) = read_header(&mut self.file)?.ok_or(io::ErrorKind::InvalidData)?;
+        let temporary = self.path.with_extension("new");
+        let mut file = create(&temporary, &label)?;
+        for record in recover_records(&mut self.file, format)? {
+            write_frame(&mut file, &record::encode(&record))?;
+        }
+        file.sync_data()?;
+        (self.file, self.format) = (file, Format::V3);
+        fs::rename(temporary, &self.path)
+    }
 }
 
-fn header(label: &str) -> Vec<u8> {
-    let mut bytes = MAGIC.to_vec();
-    bytes.extend_from_slice(&(label.len() as u64).to_le_bytes());
-    bytes.extend_from_slice(label.as_bytes());
-    bytes.extend_from_slice(&checksum(label.as_bytes()));
-    bytes
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> StorageError {
+    |source| StorageError::Io {
+        path: path.to_owned(),
+        source,
+    }
 }
 
-fn read_header(rest: &mut Bytes<'_>) -> Option<String> {
-    (rest.take(MAGIC.len())? == MAGIC).then_some(())?;
-    let label = read_frame(rest)?;
-    String::from_utf8(label.to_vec()).ok()
+fn create(path: &Path, label: &str) -> io::Result<File> {
+    let mut header = [MAGIC, &[Format::V3 as u8]].concat();
+    write_frame(&mut header, label.as_bytes())?;
+    let mut file = File::create(path)?;
+    file.write_all(&header)?;
+    Ok(file)
+}
+
+/// The format and the label; `None` if the file is not a checkpoint.
+fn read_header(file: &mut File) -> io::Result<Option<(Format, String)>> {
+    let magic = read(file, MAGIC.len() as u64 + 1)?.unwrap_or_default();
+    let format = match magic.strip_prefix(MAGIC) {
+        Some([2]) => Format::V2,
+        Some([3]) => Format::V3,
+        _ => return Ok(None),
+    };
+    let label = read_frame(file)?.and_then(|label| String::from_utf8(label).ok());
+    Ok(label.map(|label| (format, label)))
+}
+
+/// Reads records up to the first torn or corrupt one, and truncates the file there.
+fn recover_records(file: &mut File, format: Format) -> io::Result<Vec<LevelRecord>> {
+    let mut records = Vec::new();
+    let mut end = file.stream_position()?;
+    while let Some(record) = read_frame(file)?.and_then(|it| record::decode(&it, format)) {
+        records.push(record);
+        end = file.stream_position()?;
+    }
+    file.set_len(end)?;
+    file.seek(io::SeekFrom::Start(end))?;
+    Ok(records)
+}
+
+/// A frame is a length, that many bytes, and their checksum.
+fn write_frame(to: &mut impl Write, payload: &[u8]) -> io::Result<()> {
+    to.write_all(&(payload.len() as u64).to_le_bytes())?;
+    to.write_all(payload)?;
+    to.write_all(&checksum(payload))
+}
+
+fn read_frame(file: &mut File) -> io::Result<Option<Vec<u8>>> {
+    let Some(length) = read(file, 8)?.and_then(|it| it.try_into().ok()) else {
+        return Ok(None);
+    };
+    let payload = read(file, u64::from_le_bytes(length))?;
+    let stored = read(file, CHECKSUM as u64)?.unwrap_or_default();
+    Ok(payload.filter(|payload| stored == checksum(payload)))
+}
+
+/// `None` if the file has fewer bytes left.
+fn read(file: &mut File, length: u64) -> io::Result<Option<Vec<u8>>> {
+    if length
+        > file
+            .metadata()?
+            .len()
+            .saturating_sub(file.stream_position()?)
+    {
+        return Ok(None);
+    }
+    let mut bytes = vec![0; length as usize];
+    file.read_exact(&mut bytes)?;
+    Ok(Some(bytes))
 }
 
 fn checksum(bytes: &[u8]) -> [u8; CHECKSUM] {
     let mut hasher = StateHasher::new();
     hasher.write(bytes);
     hasher.fingerprint().bits().to_le_bytes()
-}
-
-/// A length, that many bytes, and their checksum.
-fn read_frame<'a>(rest: &mut Bytes<'a>) -> Option<&'a [u8]> {
-    let length = usize::try_from(rest.u64()?).ok()?;
-    let payload = rest.take(length)?;
-    (rest.take(CHECKSUM)? == checksum(payload)).then_some(payload)
-}
-
-fn format(record: &LevelRecord) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(record.links.len() * 6 + 2048);
-    for count in [
-        record.generated,
-        record.terminal,
-        record.deadlocks,
-        record.outside_boundary,
-        record.peak_frontier,
-        u64::from(record.too_many_actions),
-    ] {
-        bytes.extend_from_slice(&count.to_le_bytes());
-    }
-    bytes.extend_from_slice(&record.digest.to_le_bytes());
-    for hits in [&record.violated, &record.reached] {
-        bytes.extend_from_slice(&(hits.len() as u64).to_le_bytes());
-        for (bit, state, place) in hits {
-            let place = match place {
-                HitPlace::State => 0u32,
-                HitPlace::Terminal => 1,
-            };
-            for number in [*bit, *state, place] {
-                bytes.extend_from_slice(&number.to_le_bytes());
-            }
-        }
-    }
-    format_ways(&record.ways, &mut bytes);
-    bytes.extend_from_slice(&(record.links.len() as u64).to_le_bytes());
-    for link in &record.links {
-        bytes.extend_from_slice(&link.parent.to_le_bytes());
-        bytes.extend_from_slice(&link.action.to_le_bytes());
-    }
-    bytes
-}
-
-fn format_ways(ways: &Ways, bytes: &mut Vec<u8>) {
-    bytes.extend_from_slice(&(ways.first().count() as u64).to_le_bytes());
-    for (bit, way, state) in ways.first() {
-        for number in [bit, u32::from(way), state] {
-            bytes.extend_from_slice(&number.to_le_bytes());
-        }
-    }
-    bytes.extend_from_slice(&(ways.terminal().len() as u64).to_le_bytes());
-    for (state, bits) in ways.terminal() {
-        bytes.extend_from_slice(&state.to_le_bytes());
-        bytes.extend_from_slice(&bits.to_le_bytes());
-    }
-}
-
-fn parse(mut bytes: Bytes<'_>) -> Option<LevelRecord> {
-    let bytes = &mut bytes;
-    let record = LevelRecord {
-        generated: bytes.u64()?,
-        terminal: bytes.u64()?,
-        deadlocks: bytes.u64()?,
-        outside_boundary: bytes.u64()?,
-        peak_frontier: bytes.u64()?,
-        too_many_actions: bytes.u64()? != 0,
-        digest: u128::from_le_bytes(bytes.array()?),
-        violated: parse_hits(bytes)?,
-        reached: parse_hits(bytes)?,
-        ways: parse_ways(bytes)?,
-        links: (0..bytes.u64()?)
-            .map(|_| {
-                Some(Link {
-                    parent: bytes.u32()?,
-                    action: u16::from_le_bytes(bytes.array()?),
-                })
-            })
-            .collect::<Option<_>>()?,
-    };
-    bytes.0.is_empty().then_some(record)
-}
-
-fn parse_hits(bytes: &mut Bytes<'_>) -> Option<Vec<(u32, u32, HitPlace)>> {
-    (0..bytes.u64()?)
-        .map(|_| {
-            let (bit, state) = (bytes.u32().filter(|bit| *bit < 64)?, bytes.u32()?);
-            match bytes.u32()? {
-                0 => Some((bit, state, HitPlace::State)),
-                1 => Some((bit, state, HitPlace::Terminal)),
-                _ => None,
-            }
-        })
-        .collect()
-}
-
-fn parse_ways(bytes: &mut Bytes<'_>) -> Option<Ways> {
-    let mut ways = Ways::default();
-    for _ in 0..bytes.u64()? {
-        let bit = bytes.u32().filter(|bit| *bit < 64)?;
-        let (way, state) = (u16::try_from(bytes.u32()?).ok()?, bytes.u32()?);
-        ways.record(1 << bit, way, state);
-    }
-    for _ in 0..bytes.u64()? {
-        let (state, bits) = (bytes.u32()?, bytes.u64()?);
-        ways.record_terminal(bits, state);
-    }
-    Some(ways)
-}
-
-/// Bytes still to be read.
-struct Bytes<'a>(&'a [u8]);
-
-impl<'a> Bytes<'a> {
-    fn take(&mut self, count: usize) -> Option<&'a [u8]> {
-        let (taken, rest) = self.0.split_at_checked(count)?;
-        self.0 = rest;
-        Some(taken)
-    }
-
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        self.take(N)?.try_into().ok()
-    }
-
-    fn u32(&mut self) -> Option<u32> {
-        self.array().map(u32::from_le_bytes)
-    }
-
-    fn u64(&mut self) -> Option<u64> {
-        self.array().map(u64::from_le_bytes)
-    }
 }

@@ -1,9 +1,11 @@
 //! Searches that outlive their process or their memory: checkpoints, and frontiers that spill to disk.
 
 mod journal;
+mod record;
 mod spool;
 
-pub(crate) use journal::{Journal, LevelRecord};
+pub(crate) use journal::Journal;
+pub(crate) use record::LevelRecord;
 pub(crate) use spool::{Place, Spool};
 
 use std::io;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fencepost_search::{
     Checks, Options, Outcome, Reason, Spill, Storage, StorageError, Verdict, run_bfs,
-    run_bfs_stored,
+    run_bfs_stored, run_bfs_within,
 };
 use stateright::Model;
 
@@ -55,6 +55,7 @@ fn checks() -> Checks<Triangle> {
         checks.witnesses(["high"], |model, state| u64::from(state.1 + 2 > model.side))
     })
     .unwrap()
+    .ways(|_, action| u16::from(*action))
 }
 
 fn spill(keep: usize) -> Spill<State> {
@@ -98,6 +99,7 @@ fn assert_same(found: &Outcome<State, u8>, expected: &Outcome<State, u8>) {
             (outcome.distinct, outcome.generated, outcome.terminal),
             (outcome.levels.clone(), outcome.digest, outcome.incomplete),
             (traces(&outcome.violations), traces(&outcome.witnesses)),
+            traces(&outcome.ways),
         )
     };
     assert_eq!(all(found), all(expected));
@@ -124,6 +126,64 @@ fn a_spilled_frontier_changes_nothing() {
     }
     // The spools are gone, the checkpoint stays.
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+}
+
+#[test]
+fn a_spilled_visited_set_changes_nothing_even_across_a_resume() {
+    let model = Triangle { side: 220 };
+    let plain = run_bfs(&model, &checks(), &threads(1));
+    let directory = tempfile::tempdir().unwrap();
+    let run = |resume, threads, max_states| {
+        let options = Options {
+            threads,
+            max_states,
+            ..Options::default()
+        };
+        let storage = storage(directory.path(), resume, Some(100));
+        let outcome = run_bfs_within(&model, &checks(), &options, &storage, Some(0)).unwrap();
+        let bytes = outcome.bytes_per_state;
+        assert!(bytes < plain.bytes_per_state / 2.0, "{bytes}");
+        outcome
+    };
+    for threads in [1, 2] {
+        let part = run(false, threads, Some(30_000));
+        assert_eq!(part.incomplete, Some(Reason::MaxStates));
+        assert_same(&run(true, threads, None), &plain);
+    }
+    assert_same(&run(true, 1, None), &plain);
+    assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+}
+
+#[test]
+fn checkpoints_of_every_released_format_resume() {
+    // Each was stopped at depth 13. Never regenerate them.
+    let samples: [&[u8]; _] = [
+        include_bytes!("../checkpoints/format-2/search.checkpoint"),
+        include_bytes!("../checkpoints/format-3/search.checkpoint"),
+    ];
+    let plain = run_bfs(&Triangle { side: 12 }, &checks(), &threads(1));
+    for sample in samples {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("search.checkpoint");
+        fs::write(&file, sample).unwrap();
+        let storage = storage(directory.path(), true, None);
+        let resume = |side, max_depth| {
+            let options = Options {
+                max_depth,
+                ..Options::default()
+            };
+            run_bfs_stored(&Triangle { side }, &checks(), &options, &storage)
+        };
+        assert!(matches!(
+            resume(9, None),
+            Err(StorageError::OtherModel { .. })
+        ));
+        assert_eq!(fs::read(&file).unwrap(), sample);
+        assert_eq!(resume(12, Some(1)).unwrap().depth, 13);
+        assert_same(&resume(12, None).unwrap(), &plain);
+        // The file is now complete, so a depth limit no longer matters.
+        assert_same(&resume(12, Some(1)).unwrap(), &plain);
+    }
 }
 
 #[test]
@@ -257,7 +317,7 @@ fn kill_9_then_resume_gives_the_identical_digest() {
             .spawn()
             .unwrap();
         for _ in 0..1000 {
-            if size() > before + 1500 {
+            if size() > before + 800 {
                 break;
             }
             std::thread::sleep(Duration::from_millis(1));

@@ -1,0 +1,199 @@
+//! The checkpoint record of one level, and its encodings.
+
+use crate::links::{Link, PackedLinks};
+use crate::outcome::HitPlace;
+use crate::ways::Ways;
+
+/// A checkpoint format. `tests/checkpoints` has a sample of each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Format {
+    /// 32-bit state numbers and six bytes per link. Only read.
+    V2 = 2,
+    /// 64-bit state numbers and packed links.
+    V3 = 3,
+}
+
+/// A level that was completely found but not yet expanded, and the totals at that time.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct LevelRecord {
+    pub(crate) generated: u64,
+    pub(crate) terminal: u64,
+    pub(crate) deadlocks: u64,
+    pub(crate) outside_boundary: u64,
+    pub(crate) peak_frontier: u64,
+    pub(crate) too_many_actions: bool,
+    /// Of all states up to this level.
+    pub(crate) digest: u128,
+    /// Bit, state and place of each first hit so far.
+    pub(crate) violated: Vec<(u32, u64, HitPlace)>,
+    pub(crate) reached: Vec<(u32, u64, HitPlace)>,
+    /// The ways in which properties were broken so far.
+    pub(crate) ways: Ways,
+    /// How each state of the level was first reached, in order.
+    pub(crate) links: PackedLinks,
+}
+
+/// Encodes a record in the newest format.
+pub(super) fn encode(record: &LevelRecord) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(record.links.0.len() + 2048);
+    for count in [
+        record.generated,
+        record.terminal,
+        record.deadlocks,
+        record.outside_boundary,
+        record.peak_frontier,
+        u64::from(record.too_many_actions),
+    ] {
+        bytes.extend_from_slice(&count.to_le_bytes());
+    }
+    bytes.extend_from_slice(&record.digest.to_le_bytes());
+    for hits in [&record.violated, &record.reached] {
+        bytes.extend_from_slice(&(hits.len() as u64).to_le_bytes());
+        for (bit, state, place) in hits {
+            let place = match place {
+                HitPlace::State => 0u32,
+                HitPlace::Terminal => 1,
+            };
+            bytes.extend_from_slice(&bit.to_le_bytes());
+            bytes.extend_from_slice(&state.to_le_bytes());
+            bytes.extend_from_slice(&place.to_le_bytes());
+        }
+    }
+    encode_ways(&record.ways, &mut bytes);
+    bytes.extend_from_slice(&(record.links.0.len() as u64).to_le_bytes());
+    bytes.extend_from_slice(&record.links.0);
+    bytes
+}
+
+fn encode_ways(ways: &Ways, bytes: &mut Vec<u8>) {
+    bytes.extend_from_slice(&(ways.first().count() as u64).to_le_bytes());
+    for (bit, way, state) in ways.first() {
+        bytes.extend_from_slice(&bit.to_le_bytes());
+        bytes.extend_from_slice(&u32::from(way).to_le_bytes());
+        bytes.extend_from_slice(&state.to_le_bytes());
+    }
+    bytes.extend_from_slice(&(ways.terminal().len() as u64).to_le_bytes());
+    for (state, bits) in ways.terminal() {
+        bytes.extend_from_slice(&state.to_le_bytes());
+        bytes.extend_from_slice(&bits.to_le_bytes());
+    }
+}
+
+pub(super) fn decode(bytes: &[u8], format: Format) -> Option<LevelRecord> {
+    let bytes = &mut Bytes(bytes, format);
+    let record = LevelRecord {
+        generated: bytes.u64()?,
+        terminal: bytes.u64()?,
+        deadlocks: bytes.u64()?,
+        outside_boundary: bytes.u64()?,
+        peak_frontier: bytes.u64()?,
+        too_many_actions: bytes.u64()? != 0,
+        digest: u128::from_le_bytes(bytes.array()?),
+        violated: decode_hits(bytes)?,
+        reached: decode_hits(bytes)?,
+        ways: decode_ways(bytes)?,
+        links: decode_links(bytes)?,
+    };
+    bytes.0.is_empty().then_some(record)
+}
+
+fn decode_links(bytes: &mut Bytes<'_>) -> Option<PackedLinks> {
+    let length = usize::try_from(bytes.u64()?).ok()?;
+    match bytes.1 {
+        Format::V2 => (0..length)
+            .map(|_| {
+                Some(Link::new(
+                    bytes.state()?,
+                    u16::from_le_bytes(bytes.array()?),
+                ))
+            })
+            .collect(),
+        Format::V3 => Some(PackedLinks(bytes.take(length)?.into())),
+    }
+}
+
+fn decode_hits(bytes: &mut Bytes<'_>) -> Option<Vec<(u32, u64, HitPlace)>> {
+    (0..bytes.u64()?)
+        .map(|_| {
+            let (bit, state) = (bytes.u32().filter(|bit| *bit < 64)?, bytes.state()?);
+            match bytes.u32()? {
+                0 => Some((bit, state, HitPlace::State)),
+                1 => Some((bit, state, HitPlace::Terminal)),
+                _ => None,
+            }
+        })
+        .collect()
+}
+
+fn decode_ways(bytes: &mut Bytes<'_>) -> Option<Ways> {
+    let mut ways = Ways::default();
+    for _ in 0..bytes.u64()? {
+        let bit = bytes.u32().filter(|bit| *bit < 64)?;
+        let (way, state) = (u16::try_from(bytes.u32()?).ok()?, bytes.state()?);
+        ways.record(1 << bit, way, state);
+    }
+    for _ in 0..bytes.u64()? {
+        let (state, bits) = (bytes.state()?, bytes.u64()?);
+        ways.record_terminal(bits, state);
+    }
+    Some(ways)
+}
+
+/// Bytes still to be read.
+struct Bytes<'a>(&'a [u8], Format);
+
+impl<'a> Bytes<'a> {
+    fn take(&mut self, count: usize) -> Option<&'a [u8]> {
+        let (taken, rest) = self.0.split_at_checked(count)?;
+        self.0 = rest;
+        Some(taken)
+    }
+
+    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+        self.take(N)?.try_into().ok()
+    }
+
+    fn state(&mut self) -> Option<u64> {
+        match self.1 {
+            Format::V2 => self.u32().map(u64::from),
+            Format::V3 => self.u64(),
+        }
+    }
+
+    fn u32(&mut self) -> Option<u32> {
+        self.array().map(u32::from_le_bytes)
+    }
+
+    fn u64(&mut self) -> Option<u64> {
+        self.array().map(u64::from_le_bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn state_numbers_beyond_32_bits_round_trip() {
+        let state = 5 << 40 | 7;
+        let mut ways = Ways::default();
+        ways.record(0b10, 3, state);
+        ways.record_terminal(0b100, state + 1);
+        let record = LevelRecord {
+            generated: 1,
+            terminal: 2,
+            deadlocks: 3,
+            outside_boundary: 4,
+            peak_frontier: 5,
+            too_many_actions: true,
+            digest: 6,
+            violated: vec![(1, state + 2, HitPlace::Terminal)],
+            reached: vec![(2, state + 3, HitPlace::State)],
+            ways,
+            links: [Link::new(state, 300)].into_iter().collect(),
+        };
+        let bytes = encode(&record);
+        assert_eq!(decode(&bytes, Format::V3), Some(record));
+        assert!((0..bytes.len()).all(|end| decode(&bytes[..end], Format::V3).is_none()));
+    }
+}
