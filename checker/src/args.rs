@@ -6,6 +6,7 @@ mod check;
 mod conform;
 mod help;
 mod limits;
+mod shard;
 mod simulate;
 mod txn;
 
@@ -15,6 +16,7 @@ pub use check::{Check, CheckProfile, Mode, Switch};
 pub use conform::{Conform, ConformProfile};
 pub use limits::Limits;
 use limits::time;
+pub use shard::Shard;
 pub use simulate::Simulate;
 pub use txn::{Audit, Hanging, Txn, TxnCommand};
 

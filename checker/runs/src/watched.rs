@@ -3,7 +3,7 @@
 
 use fencepost_search::{
     Checks, Hit, Options, Simulation, Storage, StorageError, TooManyProperties, run_bfs,
-    run_bfs_stored, run_dfs, run_simulation,
+    run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::precedence::Precedence;
@@ -220,7 +220,22 @@ impl Watched {
         options: &Options,
         storage: &Storage<State>,
     ) -> Result<Found, StorageError> {
-        run_bfs_stored(self, checks, options, storage)
+        self.search_within(checks, options, storage, None)
+    }
+
+    /// As [`Self::search_stored`], with a budget in bytes for the visited set.
+    ///
+    /// # Errors
+    /// As [`Self::search_stored`].
+    #[inline(never)]
+    pub fn search_within(
+        &self,
+        checks: &Checks<Self>,
+        options: &Options,
+        storage: &Storage<State>,
+        visited_memory: Option<usize>,
+    ) -> Result<Found, StorageError> {
+        run_bfs_within(self, checks, options, storage, visited_memory)
     }
 
     /// One path at a time; what it finds is shortened.

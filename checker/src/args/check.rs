@@ -1,6 +1,6 @@
 //! `fencepost check`, as clap reads it.
 
-use super::{Limits, RulesArg};
+use super::{Limits, RulesArg, Shard};
 use crate::own::Own;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -92,6 +92,12 @@ pub struct Check {
     /// the checkpoint or a temporary one.
     #[arg(long, value_name = "N")]
     pub spill: Option<usize>,
+    /// With --mode bfs: keep the visited set within this much memory, as in 8GiB; the rest spills to disk.
+    #[arg(long, value_name = "SIZE", value_parser = super::limits::size)]
+    pub visited_memory: Option<u64>,
+    /// Execute only every Nth run, starting with the Ith, as in 1/4.
+    #[arg(long, value_name = "I/N")]
+    pub shard: Option<Shard>,
     /// Print each run's bounds, full counterexamples, and uncovered actions.
     #[arg(long, short)]
     pub verbose: bool,

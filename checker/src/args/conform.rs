@@ -1,6 +1,6 @@
 //! The arguments of `fencepost conform`.
 
-use super::RulesArg;
+use super::{RulesArg, Shard};
 use clap::{Args, ValueEnum};
 use fencepost_conformance::cases::{Configuration, Format, Level, UnknownFormat};
 use std::path::PathBuf;
@@ -31,6 +31,9 @@ pub struct Conform {
     /// The scenario set of in-process runs.
     #[arg(long, ignore_case = true, default_value = "default")]
     pub profile: ConformProfile,
+    /// Execute only every Nth run or case, starting with the Ith, as in 1/4.
+    #[arg(long, value_name = "I/N", conflicts_with_all = ["list", "probe", "walk"])]
+    pub shard: Option<Shard>,
     /// Write a JUnit report.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,

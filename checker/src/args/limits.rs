@@ -35,7 +35,7 @@ impl Limits {
     }
 }
 
-fn size(text: &str) -> Result<u64, String> {
+pub(super) fn size(text: &str) -> Result<u64, String> {
     const UNITS: [(&str, u64); 8] = [
         ("GiB", 1 << 30),
         ("MiB", 1 << 20),

@@ -1,7 +1,7 @@
 //! `fencepost conform`: the production cores in lockstep with the model.
 
 use super::conform_broker;
-use crate::args::{Conform, ConformProfile, RulesArg};
+use crate::args::{Conform, ConformProfile, RulesArg, Shard};
 use crate::exit::{Exit, Failure};
 use crate::junit;
 use crate::output::{bold, say, say_json};
@@ -75,16 +75,23 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
             *told = said.and(saved);
         }
     };
-    let mut runs = lockstep::run_all(&selected(args)?, Options::default(), &print).runs;
-    let of_offsets = selected_offsets(args)?.into_iter();
+    let (mut of_protocol, mut of_offsets) = (selected(args)?, selected_offsets(args)?);
+    if let Some(shard) = args.shard {
+        let own = shard.select((0..of_protocol.len() + of_offsets.len()).collect())?;
+        let mut is_own = (0..).map(|index| own.contains(&index));
+        of_protocol.retain(|_| is_own.next() == Some(true));
+        of_offsets.retain(|_| is_own.next() == Some(true));
+    }
+    let mut runs = lockstep::run_all(&of_protocol, Options::default(), &print).runs;
     runs.extend(
         of_offsets
+            .into_iter()
             .map(|(entry, rules)| lockstep::run_offsets_case(entry, rules))
             .inspect(print),
     );
     let report = Report::of(runs);
     told.into_inner().unwrap_or(Ok(()))?;
-    let beside = asks_for_more(args);
+    let beside = asks_for_more(args) && args.shard.is_none_or(Shard::is_first);
     let walks = beside.then(walks);
     let cases = beside
         .then(|| cases::judge_our_own(&cases::MUTATION))

@@ -159,7 +159,7 @@ fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
         Some(path) => known(path)?,
         None => KnownFailures::default(),
     };
-    Ok(Options {
+    let mut options = Options {
         globs: args.names.clone(),
         level: args.level,
         known_failures,
@@ -170,7 +170,11 @@ fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
             parallel: args.parallel.map_or(WALKS_AT_ONCE, usize::from),
         },
         ..Options::default()
-    })
+    };
+    if let Some(shard) = args.shard {
+        options.globs = shard.select(cases::selected_ids(&options).map_err(failure)?)?;
+    }
+    Ok(options)
 }
 
 /// Says each case's line as it comes, where people read.

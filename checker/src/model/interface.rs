@@ -7,7 +7,7 @@ use crate::exit::Failure;
 use crate::modes::{Codec, How, Kept, Observed, Plan};
 use fencepost_runs::Answer;
 use fencepost_search::{
-    Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_stored, run_dfs, run_simulation,
+    Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::ask::{Asked, Observable};
 use fencepost_spec::error_code::ErrorCode;
@@ -120,7 +120,7 @@ pub trait Model:
             }
             (Some(How::Bfs(_)) | None, None) => run_bfs(self, &checks, options),
             (Some(How::Bfs(_)) | None, Some(kept)) => {
-                run_bfs_stored(self, &checks, options, &kept.storage)
+                run_bfs_within(self, &checks, options, &kept.storage, kept.visited_memory)
                     .map_err(|source| kept.failed(source))?
             }
         };

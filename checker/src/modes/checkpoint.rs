@@ -12,6 +12,8 @@ pub type Codec<S> = (fn(&S, &mut Vec<u8>), fn(&[u8]) -> Option<S>);
 pub struct Kept<S> {
     /// As the engine takes it.
     pub storage: Storage<S>,
+    /// The budget of the visited set, in bytes.
+    pub visited_memory: Option<usize>,
     /// Where no checkpoint is asked for, all of it goes with the search.
     _temporary: Option<TempDir>,
 }
@@ -31,7 +33,7 @@ impl<S> Kept<S> {
                 let resume = store.resume && directory.is_dir();
                 (directory, resume, None)
             }
-            How::Bfs(None) if plan.spill.is_some() => {
+            How::Bfs(None) if plan.spill.is_some() || plan.visited_memory.is_some() => {
                 let folder = tempfile::tempdir().map_err(|source| Failure::File {
                     verb: "write",
                     path: std::env::temp_dir().display().to_string(),
@@ -53,6 +55,7 @@ impl<S> Kept<S> {
                 resume,
                 spill,
             },
+            visited_memory: plan.visited_memory,
             _temporary: temporary,
         }))
     }

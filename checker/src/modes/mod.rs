@@ -66,7 +66,7 @@ pub fn search(
     let found = match (&plan.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;
-            let found = watched.search_stored(&checks, options, &kept.storage);
+            let found = watched.search_within(&checks, options, &kept.storage, kept.visited_memory);
             found.map_err(|source| kept.failed(source))?
         }
         (How::Bfs(_), None) => match run.0.strike().filter(|_| !plan.symmetry) {

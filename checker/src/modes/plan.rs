@@ -21,6 +21,8 @@ pub struct Plan {
     pub symmetry: bool,
     /// How many states of a level stay in memory; `None` for all.
     pub spill: Option<usize>,
+    /// The budget of the visited set, in bytes.
+    pub visited_memory: Option<usize>,
     /// Whether to tell how the faults of a pair meet: where somebody asked for it.
     pub tells: bool,
 }
@@ -85,6 +87,9 @@ impl Plan {
             how,
             symmetry: args.symmetry == Switch::On,
             spill: args.spill,
+            visited_memory: args
+                .visited_memory
+                .map(|bytes| bytes.try_into().unwrap_or(usize::MAX)),
             tells: !args.is_of_all(),
         })
     }
@@ -120,6 +125,9 @@ fn fit_together(args: &Check) -> Result<(), Failure> {
         }
         if args.spill.is_some() {
             return wrong("--spill", Mode::Bfs);
+        }
+        if args.visited_memory.is_some() {
+            return wrong("--visited-memory", Mode::Bfs);
         }
         if args.limits.threads.is_some_and(|threads| threads > 1) {
             return wrong("--threads of more than 1", Mode::Bfs);

@@ -46,7 +46,7 @@ pub use probe::{LevelRow, Probe, Probed, lacks_transactions, probe, probed};
 pub use program::judge_program;
 pub use report::{Format, UnknownFormat};
 pub use result::{CaseResult, Report, Verdict};
-pub use runner::{Options, other_levels, run, run_together};
+pub use runner::{Options, other_levels, run, run_together, selected_ids};
 pub use serve::Serve;
 pub use stage::Exchange;
 pub use tour::{Command, UNDRIVEN, Undriven, is_toured};

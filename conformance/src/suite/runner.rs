@@ -151,6 +151,17 @@ pub fn other_levels(options: &Options) -> Option<String> {
     Some(format!("not run: {}", others.join(", ")))
 }
 
+/// The IDs of the cases that [`run`] would execute, in order.
+///
+/// # Errors
+/// [`SuiteError::NoCase`] if there is none.
+pub fn selected_ids(options: &Options) -> Result<Vec<String>, SuiteError> {
+    Ok(chosen(options)?
+        .iter()
+        .map(|case| case.id.to_owned())
+        .collect())
+}
+
 pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
     let level = match (options.level, options.globs.is_empty()) {
         (None, true) => Some(Level::Core),

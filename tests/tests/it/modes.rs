@@ -195,6 +195,63 @@ fn states_that_wait_on_disk_change_nothing() {
 }
 
 #[test]
+fn a_visited_set_on_disk_changes_only_the_memory() {
+    let run = ["retry", "--rules", "tv1"];
+    let expected = check(&run);
+    let spilled = check(&[&run[..], &["--visited-memory", "256KiB"]].concat());
+    assert_eq!(whole(&spilled), whole(&expected));
+    assert_eq!(spilled["violations"], expected["violations"]);
+    let bytes = |run: &Value| run["bytes_per_state"].as_f64().expect("a number");
+    assert!(
+        bytes(&spilled) < bytes(&expected) / 2.0,
+        "{}",
+        bytes(&spilled)
+    );
+    refused(
+        &["check", "--mode", "dfs", "--visited-memory", "1GB"],
+        "--mode bfs",
+    );
+}
+
+#[test]
+fn shards_execute_every_run_exactly_once() {
+    let commands: [(&[&str], _); _] = [
+        (&["check", "smoke", "offsets-only"], "runs"),
+        (&["conform", "smoke", "offsets-only"], "runs"),
+        (&["conform", "--serve", "end/1?"], "cases"),
+    ];
+    for (command, list) in commands {
+        let executed = |flags: &[&str]| -> Vec<String> {
+            let output = fencepost(&[command, &["--json"], flags].concat());
+            assert_eq!(
+                code(&output),
+                0,
+                "{command:?} {flags:?}: {}",
+                stderr(&output)
+            );
+            let name = |it: &Value| format!("{} {} {}", it["id"], it["scenario"], it["rules"]);
+            json(&output)[list]
+                .as_array()
+                .expect("a list")
+                .iter()
+                .map(name)
+                .collect()
+        };
+        let mut all = executed(&[]);
+        let mut sharded = ["1/3", "2/3", "3/3"]
+            .map(|it| executed(&["--shard", it]))
+            .concat();
+        all.sort();
+        sharded.sort();
+        assert_eq!(sharded, all);
+        refused(&[command, &["--shard", "99/99"]].concat(), "is empty");
+    }
+    for invalid in ["0/2", "3/2", "1/0", "1", "a/b"] {
+        refused(&["check", "--shard", invalid], "expected I/N");
+    }
+}
+
+#[test]
 fn a_node_with_a_disk_is_kept_and_resumed_as_others_are() {
     let run = ["power-cut", "--rules", "tv2"];
     let expected = check(&run);

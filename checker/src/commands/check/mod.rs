@@ -24,7 +24,10 @@ use std::time::Instant;
 
 pub fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
     let started = Instant::now();
-    let selected = select(args)?;
+    let mut selected = select(args)?;
+    if let Some(shard) = args.shard {
+        selected = shard.select(selected)?;
+    }
     let titles: Vec<_> = selected.iter().map(|target| target.title()).collect();
     let plan = Plan::of(args, &titles)?;
     let sharing = Sharing::of(args, &selected);
@@ -72,7 +75,7 @@ pub fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
         if let Some(never) = report
             .never
             .as_ref()
-            .filter(|_| args.verbose && args.is_of_all())
+            .filter(|_| args.verbose && args.is_of_all() && args.shard.is_none())
         {
             say(&text::uncovered(never))?;
         }

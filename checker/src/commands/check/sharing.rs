@@ -24,7 +24,7 @@ impl Sharing {
         let nightly = runs
             .iter()
             .any(|target| target.scenario.profile == Profile::Nightly);
-        let large = nightly || args.spill.is_some();
+        let large = nightly || args.spill.is_some() || args.visited_memory.is_some();
         let at_once = if large || args.limits.bound_anything() {
             1
         } else {
@@ -70,6 +70,7 @@ mod tests {
         assert_eq!(sharing("--threads 2", Profile::Nightly, 100), (1, 2));
         for flags in [
             "--spill 9",
+            "--visited-memory 9GB",
             "--max-states 9",
             "--max-memory 9GB",
             "--time-limit 9s",

@@ -65,7 +65,8 @@ pub fn of(args: &Check, report: &Report) -> Result<String, Failure> {
 }
 
 fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
-    let runs = several(report.runs.len(), "run");
+    let mut runs = several(report.runs.len(), "run");
+    runs.extend(args.shard.map(|shard| format!(" (shard {shard})")));
     let incomplete = report
         .runs
         .iter()
