@@ -3,6 +3,7 @@
 mod bench;
 mod broker;
 mod check;
+mod client;
 mod conform;
 mod help;
 mod limits;
@@ -13,6 +14,7 @@ mod txn;
 pub use bench::{Bench, BrokerLoad, FsyncArg, LoadArg, Rival, Subject};
 pub use broker::Serve;
 pub use check::{Check, CheckProfile, Mode, Switch};
+pub use client::ClientArgs;
 pub use conform::{Conform, ConformProfile};
 pub use limits::Limits;
 use limits::time;
@@ -372,6 +374,7 @@ pub enum On {
 
 /// `fencepost replay`.
 #[derive(Debug, Args)]
+#[command(mut_arg("command_config", |it| it.requires("bootstrap")))]
 pub struct Replay {
     /// The trace: a file, or one of those that --list names.
     #[arg(required_unless_present = "list")]
@@ -385,15 +388,22 @@ pub struct Replay {
     /// Send its requests to this broker and check the responses. Clients must be able to cause every step.
     #[arg(long, value_name = "HOST:PORT", conflicts_with = "on")]
     pub bootstrap: Option<String>,
+    /// TLS and SASL.
+    #[command(flatten)]
+    pub client: ClientArgs,
 }
 
 /// `fencepost record`.
 #[derive(Debug, Args)]
 pub struct Record {
-    /// The bootstrap broker of the cluster to record. Plaintext only.
+    /// The bootstrap broker of the cluster to record.
     #[arg(long, value_name = "HOST:PORT")]
     pub bootstrap: String,
-    /// The bootstrap address for clients; port 0 picks a free port. Each further broker gets a free port.
+    /// TLS and SASL.
+    #[command(flatten)]
+    pub client: ClientArgs,
+    /// The bootstrap address for clients; port 0 picks a free port. Each further broker gets a free port. Clients
+    /// connect without TLS. With --command-config they act as its principal, so this must be a loopback address.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:0")]
     pub listen: String,
     /// The output file: one JSON event per line, without record keys or values.

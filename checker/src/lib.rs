@@ -4,6 +4,7 @@
 //! results that no longer depend on the model. `commands`, `export` and `explorer` present those results.
 
 mod args;
+mod bootstrap;
 mod bounds;
 mod causes;
 mod cells;

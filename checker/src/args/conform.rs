@@ -1,5 +1,6 @@
 //! The arguments of `fencepost conform`.
 
+use super::client::ClientArgs;
 use super::{RulesArg, Shard};
 use clap::{Args, ValueEnum};
 use fencepost_conformance::cases::{Configuration, Format, Level, UnknownFormat};
@@ -40,9 +41,12 @@ pub struct Conform {
     /// Save each in-process divergence as a trace in this directory.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
-    /// Test this broker, or the first reachable one of a comma-separated list. Plaintext only. Exits 2 if every case is skipped.
+    /// Test this broker, or the first reachable one of a comma-separated list. Exits 2 if every case is skipped.
     #[arg(long, group = "broker", value_name = "HOST:PORT", conflicts_with_all = ["list", "probe"])]
     pub bootstrap: Option<String>,
+    /// TLS and SASL.
+    #[command(flatten)]
+    pub client: ClientArgs,
     /// Start Apache Kafka (needs Java and Maven) and test it: one-node, two-brokers or replicated-log.
     #[arg(long, value_name = "CONFIGURATION", value_parser = configuration, group = "broker",
           conflicts_with_all = ["bootstrap", "list", "probe"])]

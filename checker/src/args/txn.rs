@@ -4,6 +4,7 @@ use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::client::ClientArgs;
 use super::limits::time;
 
 /// `fencepost txn`.
@@ -12,7 +13,7 @@ pub struct Txn {
     /// The subcommand.
     #[command(subcommand)]
     pub command: TxnCommand,
-    /// Bootstrap brokers, separated by commas. Plaintext listeners only.
+    /// Bootstrap brokers, separated by commas.
     #[arg(
         long,
         value_name = "HOST:PORT",
@@ -20,6 +21,9 @@ pub struct Txn {
         default_value = "127.0.0.1:9092"
     )]
     pub bootstrap: String,
+    /// TLS and SASL.
+    #[command(flatten)]
+    pub client: ClientArgs,
     /// How long to retry a request while its leader or coordinator is unavailable.
     #[arg(long, value_name = "TIME", global = true, default_value = "10s", value_parser = time_or_zero)]
     pub timeout: Duration,

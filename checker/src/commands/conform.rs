@@ -45,10 +45,15 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return conform_broker::list(args, json);
     }
     if let Some(bootstrap) = &args.probe {
-        return conform_broker::probe(bootstrap, json);
+        return conform_broker::probe(bootstrap, &args.client, json);
     }
     if let Some(bootstrap) = &args.bootstrap {
         return conform_broker::judge(args, bootstrap, json);
+    }
+    if args.client.command_config.is_some() {
+        return Err(Failure::Usage(
+            "--command-config needs --bootstrap or --probe".to_owned(),
+        ));
     }
     if let Some(configuration) = args.kafka {
         return conform_broker::judge_kafka(args, configuration, json);

@@ -1,6 +1,7 @@
 //! `fencepost conform --bootstrap`, `--probe` and `--list`: any broker's transactions, rule by rule.
 
-use crate::args::{Conform, RulesArg};
+use crate::args::{ClientArgs, Conform, RulesArg};
+use crate::bootstrap::{CONNECT_TIMEOUT, check_sasl_is_not_required, first_reachable};
 use crate::exit::{Exit, Failure};
 use crate::input;
 use crate::output::{say, say_json};
@@ -9,16 +10,12 @@ use fencepost_conformance::cases::{
     self, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report, SuiteError,
     Walks,
 };
-use fencepost_conformance::wire::Connection;
+use fencepost_conformance::wire::{ApiVersionsAnswer, Connection, Endpoint};
 use fencepost_spec::trace::TraceFile;
 use std::env;
 use std::fmt::Write;
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::path::Path;
-use std::time::Duration;
 
-/// A broker that accepts no connection within this time counts as unreachable.
-pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The default number of concurrent random walks.
 const WALKS_AT_ONCE: usize = 4;
 /// The default `transaction.version` of a broker that the suite starts.
@@ -58,8 +55,9 @@ pub fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
 }
 
 /// Says which levels a broker can run.
-pub fn probe(bootstrap: &str, json: bool) -> Result<Exit, Failure> {
-    let probed = cases::probed(address(bootstrap)?, Options::default().timeout).map_err(failure)?;
+pub fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<Exit, Failure> {
+    let bootstrap = endpoint(bootstrap, client)?;
+    let probed = cases::probe_on(&bootstrap, Options::default().timeout).map_err(failure)?;
     if json {
         say_whole(&probed)?;
         return Ok(Exit::AsExpected);
@@ -98,17 +96,15 @@ pub fn judge_kafka(
     let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
     let judge = Judge::start(configuration, version)
         .map_err(|error| Failure::Unreachable(error.to_string()))?;
-    let bootstrap = judge.bootstrap().to_string();
+    let bootstrap = judge.bootstrap().into();
     judge_with(args, &bootstrap, Some(judge), json)
 }
 
 /// Judges a broker.
 pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
+    let bootstrap = &endpoint(bootstrap, &args.client)?;
     if let Some(required) = args.transaction_version {
-        let versions = Connection::open(address(bootstrap)?, Options::default().timeout)
-            .and_then(|mut broker| broker.api_versions())
-            .map_err(|error| Failure::Unreachable(format!("{bootstrap}: {error}")))?;
-        let actual = versions.transaction_version();
+        let actual = api_versions(bootstrap)?.transaction_version();
         if actual != required {
             return Err(Failure::Usage(format!(
                 "{bootstrap} has transaction.version {actual}, but --transaction-version requires {required}; no case was run"
@@ -130,16 +126,15 @@ pub fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
 
 fn judge_with(
     args: &Conform,
-    bootstrap: &str,
+    bootstrap: &Endpoint,
     judge: Option<Judge>,
     json: bool,
 ) -> Result<Exit, Failure> {
     let options = options(args, judge)?;
-    let bootstrap = address(bootstrap)?;
-    let report = cases::run_together(bootstrap, &options, at_once(args), told(json));
+    let report = cases::run_on(bootstrap, &options, at_once(args), told(json));
     let report = report.map_err(failure)?;
     // Whoever has gone away meanwhile is in the report.
-    let lacks = cases::lacks_transactions(bootstrap, options.timeout);
+    let lacks = api_versions(bootstrap).map(|it| cases::no_transactions(&it));
     let notes = cases::other_levels(&options).into_iter();
     say_report(args, report, notes.chain(lacks.ok().flatten()), json)
 }
@@ -194,6 +189,7 @@ fn say_report(
     notes: impl IntoIterator<Item = String>,
     json: bool,
 ) -> Result<Exit, Failure> {
+    add_command_config(&mut report, &args.client);
     let exit = conclude(&mut report);
     for file in &args.report {
         traces::write(&file.path, &report.render(file.format))?;
@@ -220,7 +216,13 @@ fn conclude(report: &mut Report) -> Exit {
 }
 
 /// Sends a trace's requests and checks the responses. A trace with a step that no client can cause is inconclusive.
-pub fn replay(path: &Path, file: &TraceFile, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
+pub fn replay(
+    path: &Path,
+    file: &TraceFile,
+    bootstrap: &str,
+    client: &ClientArgs,
+    json: bool,
+) -> Result<Exit, Failure> {
     let commands = match cases::plan(file) {
         Ok(commands) => commands,
         Err(reason) => {
@@ -239,12 +241,14 @@ pub fn replay(path: &Path, file: &TraceFile, bootstrap: &str, json: bool) -> Res
         }
     };
     let options = Options::default();
-    let address = address(bootstrap)?;
-    let mut report = cases::replay(address, file, commands, &options, |_| {}).map_err(failure)?;
+    let address = endpoint(bootstrap, client)?;
+    let mut report =
+        cases::replay_on(&address, file, commands, &options, |_| {}).map_err(failure)?;
     for case in &mut report.cases {
         // A trace is no case of the suite: it is run again from its file.
         case.reproduce = format!("fencepost replay {} --bootstrap {address}", path.display());
     }
+    add_command_config(&mut report, client);
     let exit = conclude(&mut report);
     if json {
         say(&report.render(Format::Json))?;
@@ -262,54 +266,29 @@ fn known(path: &Path) -> Result<KnownFailures, Failure> {
         .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
 }
 
-/// The address of a broker: of `HOST:PORT[,HOST:PORT..]` the first that takes a connection, as clients read the list.
-///
-/// # Errors
-/// [`Failure::Usage`] for a part that is no HOST:PORT, whether an earlier one answers or not.
-pub fn address(bootstrap: &str) -> Result<SocketAddr, Failure> {
-    let addresses = addresses(bootstrap)?;
-    if addresses.len() > 1 {
-        let answers = |it: &SocketAddr| TcpStream::connect_timeout(it, CONNECT_TIMEOUT).is_ok();
-        // Where none answers, whoever asks the first says so.
-        let first = addresses.iter().position(answers).unwrap_or(0);
-        return Ok(addresses[first]);
-    }
-    Ok(addresses[0])
-}
-
-/// Resolves every entry of `HOST:PORT[,HOST:PORT..]`.
-///
-/// # Errors
-/// As [`resolved`].
-pub fn addresses(bootstrap: &str) -> Result<Vec<SocketAddr>, Failure> {
-    let entries: Result<Vec<_>, _> = bootstrap.split(',').map(resolved).collect();
-    Ok(entries?.concat())
-}
-
-/// What HOST:PORT stands for: one address at least.
-///
-/// # Errors
-/// [`Failure::Usage`] for a text that is none, or a host that is not known.
-pub fn resolved(text: &str) -> Result<Vec<SocketAddr>, Failure> {
-    let text = text.trim();
-    let text = match text.split_once("://") {
-        None => text,
-        Some((protocol, address)) if protocol.eq_ignore_ascii_case("PLAINTEXT") => address,
-        Some(_) => {
-            let expected = "expected the HOST:PORT of a plaintext listener";
-            return Err(Failure::Usage(format!(
-                "`{text}`: TLS and SASL are not supported; {expected}"
-            )));
+/// Completes the commands that rerun the cases.
+fn add_command_config(report: &mut Report, client: &ClientArgs) {
+    if let Some(path) = &client.command_config {
+        let quoted = path.display().to_string().replace('\'', r"'\''");
+        for case in &mut report.cases {
+            let _ = write!(case.reproduce, " --command-config '{quoted}'");
         }
-    };
-    let resolved = text
-        .to_socket_addrs()
-        .map_err(|error| Failure::Usage(format!("`{text}` is not HOST:PORT: {error}")))?;
-    let addresses: Vec<_> = resolved.collect();
-    match addresses.is_empty() {
-        true => Err(Failure::Usage(format!("`{text}` resolves to no address"))),
-        false => Ok(addresses),
     }
+}
+
+/// The broker under test. Missing credentials must not be reported as its failures.
+fn endpoint(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
+    let endpoint = first_reachable(bootstrap, client)?;
+    if Connection::connect(&endpoint, CONNECT_TIMEOUT).is_ok_and(|mut it| it.brokers().is_err()) {
+        check_sasl_is_not_required(&endpoint)?;
+    }
+    Ok(endpoint)
+}
+
+fn api_versions(bootstrap: &Endpoint) -> Result<ApiVersionsAnswer, Failure> {
+    Connection::connect(bootstrap, Options::default().timeout)
+        .and_then(|mut broker| broker.api_versions())
+        .map_err(|error| Failure::Unreachable(format!("{bootstrap}: {error}")))
 }
 
 fn failure(error: SuiteError) -> Failure {

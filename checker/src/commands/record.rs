@@ -1,13 +1,14 @@
 //! `fencepost record`: a proxy that records the requests and responses between clients and a cluster.
 
-use super::conform_broker::{CONNECT_TIMEOUT, address, resolved};
 use crate::args::Record;
+use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable, resolved};
 use crate::exit::{Exit, Failure};
 use crate::output::say;
 use fencepost_conformance::observed::Proxy;
+use fencepost_conformance::wire::Connection;
 use std::fs::File;
 use std::io::{self, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
@@ -19,7 +20,13 @@ const ENDED_BEFORE: Duration = Duration::from_millis(200);
 pub fn run(args: &Record) -> Result<Exit, Failure> {
     let ended = end_of_input();
     let shown = args.out.display().to_string();
-    let (listen, bootstrap) = (resolved(&args.listen)?[0], address(&args.bootstrap)?);
+    let listen = resolved(&args.listen)?[0];
+    let bootstrap = first_reachable(&args.bootstrap, &args.client)?;
+    if bootstrap.config().is_secured() && !listen.ip().is_loopback() {
+        return Err(Failure::Usage(format!(
+            "--listen {listen} would offer the access of --command-config to the network; use a loopback address"
+        )));
+    }
     let no_listener = |error| Failure::Usage(format!("cannot listen on {listen}: {error}"));
     // An older recording of this name is lost only once there can be a new one.
     let listener = TcpListener::bind(listen).map_err(no_listener)?;
@@ -29,7 +36,7 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
         path: shown.clone(),
         source,
     })?;
-    let proxy = Proxy::on(listener, bootstrap, Box::new(file)).map_err(no_listener)?;
+    let proxy = Proxy::for_endpoint(listener, &bootstrap, Box::new(file)).map_err(no_listener)?;
     let has_input = ended.recv_timeout(ENDED_BEFORE) == Err(RecvTimeoutError::Timeout);
     let end = match has_input {
         true => "Point clients at this address. Stop with Ctrl-C or by closing stdin (Ctrl-D).",
@@ -39,7 +46,7 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
         "recording {} into {shown}\n{end}\n",
         proxy.address()
     ))?;
-    if let Err(error) = TcpStream::connect_timeout(&bootstrap, CONNECT_TIMEOUT) {
+    if let Err(error) = Connection::connect(&bootstrap, CONNECT_TIMEOUT) {
         let _ = writeln!(
             io::stderr(),
             "warning: cannot connect to {bootstrap} ({error}); client connections are closed until it is reachable"

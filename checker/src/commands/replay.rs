@@ -31,7 +31,7 @@ pub fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         trace.protocol().ok_or(Failure::Usage(error.to_owned()))
     };
     if let Some(bootstrap) = &args.bootstrap {
-        return conform_broker::replay(path, &protocol()?, bootstrap, json);
+        return conform_broker::replay(path, &protocol()?, bootstrap, &args.client, json);
     }
     if args.on == On::Impl {
         return replay_impl::run(path, &protocol()?, json);

@@ -11,14 +11,20 @@ mod producers;
 mod text;
 mod verdict;
 
-use super::conform_broker::addresses;
 use crate::args::{Txn, TxnCommand};
+use crate::bootstrap::{check_sasl_is_not_required, endpoints};
 use crate::exit::{Exit, Failure};
 use cluster::Cluster;
 
 /// Runs the subcommand.
 pub fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {
-    let cluster = || Ok::<_, Failure>(Cluster::connect(addresses(&args.bootstrap)?, args.timeout)?);
+    let cluster = || {
+        let bootstrap = endpoints(&args.bootstrap, &args.client)?;
+        Cluster::connect(bootstrap.clone(), args.timeout).or_else(|error| {
+            check_sasl_is_not_required(&bootstrap[0])?;
+            Err(Failure::from(error))
+        })
+    };
     match &args.command {
         TxnCommand::List => describe::all(&mut cluster()?, json),
         TxnCommand::Describe { id } => describe::one(&mut cluster()?, id, json),

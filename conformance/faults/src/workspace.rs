@@ -24,7 +24,8 @@ const COPIES: [(&str, &str); 3] = [
 ];
 
 /// Packages as they are: those that no fault can reach, and those that are built on the copies.
-const LINKS: [(&str, &str); 5] = [
+const LINKS: [(&str, &str); 6] = [
+    ("impl/tls", "impl/tls"),
     ("spec", "spec"),
     ("checker/search", "checker/search"),
     ("conformance/lockstep", "faulty/lockstep"),

@@ -1,24 +1,27 @@
 //! A TCP proxy with one listener per broker, which records the requests and responses that the model covers.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::io::{self, Read, Write};
-use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::io::{self, Write};
+use std::net::{IpAddr, Shutdown, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use kafka_protocol::protocol::StrBytes;
 
 use super::event::Event;
 use super::{decode, rewrite};
+use crate::suite::wire::{Endpoint, Session, Stream};
 
 /// The largest frame that is passed on, in bytes.
 const MAX_FRAME: usize = 128 * 1024 * 1024;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+const SASL_HANDSHAKE: i16 = 17;
 const POLL: Duration = Duration::from_millis(20);
 
 /// A broker's advertised host and port. It is resolved for each connection: the name of a stopped broker may not resolve.
-type Endpoint = (String, u16);
+type Address = (String, u16);
 
 /// A running proxy. Dropping it closes its listeners.
 #[derive(Debug)]
@@ -29,7 +32,8 @@ pub struct Proxy {
 
 struct Shared {
     host: IpAddr,
-    listeners: Mutex<BTreeMap<Endpoint, SocketAddr>>,
+    bootstrap: Endpoint,
+    listeners: Mutex<BTreeMap<Address, SocketAddr>>,
     out: Mutex<Box<dyn Write + Send>>,
     exchanges: AtomicU64,
     stopped: AtomicBool,
@@ -44,10 +48,23 @@ impl std::fmt::Debug for Shared {
 }
 
 /// A request whose answer is still to come.
-struct Pending {
-    key: i16,
-    version: i16,
-    recorded: Option<u64>,
+enum Pending {
+    Request {
+        key: i16,
+        version: i16,
+        recorded: Option<u64>,
+    },
+    /// A client's SASL token, which has no header after SaslHandshake v0.
+    Token,
+    /// The proxy's own re-authentication.
+    Reauthentication,
+}
+
+/// A client's connection, and the one to its broker.
+struct Link {
+    client: Stream,
+    broker: Stream,
+    pending: Mutex<VecDeque<Pending>>,
 }
 
 impl Proxy {
@@ -72,7 +89,21 @@ impl Proxy {
         bootstrap: SocketAddr,
         out: Box<dyn Write + Send>,
     ) -> io::Result<Self> {
+        Self::for_endpoint(listener, &bootstrap.into(), out)
+    }
+
+    /// As [`Self::on`], with the endpoint's TLS and SASL settings towards the brokers. Clients connect in plaintext, and
+    /// act as the endpoint's principal.
+    ///
+    /// # Errors
+    /// As [`Self::on`].
+    pub fn for_endpoint(
+        listener: TcpListener,
+        bootstrap: &Endpoint,
+        out: Box<dyn Write + Send>,
+    ) -> io::Result<Self> {
         let shared = Arc::new(Shared {
+            bootstrap: bootstrap.clone(),
             host: listener.local_addr()?.ip(),
             listeners: Mutex::new(BTreeMap::new()),
             out: Mutex::new(out),
@@ -80,8 +111,8 @@ impl Proxy {
             stopped: AtomicBool::new(false),
         });
         let mut listeners = lock(&shared.listeners);
-        let address = shared.serve_all(listener, endpoint(bootstrap))?;
-        listeners.insert(endpoint(bootstrap), address);
+        let address = shared.serve_all(listener, bootstrap.address())?;
+        listeners.insert(bootstrap.address(), address);
         drop(listeners);
         Ok(Self { address, shared })
     }
@@ -109,7 +140,7 @@ impl Drop for Proxy {
     }
 }
 
-fn endpoint(address: SocketAddr) -> Endpoint {
+fn endpoint(address: SocketAddr) -> Address {
     (address.ip().to_string(), address.port())
 }
 
@@ -119,7 +150,7 @@ fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Shared {
     /// A listener for clients of one broker; the one that is there already, if there is one.
-    fn listen(self: &Arc<Self>, broker: Endpoint) -> io::Result<SocketAddr> {
+    fn listen(self: &Arc<Self>, broker: Address) -> io::Result<SocketAddr> {
         // Held while it binds, so that two clients do not get a listener each.
         let mut listeners = lock(&self.listeners);
         if let Some(address) = listeners.get(&broker) {
@@ -127,9 +158,9 @@ impl Shared {
         }
         let mut resolved = broker.to_socket_addrs().into_iter().flatten();
         let address = match resolved.find_map(|it| listeners.get(&endpoint(it))) {
-            // The bootstrap broker under its advertised name keeps the port that the user chose.
-            Some(address) => *address,
-            None => self.serve_all(TcpListener::bind((self.host, 0))?, broker.clone())?,
+            // The bootstrap broker under its advertised name keeps the port that the user chose. Under TLS, the name matters.
+            Some(address) if self.bootstrap.config().tls().is_none() => *address,
+            _ => self.serve_all(TcpListener::bind((self.host, 0))?, broker.clone())?,
         };
         listeners.insert(broker, address);
         Ok(address)
@@ -139,7 +170,7 @@ impl Shared {
     fn serve_all(
         self: &Arc<Self>,
         listener: TcpListener,
-        broker: Endpoint,
+        broker: Address,
     ) -> io::Result<SocketAddr> {
         listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
@@ -147,7 +178,15 @@ impl Shared {
         std::thread::spawn(move || {
             while !shared.stopped.load(Ordering::Relaxed) {
                 match listener.accept() {
-                    Ok((client, _)) => shared.serve(client, &broker),
+                    Ok((client, _)) => {
+                        let (shared, broker) = (
+                            Arc::clone(&shared),
+                            shared.bootstrap.sibling(&broker.0, broker.1),
+                        );
+                        std::thread::spawn(move || {
+                            warn_if_misconfigured(shared.serve(client, &broker))
+                        });
+                    }
                     Err(_) => std::thread::sleep(POLL),
                 }
             }
@@ -155,48 +194,68 @@ impl Shared {
         Ok(address)
     }
 
-    fn serve(self: &Arc<Self>, client: TcpStream, broker: &Endpoint) {
-        let Ok(upstream) = TcpStream::connect(broker) else {
-            return;
+    fn serve(self: &Arc<Self>, client: TcpStream, broker: &Endpoint) -> io::Result<()> {
+        client.set_nonblocking(false)?;
+        client.set_nodelay(true)?;
+        let (broker, session) = broker.open(CONNECT_TIMEOUT)?;
+        broker.socket().set_read_timeout(None)?;
+        broker.socket().set_write_timeout(None)?;
+        let link = Link {
+            client: Stream::plaintext(client),
+            broker,
+            pending: Mutex::default(),
         };
-        let plain = client.set_nonblocking(false).is_ok()
-            && client.set_nodelay(true).is_ok()
-            && upstream.set_nodelay(true).is_ok();
-        let (Ok(client_too), Ok(upstream_too), true) =
-            (client.try_clone(), upstream.try_clone(), plain)
-        else {
-            return;
-        };
-        let pending = Arc::new(Mutex::new(VecDeque::new()));
-        let (shared, queue) = (Arc::clone(self), Arc::clone(&pending));
-        std::thread::spawn(move || {
-            // A client that goes away ends its connection to the broker, and the other way round.
-            let _ = shared.requests(client, &upstream, &queue);
-            let _ = upstream.shutdown(std::net::Shutdown::Both);
+        let (sender, sasl_responses) = mpsc::channel();
+        // When either side closes its connection, so does the other.
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                warn_if_misconfigured(self.responses(&link, sender));
+                let _ = link.client.socket().shutdown(Shutdown::Both);
+            });
+            warn_if_misconfigured(self.requests(&link, session, &sasl_responses));
+            let _ = link.broker.socket().shutdown(Shutdown::Both);
         });
-        let shared = Arc::clone(self);
-        std::thread::spawn(move || {
-            let _ = shared.answers(upstream_too, &client_too, &pending);
-            let _ = client_too.shutdown(std::net::Shutdown::Both);
-            for lost in lock(&pending).drain(..) {
-                shared.write(lost.recorded.map(|exchange| Event::Lost { exchange }));
+        for lost in lock(&link.pending).drain(..) {
+            if let Pending::Request { recorded, .. } = lost {
+                self.write(recorded.map(|exchange| Event::Lost { exchange }));
             }
-        });
+        }
+        Ok(())
     }
 
     fn requests(
         &self,
-        mut client: TcpStream,
-        mut upstream: &TcpStream,
-        pending: &Mutex<VecDeque<Pending>>,
+        link: &Link,
+        mut session: Session,
+        sasl_responses: &mpsc::Receiver<Bytes>,
     ) -> io::Result<()> {
+        let mut handshake_v0: Option<Bytes> = None;
         loop {
-            let frame = read_frame(&mut client)?;
+            let frame = link.client.read_frame(MAX_FRAME)?;
+            // The number of tokens depends on the mechanism. The first request after them repeats the client ID.
+            handshake_v0.take_if(|it| client_id(it) == client_id(&frame));
+            if handshake_v0.is_some() {
+                lock(&link.pending).push_back(Pending::Token);
+                link.broker.write_frame(&frame)?;
+                continue;
+            }
             if frame.len() < 8 {
                 return Err(io::ErrorKind::InvalidData.into());
             }
             let key = i16::from_be_bytes([frame[0], frame[1]]);
             let version = i16::from_be_bytes([frame[2], frame[3]]);
+            if key == SASL_HANDSHAKE {
+                if self.bootstrap.config().credentials().is_some() {
+                    let cause = "the proxy has authenticated already; set the client's security.protocol to PLAINTEXT";
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, cause));
+                }
+                handshake_v0 = (version == 0).then(|| frame.clone());
+            }
+            session.authenticate(|request| {
+                lock(&link.pending).push_back(Pending::Reauthentication);
+                link.broker.write_frame(request)?;
+                sasl_responses.recv().map_err(io::Error::other)
+            })?;
             let request = decode::asked(key, version, frame.clone());
             let recorded = request.map(|request| {
                 let exchange = self.exchanges.fetch_add(1, Ordering::Relaxed);
@@ -206,44 +265,57 @@ impl Shared {
             if decode::is_unanswered(key, version, frame.clone()) {
                 self.write(recorded.map(|exchange| Event::Lost { exchange }));
             } else {
-                lock(pending).push_back(Pending {
+                lock(&link.pending).push_back(Pending::Request {
                     key,
                     version,
                     recorded,
                 });
             }
-            write_frame(&mut upstream, &frame)?;
+            link.broker.write_frame(&frame)?;
         }
     }
 
-    fn answers(
+    fn responses(
         self: &Arc<Self>,
-        mut upstream: TcpStream,
-        mut client: &TcpStream,
-        pending: &Mutex<VecDeque<Pending>>,
+        link: &Link,
+        sasl_responses: mpsc::Sender<Bytes>,
     ) -> io::Result<()> {
-        let via = client.local_addr()?.ip().to_canonical();
+        let via = link.client.socket().local_addr()?.ip().to_canonical();
         loop {
-            let frame = read_frame(&mut upstream)?;
-            let Some(asked) = lock(pending).pop_front() else {
-                return Err(io::ErrorKind::InvalidData.into());
+            let frame = link.broker.read_frame(MAX_FRAME)?;
+            let pending = lock(&link.pending)
+                .pop_front()
+                .ok_or(io::ErrorKind::InvalidData)?;
+            let (key, version, recorded) = match pending {
+                Pending::Request {
+                    key,
+                    version,
+                    recorded,
+                } => (key, version, recorded),
+                Pending::Token => {
+                    link.client.write_frame(&frame)?;
+                    continue;
+                }
+                Pending::Reauthentication => {
+                    sasl_responses.send(frame).map_err(io::Error::other)?;
+                    continue;
+                }
             };
-            if let Some(exchange) = asked.recorded {
-                let answer = decode::answered(asked.key, asked.version, frame.clone());
+            if let Some(exchange) = recorded {
+                let answer = decode::answered(key, version, frame.clone());
                 self.write(Some(match answer {
                     Some(answer) => Event::Answered { exchange, answer },
                     None => Event::Lost { exchange },
                 }));
             }
             let redirect = |host: &mut StrBytes, port: &mut i32| self.redirect(via, host, port);
-            let (key, version) = (asked.key, asked.version);
             let frame = rewrite::response(key, version, frame, redirect).inspect_err(|error| {
                 let _ = writeln!(
                     io::stderr(),
                     "warning: closing a connection: cannot rewrite a response of API {key} v{version}: {error}"
                 );
             })?;
-            write_frame(&mut client, &frame)?;
+            link.client.write_frame(&frame)?;
         }
     }
 
@@ -275,21 +347,21 @@ impl Shared {
     }
 }
 
-fn read_frame(stream: &mut TcpStream) -> io::Result<Bytes> {
-    let mut length = [0; 4];
-    stream.read_exact(&mut length)?;
-    let length = usize::try_from(i32::from_be_bytes(length))
-        .ok()
-        .filter(|length| *length <= MAX_FRAME)
-        .ok_or(io::ErrorKind::InvalidData)?;
-    let mut frame = vec![0; length];
-    stream.read_exact(&mut frame)?;
-    Ok(Bytes::from(frame))
+/// The client ID in a request header, with its length.
+fn client_id(frame: &[u8]) -> Option<&[u8]> {
+    let field = frame.get(8..)?;
+    let length = i16::from_be_bytes(*field.first_chunk()?);
+    field.get(..2 + usize::try_from(length).unwrap_or(0))
 }
 
-fn write_frame(stream: &mut &TcpStream, frame: &Bytes) -> io::Result<()> {
-    let mut whole = BytesMut::with_capacity(frame.len() + 4);
-    whole.put_u32(frame.len() as u32);
-    whole.extend_from_slice(frame);
-    stream.write_all(&whole)
+/// Closed and refused connections are routine, and stay silent.
+fn warn_if_misconfigured(result: io::Result<()>) {
+    if let Err(error) = result
+        && matches!(
+            error.kind(),
+            io::ErrorKind::PermissionDenied | io::ErrorKind::InvalidData
+        )
+    {
+        let _ = writeln!(io::stderr(), "warning: closing a connection: {error}");
+    }
 }

@@ -1,8 +1,6 @@
 //! Errors that prevent a run of the suite.
 
-use std::net::SocketAddr;
-
-use super::wire::WireError;
+use super::wire::{Endpoint, WireError};
 
 /// Why there is no report.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -16,7 +14,7 @@ pub enum SuiteError {
 }
 
 impl SuiteError {
-    pub(super) fn unreachable(bootstrap: SocketAddr, error: &WireError) -> Self {
+    pub(super) fn unreachable(bootstrap: &Endpoint, error: &WireError) -> Self {
         Self::NoBroker(format!("{bootstrap}: {error}"))
     }
 }

@@ -42,15 +42,17 @@ pub use judge::{Configuration, Judge};
 pub use known_failures::{KnownFailures, UnreadableLine};
 pub use listing::{CaseRow, Listing, UndrivenRow, list};
 pub use our_own::{MUTATION, OwnReport, OwnRun, ask_our_own, judge_as_our_own, judge_our_own};
-pub use probe::{LevelRow, Probe, Probed, lacks_transactions, probe, probed};
+pub use probe::{
+    LevelRow, Probe, Probed, lacks_transactions, no_transactions, probe, probe_on, probed,
+};
 pub use program::judge_program;
 pub use report::{Format, UnknownFormat};
 pub use result::{CaseResult, Report, Verdict};
-pub use runner::{Options, other_levels, run, run_together, selected_ids};
+pub use runner::{Options, other_levels, run, run_on, run_together, selected_ids};
 pub use serve::Serve;
 pub use stage::Exchange;
 pub use tour::{Command, UNDRIVEN, Undriven, is_toured};
-pub use traced::{NotDrivable, plan, replay};
+pub use traced::{NotDrivable, plan, replay, replay_on};
 pub use walk::Walks;
 
 /// Every case that has a fixed place: those written by hand, the tour, then those that restart the

@@ -13,7 +13,7 @@ use super::route::Route;
 use super::stage::{TRANSIENT, lacks_two_phase};
 use super::versions::negotiate;
 use crate::suite::wire::{
-    ApiVersionsAnswer, Connection, CoordinatorKey, ErrorCode, InitProducerId, WireError,
+    ApiVersionsAnswer, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, WireError,
 };
 
 /// A level on this broker.
@@ -78,8 +78,16 @@ pub fn probe(bootstrap: SocketAddr, timeout: Duration) -> Result<Probe, SuiteErr
 /// # Errors
 /// As [`probe`].
 pub fn probed(bootstrap: SocketAddr, timeout: Duration) -> Result<Probed, SuiteError> {
+    probe_on(&bootstrap.into(), timeout)
+}
+
+/// As [`probed`], for a listener of any security protocol.
+///
+/// # Errors
+/// As [`probe`].
+pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, SuiteError> {
     let answer = api_versions(bootstrap, timeout)?;
-    let mut route = Route::new(bootstrap, timeout, Instant::now() + timeout);
+    let mut route = Route::new(bootstrap.clone(), timeout, Instant::now() + timeout);
     // Where it does not say so, a run would see one broker as well.
     let brokers = route.any().and_then(Connection::brokers);
     let mut left = Vec::new();
@@ -197,10 +205,12 @@ pub fn lacks_transactions(
     bootstrap: SocketAddr,
     timeout: Duration,
 ) -> Result<Option<String>, SuiteError> {
-    Ok(no_transactions(&api_versions(bootstrap, timeout)?))
+    Ok(no_transactions(&api_versions(&bootstrap.into(), timeout)?))
 }
 
-fn no_transactions(answer: &ApiVersionsAnswer) -> Option<String> {
+/// As [`lacks_transactions`], from an ApiVersions response.
+#[must_use]
+pub fn no_transactions(answer: &ApiVersionsAnswer) -> Option<String> {
     let missing = OF_TRANSACTIONS
         .iter()
         .filter(|(key, _)| !answer.apis.contains_key(key));
@@ -218,10 +228,10 @@ fn lacks_request(answer: &ApiVersionsAnswer, key: i16, version: i16) -> bool {
 
 /// ApiVersions of a broker.
 pub fn api_versions(
-    bootstrap: SocketAddr,
+    bootstrap: &Endpoint,
     timeout: Duration,
 ) -> Result<ApiVersionsAnswer, SuiteError> {
-    let mut connection = Connection::open(bootstrap, timeout)
+    let mut connection = Connection::connect(bootstrap, timeout)
         .map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
     let answer = connection
         .api_versions()

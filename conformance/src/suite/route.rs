@@ -2,33 +2,40 @@
 //! that are opened when first needed.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-use crate::suite::wire::{Connection, CoordinatorKey, ErrorCode, TopicPartition, WireError};
+use crate::suite::wire::{
+    Connection, CoordinatorKey, Endpoint, ErrorCode, TopicPartition, WireError,
+};
 
 /// How long an answer that was held back is waited for.
 const LATE: Duration = Duration::from_secs(20);
 
+/// GROUP_AUTHORIZATION_FAILED and TRANSACTIONAL_ID_AUTHORIZATION_FAILED, which waiting does not fix.
+const DENIED: [ErrorCode; 2] = [ErrorCode(30), ErrorCode(53)];
+
+/// An advertised host and port. Brokers behind a TLS load balancer differ in the name only.
+type Address = (String, u16);
+
 /// Connections of one case.
 #[derive(Debug)]
 pub struct Route {
-    bootstrap: SocketAddr,
+    bootstrap: Endpoint,
     timeout: Duration,
     deadline: Instant,
     /// Ask a broker that does not coordinate.
     pub elsewhere: bool,
-    open: BTreeMap<SocketAddr, Connection>,
-    coordinators: BTreeMap<String, SocketAddr>,
-    leaders: BTreeMap<TopicPartition, SocketAddr>,
+    open: BTreeMap<Address, Connection>,
+    coordinators: BTreeMap<String, Address>,
+    leaders: BTreeMap<TopicPartition, Address>,
     asked_a_group: bool,
     /// Who was asked last.
-    last: Option<SocketAddr>,
+    last: Option<Address>,
 }
 
 impl Route {
     /// No connection yet; `timeout` holds for each read and write, `deadline` for all waiting.
-    pub fn new(bootstrap: SocketAddr, timeout: Duration, deadline: Instant) -> Self {
+    pub fn new(bootstrap: Endpoint, timeout: Duration, deadline: Instant) -> Self {
         Self {
             bootstrap,
             timeout,
@@ -57,7 +64,7 @@ impl Route {
         Self {
             coordinators: self.coordinators.clone(),
             leaders: self.leaders.clone(),
-            ..Self::new(self.bootstrap, timeout, self.deadline)
+            ..Self::new(self.bootstrap.clone(), timeout, self.deadline)
         }
     }
 
@@ -78,14 +85,14 @@ impl Route {
 
     /// The last request, as in `EndTxn v4`, or the connection that it would have needed.
     pub fn asked(&self) -> Option<String> {
-        let address = self.last?;
-        let asked = self.open.get(&address).and_then(Connection::asked);
-        Some(asked.unwrap_or_else(|| format!("a connection to {address}")))
+        let address @ (host, port) = self.last.as_ref()?;
+        let asked = self.open.get(address).and_then(Connection::asked);
+        Some(asked.unwrap_or_else(|| format!("a connection to {host}:{port}")))
     }
 
     /// The broker that was named to the suite.
     pub fn any(&mut self) -> Result<&mut Connection, WireError> {
-        self.at(self.bootstrap)
+        self.at(self.bootstrap.address())
     }
 
     /// Waits a little; false once the case's time is over.
@@ -104,10 +111,10 @@ impl Route {
             CoordinatorKey::Transaction(id) => format!("transaction {id}"),
         };
         let address = match self.coordinators.get(&name) {
-            Some(address) => *address,
+            Some(address) => address.clone(),
             None => {
                 let address = self.find_coordinator(key)?;
-                self.coordinators.insert(name, address);
+                self.coordinators.insert(name, address.clone());
                 address
             }
         };
@@ -118,9 +125,9 @@ impl Route {
         self.at(address)
     }
 
-    fn other_than(&mut self, coordinator: SocketAddr) -> Result<SocketAddr, WireError> {
+    fn other_than(&mut self, coordinator: Address) -> Result<Address, WireError> {
         for broker in self.any()?.brokers()? {
-            let address = resolve(&broker.host, broker.port)?;
+            let address = (broker.host, broker.port);
             if address != coordinator {
                 return Ok(address);
             }
@@ -128,13 +135,20 @@ impl Route {
         Err(waited("a second broker"))
     }
 
-    fn find_coordinator(&mut self, key: CoordinatorKey<'_>) -> Result<SocketAddr, WireError> {
+    fn find_coordinator(&mut self, key: CoordinatorKey<'_>) -> Result<Address, WireError> {
         loop {
             let found = self.any()?.find_coordinator(key)?;
             if found.error == ErrorCode::NONE {
                 let port = u16::try_from(found.port)
                     .map_err(|_| WireError::Malformed(format!("port {}", found.port)))?;
-                return resolve(&found.host, port);
+                return Ok((found.host, port));
+            }
+            if DENIED.contains(&found.error) {
+                return Err(std::io::Error::new(
+                    std::io::ErrorKind::PermissionDenied,
+                    format!("FindCoordinator returned {}", found.error),
+                )
+                .into());
             }
             if !self.pause(Duration::from_millis(20)) {
                 return Err(waited(&format!("a coordinator: {}", found.error)));
@@ -145,17 +159,17 @@ impl Route {
     /// The leader of a partition, once it has one.
     pub fn leader(&mut self, partition: &TopicPartition) -> Result<&mut Connection, WireError> {
         let address = match self.leaders.get(partition) {
-            Some(address) => *address,
+            Some(address) => address.clone(),
             None => {
                 let address = self.find_leader(partition)?;
-                self.leaders.insert(partition.clone(), address);
+                self.leaders.insert(partition.clone(), address.clone());
                 address
             }
         };
         self.at(address)
     }
 
-    fn find_leader(&mut self, partition: &TopicPartition) -> Result<SocketAddr, WireError> {
+    fn find_leader(&mut self, partition: &TopicPartition) -> Result<Address, WireError> {
         loop {
             let (_, leaders) = self.any()?.leaders(&partition.topic)?;
             let leader = leaders
@@ -164,7 +178,7 @@ impl Route {
             if let Some(leader) = leader {
                 let brokers = self.any()?.brokers()?;
                 if let Some(broker) = brokers.iter().find(|broker| broker.id == leader.leader) {
-                    return resolve(&broker.host, broker.port);
+                    return Ok((broker.host.clone(), broker.port));
                 }
             }
             if !self.pause(Duration::from_millis(10)) {
@@ -173,12 +187,14 @@ impl Route {
         }
     }
 
-    fn at(&mut self, address: SocketAddr) -> Result<&mut Connection, WireError> {
-        self.last = Some(address);
+    fn at(&mut self, address: Address) -> Result<&mut Connection, WireError> {
+        self.last = Some(address.clone());
         match self.open.entry(address) {
             std::collections::btree_map::Entry::Occupied(open) => Ok(open.into_mut()),
             std::collections::btree_map::Entry::Vacant(place) => {
-                Ok(place.insert(Connection::open(address, self.timeout)?))
+                let (host, port) = place.key();
+                let endpoint = self.bootstrap.sibling(host, *port);
+                Ok(place.insert(Connection::connect(&endpoint, self.timeout)?))
             }
         }
     }
@@ -191,13 +207,6 @@ impl Route {
         self.coordinators.clear();
         self.leaders.clear();
     }
-}
-
-fn resolve(host: &str, port: u16) -> Result<SocketAddr, WireError> {
-    (host, port)
-        .to_socket_addrs()?
-        .next()
-        .ok_or_else(|| WireError::Malformed(format!("no address for {host}:{port}")))
 }
 
 /// The error of a wait that ended without what it waited for.

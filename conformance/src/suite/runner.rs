@@ -19,7 +19,7 @@ use super::stage::{Setting, Stop, rules_of};
 use super::table::ours;
 use super::together::{self, Pace};
 use super::walk::{self, Walks};
-use crate::suite::wire::ApiVersionsAnswer;
+use crate::suite::wire::{ApiVersionsAnswer, Endpoint};
 
 /// What is run, and how long it may take.
 #[derive(Clone, Debug)]
@@ -88,18 +88,38 @@ pub fn run_together(
     at_once: usize,
     progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
-    run_cases(bootstrap, chosen(options)?, options, at_once, progress)
+    run_on(&bootstrap.into(), options, at_once, progress)
+}
+
+/// As [`run_together`], for a listener of any security protocol.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_on(
+    bootstrap: &Endpoint,
+    options: &Options,
+    at_once: usize,
+    progress: impl FnMut(&CaseResult),
+) -> Result<Report, SuiteError> {
+    run_cases(
+        bootstrap.clone(),
+        chosen(options)?,
+        options,
+        at_once,
+        progress,
+    )
 }
 
 /// Runs these cases, then the walks.
 pub(super) fn run_cases(
-    bootstrap: SocketAddr,
+    bootstrap: impl Into<Endpoint>,
     cases: Vec<Case>,
     options: &Options,
     at_once: usize,
     mut progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
-    let answer = api_versions(bootstrap, options.timeout)?;
+    let bootstrap = bootstrap.into();
+    let answer = api_versions(&bootstrap, options.timeout)?;
     let setting = Setting {
         bootstrap,
         timeout: options.timeout,
@@ -214,7 +234,17 @@ fn one(
     };
     silence.heard(played.stop.as_ref());
     let known = options.known_failures.reason(case.id);
-    let (verdict, reason) = judged(&case, played.stop, known);
+    let stop = match played.stop {
+        // The principal lacks a permission, which says nothing about the broker.
+        Some(Stop::Wrong(found))
+            if setting.bootstrap.config().is_secured()
+                && found.contains("_AUTHORIZATION_FAILED") =>
+        {
+            Some(Stop::Unclear(found))
+        }
+        other => other,
+    };
+    let (verdict, reason) = judged(&case, stop, known);
     let steps = played.exchanges.len();
     let kept = match verdict {
         Verdict::Fail | Verdict::Known | Verdict::Inconclusive => played.exchanges,

@@ -15,6 +15,7 @@ use super::result::{CaseResult, Report};
 use super::runner::{self, Options};
 use super::stage::{Manner, Outcome, Stage};
 use super::tour::{Command, Place};
+use super::wire::Endpoint;
 
 /// Why a trace cannot be driven.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -196,6 +197,20 @@ pub fn replay(
     options: &Options,
     progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
+    replay_on(&bootstrap.into(), file, commands, options, progress)
+}
+
+/// As [`replay`], for a listener of any security protocol.
+///
+/// # Errors
+/// As [`replay`].
+pub fn replay_on(
+    bootstrap: &Endpoint,
+    file: &TraceFile,
+    commands: Vec<Command>,
+    options: &Options,
+    progress: impl FnMut(&CaseResult),
+) -> Result<Report, SuiteError> {
     let tv2 = file.world().rules.transaction_version == TransactionVersion::Tv2;
     // One short text and one plan for each trace of a process.
     let case = Case {
@@ -208,7 +223,7 @@ pub fn replay(
         title: Box::leak(file.story.clone().into_boxed_str()),
         body: Body::Scripted(Box::leak(Box::new(commands))),
     };
-    runner::run_cases(bootstrap, vec![case], options, 1, progress)
+    runner::run_cases(bootstrap.clone(), vec![case], options, 1, progress)
 }
 
 impl Script for Vec<Command> {

@@ -51,7 +51,11 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Property>, &'static str> {
     Ok(properties)
 }
 
-pub(crate) fn decode(bytes: &[u8]) -> Result<String, &'static str> {
+/// The text of a file in UTF-8, UTF-16 or Latin-1, without its byte-order mark.
+///
+/// # Errors
+/// As [`read`].
+pub fn decode(bytes: &[u8]) -> Result<String, &'static str> {
     let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = rest
             .chunks_exact(2)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -24,7 +25,8 @@ func newCluster(bootstrap string) cluster {
 func (c cluster) own(name string) string { return c.prefix + name }
 
 func (c cluster) options(more ...kgo.Opt) []kgo.Opt {
-	return append(more, kgo.SeedBrokers(c.bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	seeds := kgo.SeedBrokers(strings.Split(c.bootstrap, ",")...)
+	return append(slices.Concat(more, security()), seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 }
 
 func (c cluster) client(more ...kgo.Opt) *kgo.Client {

@@ -38,14 +38,14 @@ record Cluster(String bootstrap, String prefix) {
     }
 
     private void create(String name, int partitions) throws Exception {
-        try (var admin = Admin.create(Map.<String, Object>of("bootstrap.servers", bootstrap))) {
+        try (var admin = Admin.create(Security.addTo(Map.of("bootstrap.servers", bootstrap)))) {
             admin.createTopics(List.of(new NewTopic(name, partitions, (short) 1))).all().get();
         }
     }
 
     KafkaProducer<String, String> plainProducer() {
         return new KafkaProducer<>(
-            Map.of("bootstrap.servers", bootstrap), new StringSerializer(), new StringSerializer());
+            Security.addTo(Map.of("bootstrap.servers", bootstrap)), new StringSerializer(), new StringSerializer());
     }
 
     KafkaProducer<String, String> producer(String id) {
@@ -59,7 +59,7 @@ record Cluster(String bootstrap, String prefix) {
             "transactional.id", own(id),
             "transaction.timeout.ms", timeoutMs,
             "max.block.ms", 15_000);
-        var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+        var producer = new KafkaProducer<>(Security.addTo(settings), new StringSerializer(), new StringSerializer());
         producer.initTransactions();
         return producer;
     }

@@ -37,7 +37,7 @@ final class Member implements AutoCloseable {
         if (protocol.equals("classic")) {
             settings.put("heartbeat.interval.ms", 200);
         }
-        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer = new KafkaConsumer<>(Security.addTo(settings), new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of(input));
         work = CompletableFuture.runAsync(this::run, task -> new Thread(task).start());
     }

@@ -15,7 +15,7 @@ final class Reader implements AutoCloseable {
         Map<String, Object> settings = Map.of(
             "bootstrap.servers", bootstrap, "isolation.level", isolation, "auto.offset.reset", "earliest",
             "fetch.max.wait.ms", 100);
-        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer = new KafkaConsumer<>(Security.addTo(settings), new StringDeserializer(), new StringDeserializer());
         var partitions = consumer.partitionsFor(topic).stream();
         consumer.assign(partitions.map(it -> new TopicPartition(topic, it.partition())).toList());
     }

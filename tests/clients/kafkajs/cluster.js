@@ -1,17 +1,25 @@
 // What the steps share: topics, ids and groups that no other run has, and reading.
 import { deepStrictEqual } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
+
+// SASL_SSL, if the environment asks for it (see ../README.md).
+function security() {
+  const { TEST_SASL_MECHANISM: mechanism, TEST_SASL_USERNAME: username, TEST_SASL_PASSWORD: password } = process.env;
+  if (!mechanism) return {};
+  return { ssl: { ca: readFileSync(process.env.TEST_SSL_CA) }, sasl: { mechanism, username, password } };
+}
 
 export class Cluster {
   prefix = randomBytes(4).toString("hex");
   closing = [];
 
   constructor(bootstrap) {
-    this.kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.ERROR });
+    this.kafka = new Kafka({ brokers: bootstrap.split(","), logLevel: logLevel.ERROR, ...security() });
   }
 
   own(name) {

@@ -12,6 +12,7 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListen
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.errors import ProducerFenced
 
+import connection
 import steps
 from client import Cannot, Consumer, GroupProtocol, Record
 
@@ -117,7 +118,7 @@ class AioMember(AioConsumer, ConsumerRebalanceListener):  # type: ignore[misc]
 
 class AioKafka:
     def __init__(self, bootstrap: str) -> None:
-        self.settings = {"bootstrap_servers": bootstrap}
+        self.settings = connection.keywords(bootstrap)
 
     def create_topic(self, name: str, partitions: int) -> None:
         async def create() -> None:

@@ -9,6 +9,7 @@ import confluent_kafka as ck
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
+import connection
 import steps
 from client import Consumer, GroupProtocol, Record
 
@@ -71,7 +72,7 @@ class RdConsumer:
 
 class Confluent:
     def __init__(self, bootstrap: str) -> None:
-        self.settings: dict[str, Any] = {"bootstrap.servers": bootstrap}
+        self.settings = connection.properties(bootstrap)
 
     def create_topic(self, name: str, partitions: int) -> None:
         admin = AdminClient(self.settings)

@@ -8,6 +8,7 @@ from typing import Any
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.errors import InvalidProducerEpochError, ProducerFencedError
 
+import connection
 import steps
 from client import Cannot, Consumer, GroupProtocol, Record
 
@@ -67,7 +68,7 @@ class PyConsumer:
 
 class KafkaPython:
     def __init__(self, bootstrap: str) -> None:
-        self.settings = {"bootstrap_servers": bootstrap}
+        self.settings = connection.keywords(bootstrap)
 
     def create_topic(self, name: str, partitions: int) -> None:
         admin = KafkaAdminClient(**self.settings)

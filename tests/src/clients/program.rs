@@ -47,12 +47,26 @@ impl Client {
     /// # Panics
     /// Where its program does not build or start.
     pub fn run(&self, broker: SocketAddr, steps: &[&str]) -> Result<Vec<Outcome>, Missing> {
+        self.run_with(&broker.to_string(), &[], steps)
+    }
+
+    /// As [`Self::run`], with a comma-separated bootstrap list and the variables that `tests/clients/README.md` describes.
+    ///
+    /// # Errors
+    /// As [`Self::run`].
+    pub fn run_with(
+        &self,
+        bootstrap: &str,
+        environment: &[(&str, &str)],
+        steps: &[&str],
+    ) -> Result<Vec<Outcome>, Missing> {
         let mut command = self.runtime.command()?;
         // What it logs is for people, and there is a lot of it.
         let log = folder().join(format!("{}.log", self.name.replace(' ', "-")));
         let stderr = File::create(&log).expect("target/clients/ can be written");
         let program = command
-            .arg(broker.to_string())
+            .envs(environment.iter().copied())
+            .arg(bootstrap)
             .args(steps)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

@@ -5,6 +5,7 @@ mod ask;
 mod bad_input;
 mod bench;
 mod browser;
+mod command_config;
 mod explorer;
 mod json;
 mod judged;

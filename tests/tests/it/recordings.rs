@@ -20,19 +20,24 @@ use std::thread::sleep;
 use std::time::Duration;
 
 /// A recorder before a broker.
-struct Recorder {
+pub struct Recorder {
     process: Child,
     /// Where clients connect.
-    address: String,
+    pub address: String,
     folder: tempfile::TempDir,
 }
 
 impl Recorder {
-    fn start(broker: SocketAddr, input: Stdio) -> Self {
+    pub fn start(broker: SocketAddr, input: Stdio) -> Self {
+        Self::start_with(broker, input, &[])
+    }
+
+    pub fn start_with(broker: SocketAddr, input: Stdio, arguments: &[&str]) -> Self {
         let bootstrap = broker.to_string();
         let folder = tempfile::tempdir().expect("a temporary folder");
         let out = folder.path().join("run.jsonl").display().to_string();
         let mut process = command(&["record", "--bootstrap", &bootstrap, "--out", &out])
+            .args(arguments)
             .stdin(input)
             .stdout(Stdio::piped())
             .spawn()
@@ -51,7 +56,7 @@ impl Recorder {
     }
 
     /// Ends its input, waits for it, and gives what it wrote.
-    fn finish(mut self) -> (tempfile::TempDir, PathBuf) {
+    pub fn finish(mut self) -> (tempfile::TempDir, PathBuf) {
         drop(self.process.stdin.take());
         let ended = self.process.wait().expect("it ends");
         assert!(ended.success());

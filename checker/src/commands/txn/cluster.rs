@@ -1,10 +1,9 @@
 //! Cluster metadata and connections: routes requests to leaders and coordinators, and retries when they move.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::{Connection, CoordinatorKey, TopicPartition};
+use fencepost_conformance::wire::{Connection, CoordinatorKey, Endpoint, TopicPartition};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 
@@ -20,7 +19,7 @@ pub type BrokerId = i32;
 pub type PerPartition<T> = BTreeMap<TopicPartition, Result<T>>;
 
 pub struct Cluster {
-    bootstrap: Vec<SocketAddr>,
+    bootstrap: Vec<Endpoint>,
     retry_timeout: Duration,
     brokers: BTreeMap<BrokerId, (String, u16)>,
     /// A failure stays here until the next refresh, so that a dead broker costs one timeout per attempt.
@@ -38,7 +37,7 @@ pub struct Backoff {
 
 impl Cluster {
     /// Fails without retrying if no bootstrap address responds.
-    pub fn connect(bootstrap: Vec<SocketAddr>, retry_timeout: Duration) -> Result<Self> {
+    pub fn connect(bootstrap: Vec<Endpoint>, retry_timeout: Duration) -> Result<Self> {
         let mut cluster = Self {
             bootstrap,
             retry_timeout,
@@ -68,6 +67,10 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+
+    pub fn is_secured(&self) -> bool {
+        self.bootstrap[0].config().is_secured()
     }
 
     pub fn brokers(&self) -> Vec<BrokerId> {
@@ -108,10 +111,10 @@ impl Cluster {
     ) -> Result<T> {
         let offline = || Error::Connection(format!("broker {id} is not in the cluster metadata"));
         let (host, port) = self.brokers.get(&id).ok_or_else(offline)?;
-        let slot = self.connections.entry(id).or_insert_with(|| {
-            let resolved = (host.as_str(), *port).to_socket_addrs();
-            open(resolved.map_err(|error| Error::Connection(format!("{host}:{port}: {error}")))?)
-        });
+        let slot = self
+            .connections
+            .entry(id)
+            .or_insert_with(|| open(&[self.bootstrap[0].sibling(host, *port)]));
         match request(slot.as_mut().map_err(|error| error.clone())?) {
             Err(Error::Connection(cause)) => {
                 let error = Error::Connection(format!("{host}:{port}: {cause}"));
@@ -132,7 +135,7 @@ impl Cluster {
                 result => return result,
             }
         }
-        request(&mut open(self.bootstrap.iter().copied())?)
+        request(&mut open(&self.bootstrap)?)
     }
 
     /// Runs `request` on the coordinator of a transactional ID, looking it up again before every retry.
@@ -205,12 +208,18 @@ pub fn take<T>(response: &mut Result<PerPartition<T>>, partition: &TopicPartitio
     parts.remove(partition).ok_or_else(omitted)?
 }
 
-fn open(addresses: impl Iterator<Item = SocketAddr>) -> Result<Connection> {
+fn open(endpoints: &[Endpoint]) -> Result<Connection> {
     let mut failures = Vec::new();
-    for address in addresses {
-        match Connection::open(address, REQUEST_TIMEOUT).and_then(Connection::negotiate) {
+    for endpoint in endpoints {
+        match Connection::connect(endpoint, REQUEST_TIMEOUT)
+            .and_then(Connection::negotiate)
+            .map_err(Error::from)
+        {
             Ok(connection) => return Ok(connection),
-            Err(error) => failures.push(format!("{address}: {}", Error::from(error))),
+            Err(Error::Permanent(cause)) => {
+                return Err(Error::Permanent(format!("{endpoint}: {cause}")));
+            }
+            Err(error) => failures.push(format!("{endpoint}: {error}")),
         }
     }
     Err(Error::Connection(failures.join("; ")))

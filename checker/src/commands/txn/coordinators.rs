@@ -80,11 +80,12 @@ fn attempt(cluster: &mut Cluster, producer_ids: &[i64]) -> Listing {
         count == 0 || leaders.get(&partition_for(id, count)) == Some(&broker)
     };
     let probes = probe_ids(count);
+    let is_secured = cluster.is_secured();
     for broker in cluster.brokers() {
         let probes = probes.iter().map(String::as_str);
         let probes: Vec<&str> = probes.filter(|id| coordinates(broker, id)).collect();
         let result = cluster.on_broker(broker, |connection| {
-            let filtered = has_authorizer(connection)?;
+            let filtered = has_authorizer(connection, is_secured)?;
             if filtered {
                 listing.caveat = Some("ACLs may hide transactional IDs from this client");
             }
@@ -163,10 +164,11 @@ fn probe(broker: &mut Connection, ids: &[&str]) -> Result<()> {
     Ok(())
 }
 
-fn has_authorizer(broker: &mut Connection) -> Result<bool> {
+pub fn has_authorizer(broker: &mut Connection, is_secured: bool) -> Result<bool> {
     const ANY: i8 = 1;
     if !broker.supports::<DescribeAclsRequest>() {
-        return Ok(false);
+        // A managed service may enforce permissions of its own without the ACL APIs.
+        return Ok(is_secured);
     }
     // Only the error code matters; the name keeps the response small.
     let request = DescribeAclsRequest::default()

@@ -19,7 +19,7 @@ pub enum Error {
     /// The API's name and the error code of its response.
     #[error("{0} returned {code}", code = ErrorCode(.1.code()))]
     Rejected(&'static str, ResponseError),
-    /// An unsupported API or a corrupt log.
+    /// Rejected credentials, an unsupported API or a corrupt log.
     #[error("{0}")]
     Permanent(String),
 }
@@ -64,6 +64,9 @@ impl From<WireError> for Error {
             WireError::Unencodable(reason) => Self::Permanent(reason),
             WireError::Io(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
                 Self::Connection("the broker closed the connection".to_owned())
+            }
+            WireError::Io(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+                Self::Permanent(error.to_string())
             }
             WireError::Io(_) | WireError::Malformed(_) => Self::Connection(error.to_string()),
         }

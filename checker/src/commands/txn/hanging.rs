@@ -41,6 +41,8 @@ struct Report {
     inconclusive: Vec<Row>,
     /// Partitions that could not be described, with the cause.
     not_checked: BTreeMap<String, String>,
+    /// Metadata omits the topics that the caller may not describe.
+    topics_may_be_hidden: bool,
     /// Of the first failed request.
     #[serde(skip)]
     failure: Option<Exit>,
@@ -62,7 +64,12 @@ struct Row {
 }
 
 pub fn run(cluster: &mut Cluster, args: &Hanging, json: bool) -> Result<Exit, Failure> {
-    let mut report = Report::default();
+    let is_secured = cluster.is_secured();
+    let has_authorizer = cluster.on_any(|it| coordinators::has_authorizer(it, is_secured));
+    let mut report = Report {
+        topics_may_be_hidden: has_authorizer.unwrap_or(is_secured),
+        ..Report::default()
+    };
     let partitions = cluster.partitions();
     let partitions = partitions.filter(|it| it.topic != TRANSACTION_STATE);
     let partitions = partitions.cloned().collect();
@@ -257,6 +264,9 @@ impl Report {
         }
         if text.is_empty() {
             text += "no hanging transaction\n";
+        }
+        if self.topics_may_be_hidden {
+            text += "note: only the topics that ACLs let this client describe were checked\n";
         }
         text
     }

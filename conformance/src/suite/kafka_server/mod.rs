@@ -11,7 +11,7 @@ mod node;
 use std::fmt;
 use std::fs;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -141,7 +141,34 @@ impl KafkaServer {
     /// node's log otherwise.
     pub fn start(config: &KafkaConfig) -> Result<Self, StartError> {
         let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(None, config, &common, QUICK_START)
+        Self::start_with(None, config, &common, QUICK_START, "")
+    }
+
+    /// As [`Self::start`], with one more listener on node 1 for each security protocol, named after it. Returns their addresses.
+    ///
+    /// Stores, users and the authorizer belong in `config.properties`. Kafka's own connections stay on PLAINTEXT.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_with_listeners<const N: usize>(
+        config: &KafkaConfig,
+        protocols: [&str; N],
+    ) -> Result<(Self, [SocketAddr; N]), StartError> {
+        let mut common = fs::read_to_string(kafka_folder().join("server.properties"))?;
+        common += "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT";
+        let mut addresses = [SocketAddr::from((Ipv4Addr::LOCALHOST, 0)); N];
+        let mut listeners = String::new();
+        for (protocol, address) in protocols.iter().zip(&mut addresses) {
+            *address = free_address()?;
+            common += &format!(",{protocol}:{protocol}");
+            listeners += &format!(",{protocol}://{address}");
+        }
+        let server = Self::start_with(None, config, &common, QUICK_START, &listeners)?;
+        let listens = || addresses.iter().all(|it| TcpStream::connect(it).is_ok());
+        match wait_for(node::READY_WITHIN, listens) {
+            true => Ok((server, addresses)),
+            false => Err(StartError::Failed("a listener did not open".to_owned())),
+        }
     }
 
     /// As [`Self::start`] with another release, such as `3.7.2`. Kafka 3 ignores the configured `transaction.version`.
@@ -150,7 +177,7 @@ impl KafkaServer {
     /// As [`Self::start`].
     pub fn start_release(release: &str, config: &KafkaConfig) -> Result<Self, StartError> {
         let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(Some(release), config, &common, QUICK_START)
+        Self::start_with(Some(release), config, &common, QUICK_START, "")
     }
 
     /// One node as its users have it, to be measured: with the Java options of Kafka's own start scripts, and Kafka's default
@@ -164,7 +191,7 @@ impl KafkaServer {
             properties: properties.iter().map(owned).collect(),
             ..KafkaConfig::one_node(2)
         };
-        Self::start_with(None, &config, ONE_NODE, AS_RELEASED)
+        Self::start_with(None, &config, ONE_NODE, AS_RELEASED, "")
     }
 
     fn start_with(
@@ -172,6 +199,7 @@ impl KafkaServer {
         config: &KafkaConfig,
         common: &str,
         java_options: &'static [&'static str],
+        more_listeners: &str,
     ) -> Result<Self, StartError> {
         let classpath = classpath::resolve(release)?;
         let mut server = Self {
@@ -196,7 +224,7 @@ impl KafkaServer {
             fs::create_dir_all(&node.directory)?;
             fs::write(
                 node.properties(),
-                properties(config, common, &node, controller),
+                properties(config, common, &node, controller, more_listeners),
             )?;
             node.format((!is_kafka_3).then_some(config.transaction_version))?;
             server.nodes.push(node);
@@ -320,13 +348,26 @@ fn free_address() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
-fn properties(config: &KafkaConfig, common: &str, node: &Node, controller: SocketAddr) -> String {
+fn properties(
+    config: &KafkaConfig,
+    common: &str,
+    node: &Node,
+    controller: SocketAddr,
+    more_listeners: &str,
+) -> String {
     let address = node.address;
     let controls = node.id == 1;
-    let listeners = if controls {
-        format!("PLAINTEXT://{address},CONTROLLER://{controller}")
+    let (listeners, advertised) = if controls {
+        let advertised = format!("PLAINTEXT://{address}{more_listeners}");
+        (
+            format!("{advertised},CONTROLLER://{controller}"),
+            advertised,
+        )
     } else {
-        format!("PLAINTEXT://{address}")
+        (
+            format!("PLAINTEXT://{address}"),
+            format!("PLAINTEXT://{address}"),
+        )
     };
     let mut lines = vec![
         common.to_owned(),
@@ -340,7 +381,7 @@ fn properties(config: &KafkaConfig, common: &str, node: &Node, controller: Socke
         ),
         format!("node.id={}", node.id),
         format!("listeners={listeners}"),
-        format!("advertised.listeners=PLAINTEXT://{address}"),
+        format!("advertised.listeners={advertised}"),
         format!("log.dirs={}", node.directory.join("data").display()),
     ];
     lines.extend(

@@ -12,7 +12,7 @@ use super::{StartError, kafka_folder, wait_for};
 
 /// Any valid id will do: a cluster lives in one directory.
 const CLUSTER_ID: &str = "ZmVuY2Vwb3N0LWp1ZGdlMQ";
-const READY_WITHIN: Duration = Duration::from_secs(60);
+pub const READY_WITHIN: Duration = Duration::from_secs(60);
 const STOPPED_WITHIN: Duration = Duration::from_secs(20);
 
 /// A node: where it listens and where its data is; its process while it runs.

@@ -23,7 +23,6 @@ mod unread;
 mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use fencepost_spec::coverage::Cell;
@@ -172,7 +171,7 @@ impl Stage {
         let name = setting.name(case);
         let deadline = Instant::now() + setting.case_limit;
         Self {
-            route: Route::new(setting.bootstrap, setting.timeout, deadline),
+            route: Route::new(setting.bootstrap.clone(), setting.timeout, deadline),
             oracle: Oracle::new(setting.rules.clone()),
             apis: setting.apis.clone(),
             transaction_version: setting.transaction_version,
@@ -471,6 +470,3 @@ pub(super) fn rules_of(transaction_version: i16) -> Rules {
         TransactionVersion::Tv1
     })
 }
-
-/// Where a broker is.
-pub(super) type Address = SocketAddr;

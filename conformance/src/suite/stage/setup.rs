@@ -7,18 +7,18 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::{ProducerId, TransactionResult};
 
 use super::judge::unclear;
-use super::{Address, Outcome, STRANGER, STRANGER_ON_THE_WIRE, Stage, Stop};
+use super::{Outcome, STRANGER, STRANGER_ON_THE_WIRE, Stage, Stop};
 use crate::suite::judge::{Configuration, Judge};
 use crate::suite::route::waited;
 use crate::suite::wire::{
-    CoordinatorKey, ErrorCode, IsolationLevel, TopicPartition, TopicSpec, VersionRange,
+    CoordinatorKey, Endpoint, ErrorCode, IsolationLevel, TopicPartition, TopicSpec, VersionRange,
 };
 
 /// What every case of a run has in common.
 #[derive(Clone, Debug)]
 pub struct Setting {
     /// The broker that was named.
-    pub bootstrap: Address,
+    pub bootstrap: Endpoint,
     /// For each read and write.
     pub timeout: Duration,
     /// For a whole case.

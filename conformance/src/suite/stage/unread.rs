@@ -1,7 +1,7 @@
 //! Requests that got no answer, or none that can be read: the last exchange of their case.
 
 use std::fmt;
-use std::io::ErrorKind::{ConnectionRefused, TimedOut, WouldBlock};
+use std::io::ErrorKind::{ConnectionRefused, PermissionDenied, TimedOut, WouldBlock};
 
 use fencepost_spec::error_code::ErrorCode as ModelError;
 
@@ -61,7 +61,12 @@ impl From<WireError> for Unread {
             {
                 (Kind::Silence, "no answer in time".to_owned())
             }
-            WireError::Io(error) if matches!(error.kind(), TimedOut | ConnectionRefused) => {
+            WireError::Io(error)
+                if matches!(
+                    error.kind(),
+                    TimedOut | ConnectionRefused | PermissionDenied
+                ) =>
+            {
                 (Kind::InVain, format!("no answer: {error}"))
             }
             WireError::Io(error) => (Kind::Garbage, format!("the connection ended: {error}")),

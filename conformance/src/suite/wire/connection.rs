@@ -2,17 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{ApiKey, FetchRequest, RequestHeader};
+use kafka_protocol::messages::{ApiKey, FetchRequest, RequestHeader, SaslHandshakeRequest};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 
 use super::WireError;
+use super::endpoint::Endpoint;
 use super::preflight;
+use super::sasl::Session;
 use super::shapes::response_shape;
+use super::stream::{Stream, invalid_length};
 
 /// The largest answer that is read, in bytes: far above anything a test asks for.
 const MAX_FRAME: usize = 64 * 1024 * 1024;
@@ -34,7 +37,8 @@ pub struct Frame {
 /// [`Self::receive`]); answers come in the order of the requests.
 #[derive(Debug)]
 pub struct Connection {
-    stream: TcpStream,
+    stream: Stream,
+    session: Session,
     client_id: StrBytes,
     next_correlation_id: i32,
     next_expected_id: i32,
@@ -49,7 +53,7 @@ impl Connection {
     /// # Errors
     /// [`WireError::Io`] where the broker cannot be reached or the timeout is zero.
     pub fn open(address: SocketAddr, timeout: Duration) -> Result<Self, WireError> {
-        Self::open_as("fencepost", address, timeout)
+        Self::connect(&address.into(), timeout)
     }
 
     /// As [`Self::open`], under a client id of the caller's choice. Kafka lets `__admin_client`
@@ -62,13 +66,22 @@ impl Connection {
         address: SocketAddr,
         timeout: Duration,
     ) -> Result<Self, WireError> {
-        let stream = TcpStream::connect_timeout(&address, timeout)?;
-        stream.set_read_timeout(Some(timeout))?;
-        stream.set_write_timeout(Some(timeout))?;
-        stream.set_nodelay(true)?;
+        Ok(Self {
+            client_id: StrBytes::from_string(client_id.to_owned()),
+            ..Self::open(address, timeout)?
+        })
+    }
+
+    /// As [`Self::open`], with the endpoint's TLS and SASL settings. An expiring session is renewed between requests.
+    ///
+    /// # Errors
+    /// As [`Self::open`]. A rejected certificate or credential has the kind [`std::io::ErrorKind::PermissionDenied`].
+    pub fn connect(endpoint: &Endpoint, timeout: Duration) -> Result<Self, WireError> {
+        let (stream, session) = endpoint.open(timeout)?;
         Ok(Self {
             stream,
-            client_id: StrBytes::from_string(client_id.to_owned()),
+            session,
+            client_id: "fencepost".into(),
             next_correlation_id: 1,
             next_expected_id: 1,
             asked: None,
@@ -167,6 +180,9 @@ impl Connection {
     /// [`WireError::Io`] where the socket refuses it.
     pub fn send(&mut self, frame: Frame, body: &[u8]) -> Result<(), WireError> {
         self.asked = Some(frame);
+        if !self.is_owed_an_answer() {
+            self.session.authenticate_on(&self.stream)?;
+        }
         let header = RequestHeader::default()
             .with_request_api_key(frame.api_key)
             .with_request_api_version(frame.api_version)
@@ -181,7 +197,7 @@ impl Connection {
         let length = i32::try_from(message.len() - 4)
             .map_err(|_| WireError::Unencodable("request over 2 GiB".to_owned()))?;
         message[..4].copy_from_slice(&length.to_be_bytes());
-        self.stream.write_all(&message)?;
+        (&self.stream).write_all(&message)?;
         self.next_correlation_id = self.next_correlation_id.wrapping_add(1);
         Ok(())
     }
@@ -193,14 +209,13 @@ impl Connection {
     /// length below its header's or above 64 MiB, or another request's correlation id.
     pub fn receive(&mut self, frame: Frame) -> Result<Bytes, WireError> {
         let mut length = [0; 4];
-        self.stream.read_exact(&mut length)?;
-        let length = i32::from_be_bytes(length);
-        let length = usize::try_from(length)
+        (&self.stream).read_exact(&mut length)?;
+        let length = usize::try_from(i32::from_be_bytes(length))
             .ok()
             .filter(|length| (4..=MAX_FRAME).contains(length))
-            .ok_or_else(|| WireError::Malformed(format!("frame length {length}")))?;
+            .ok_or_else(|| WireError::Malformed(invalid_length(length)))?;
         let mut bytes = vec![0; length];
-        self.stream.read_exact(&mut bytes)?;
+        (&self.stream).read_exact(&mut bytes)?;
         let mut answer = Bytes::from(bytes);
         let correlation_id = answer.get_i32();
         if correlation_id != self.next_expected_id {
@@ -244,6 +259,16 @@ pub(super) fn read<R: Request>(version: i16, answer: Bytes) -> Result<R::Respons
 }
 
 impl Connection {
+    /// Whether the listener offers SASL mechanisms. Call it on a new connection, which it uses up.
+    #[must_use]
+    pub fn requires_sasl(mut self) -> bool {
+        self.call(
+            1,
+            &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()),
+        )
+        .is_ok_and(|it| !it.mechanisms.is_empty())
+    }
+
     /// The last request, as in `EndTxn v4`.
     #[must_use]
     pub fn asked(&self) -> Option<String> {
@@ -266,7 +291,7 @@ impl Connection {
     /// # Errors
     /// As [`Self::receive`].
     pub fn take_late_answer(&mut self, timeout: Duration) -> Result<(), WireError> {
-        self.stream.set_read_timeout(Some(timeout))?;
+        self.stream.socket().set_read_timeout(Some(timeout))?;
         let plain = Frame {
             api_key: 0,
             api_version: 0,

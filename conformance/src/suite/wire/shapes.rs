@@ -26,6 +26,7 @@ pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
         13 => &LEAVE_GROUP,
         14 => &SYNC_GROUP,
         16 => &LIST_GROUPS,
+        17 => &SASL_HANDSHAKE,
         18 => &API_VERSIONS,
         19 => &CREATE_TOPICS,
         20 => &DELETE_TOPICS,
@@ -37,6 +38,7 @@ pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
         27 => &WRITE_TXN_MARKERS,
         28 => &TXN_OFFSET_COMMIT,
         29 => &DESCRIBE_ACLS,
+        36 => &SASL_AUTHENTICATE,
         42 => &DELETE_GROUPS,
         61 => &DESCRIBE_PRODUCERS,
         65 => &DESCRIBE_TRANSACTIONS,
@@ -46,6 +48,16 @@ pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
 }
 
 const NODE_ENDPOINTS: Field = Field::always(Tagged(0, &Array(&[INT32, TEXT, INT32, TEXT])));
+
+pub(super) static SASL_HANDSHAKE: Shape = Shape {
+    flexible_from: i16::MAX,
+    fields: &[INT16, Field::always(Texts)],
+};
+
+pub(super) static SASL_AUTHENTICATE: Shape = Shape {
+    flexible_from: 2,
+    fields: &[INT16, TEXT, BLOB, Field::since(1, Fixed(8))],
+};
 
 static PRODUCE: Shape = Shape {
     flexible_from: 9,

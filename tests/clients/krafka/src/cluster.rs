@@ -1,9 +1,11 @@
 //! Clients, and names that no other run has.
 
+use std::env::var;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
 use krafka::admin::{CreateTopicsOptions, NewTopic};
+use krafka::auth::{AuthConfig, TlsConfig};
 use krafka::consumer::{AutoOffsetReset, Consumer, IsolationLevel};
 use krafka::producer::{Producer, TransactionalProducer};
 use krafka::{Kafka, Record};
@@ -26,11 +28,28 @@ pub enum End {
     Abort,
 }
 
+/// With SASL_SSL if the environment asks for it (see ../../README.md).
+async fn connect(bootstrap: &str) -> Outcome<Kafka> {
+    let mut builder = Kafka::builder(bootstrap);
+    if let Ok(mechanism) = var("TEST_SASL_MECHANISM") {
+        let (user, password) = (var("TEST_SASL_USERNAME")?, var("TEST_SASL_PASSWORD")?);
+        let sasl = match mechanism.as_str() {
+            "PLAIN" => AuthConfig::sasl_plain(user, password),
+            "SCRAM-SHA-256" => AuthConfig::sasl_scram_sha256(user, password),
+            "SCRAM-SHA-512" => AuthConfig::sasl_scram_sha512(user, password),
+            _ => return Err(format!("unknown mechanism {mechanism}").into()),
+        };
+        builder =
+            builder.security(sasl.with_tls(TlsConfig::new().with_ca_cert(var("TEST_SSL_CA")?)));
+    }
+    Ok(builder.connect().await?)
+}
+
 impl Cluster {
     pub async fn connect(bootstrap: &str) -> Outcome<Self> {
         // Keyed anew in each process.
         let prefix = format!("{:x}-", RandomState::new().hash_one(bootstrap));
-        let kafka = Kafka::builder(bootstrap).connect().await?;
+        let kafka = connect(bootstrap).await?;
         Ok(Self {
             kafka,
             bootstrap: bootstrap.to_owned(),
@@ -41,7 +60,7 @@ impl Cluster {
     /// The same names over connections of its own, as another process has them.
     pub async fn apart(&self) -> Outcome<Self> {
         Ok(Self {
-            kafka: Kafka::builder(&self.bootstrap).connect().await?,
+            kafka: connect(&self.bootstrap).await?,
             bootstrap: self.bootstrap.clone(),
             prefix: self.prefix.clone(),
         })

@@ -4,13 +4,13 @@ use std::thread;
 
 use fencepost::coordinator::partition_for;
 use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer};
-use fencepost_conformance::wire::{Frame, Producer, TopicPartition, TransactionResult};
+use fencepost_conformance::wire::{Producer, TopicPartition, TransactionResult};
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::{AlterPartitionReassignmentsRequest, CreateAclsRequest, TopicName};
-use kafka_protocol::protocol::{HeaderVersion, Request, StrBytes};
+use kafka_protocol::protocol::StrBytes;
 
 use super::fixture::{Fixture, eventually};
 
@@ -27,22 +27,6 @@ fn with(config: KafkaConfig, properties: &[(&str, &str)]) -> KafkaConfig {
     }
 }
 
-/// Sends an admin request. Callers wait for its effect, so the response is not decoded.
-fn send<R: Request>(cluster: Fixture, version: i16, request: &R) {
-    let mut body = Vec::new();
-    request.encode(&mut body, version).expect("a valid request");
-    let frame = Frame {
-        api_key: R::KEY,
-        api_version: version,
-        request_header: R::header_version(version),
-        response_header: R::Response::header_version(version),
-    };
-    cluster
-        .connect()
-        .call_raw(frame, &body)
-        .expect("a response");
-}
-
 fn reassign(cluster: Fixture, at: &TopicPartition, broker: i32) {
     let partition = ReassignablePartition::default()
         .with_partition_index(at.partition)
@@ -51,7 +35,7 @@ fn reassign(cluster: Fixture, at: &TopicPartition, broker: i32) {
         .with_name(TopicName(StrBytes::from_string(at.topic.clone())))
         .with_partitions(vec![partition]);
     let request = AlterPartitionReassignmentsRequest::default().with_topics(vec![topic]);
-    send(cluster, 0, &request);
+    cluster.send(0, &request);
     eventually(|| cluster.leader_id(at).filter(|it| *it == broker));
 }
 
@@ -101,11 +85,7 @@ fn every_subcommand_works_on_kafka_3_7_and_an_acl_hides_no_commit() {
             .with_operation(operation)
             .with_permission_type(permission)
     });
-    send(
-        cluster,
-        1,
-        &CreateAclsRequest::default().with_creations(acls.into()),
-    );
+    cluster.send(1, &CreateAclsRequest::default().with_creations(acls.into()));
     eventually(|| (cluster.txn("describe shop").0 == 2).then_some(()));
     let hidden = cluster.expect(2, ABORT);
     assert!(

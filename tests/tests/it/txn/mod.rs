@@ -1,5 +1,5 @@
 //! `fencepost txn` while coordinators and leaders are unavailable, moving or hidden by ACLs.
 
-mod fixture;
+pub mod fixture;
 mod kafka;
 mod own_broker;

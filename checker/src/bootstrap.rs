@@ -1,0 +1,124 @@
+//! Turns `--bootstrap` and `--command-config` into endpoints.
+
+use std::fs::File;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::Path;
+use std::time::Duration;
+
+use fencepost_conformance::wire::{ClientConfig, Connection, Endpoint, WireError};
+
+use crate::args::ClientArgs;
+use crate::exit::Failure;
+use crate::input;
+
+/// A broker that accepts no connection within this time counts as unreachable.
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+const MAX_CONFIG_MIB: u64 = 4;
+
+/// The endpoints of `[PROTOCOL://]HOST:PORT[,...]`: at least one.
+pub fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endpoint>, Failure> {
+    let config = client
+        .command_config
+        .as_deref()
+        .map(load)
+        .transpose()?
+        .unwrap_or_default();
+    let mut endpoints = Vec::new();
+    for entry in bootstrap.split(',') {
+        let entry = without_protocol(entry, config.protocol())?;
+        let addresses = resolved(entry)?;
+        match entry.rsplit_once(':') {
+            Some((host, _)) if config.is_secured() => {
+                endpoints.push(Endpoint::new(host, addresses[0].port(), &config))
+            }
+            _ => endpoints.extend(addresses.into_iter().map(Endpoint::from)),
+        }
+    }
+    Ok(endpoints)
+}
+
+/// The first endpoint that accepts a connection. If none does, the first of all, whose failure the caller then reports.
+///
+/// A rejected certificate or password is a usage error.
+pub fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
+    let mut endpoints = endpoints(bootstrap, client)?;
+    if endpoints.len() > 1 || endpoints[0].config().is_secured() {
+        for endpoint in &endpoints {
+            // Under TLS 1.3, a rejected client certificate shows only with the first response.
+            match Connection::connect(endpoint, CONNECT_TIMEOUT).and_then(|it| {
+                match endpoint.config().is_secured() {
+                    true => it.negotiate(),
+                    false => Ok(it),
+                }
+            }) {
+                Ok(_) => return Ok(endpoint.clone()),
+                Err(WireError::Io(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
+                    return Err(Failure::Usage(format!("{endpoint}: {error}")));
+                }
+                Err(_) => {}
+            }
+        }
+    }
+    Ok(endpoints.swap_remove(0))
+}
+
+/// Explains a failure: a SASL listener responds to ApiVersions, and closes the connection on any other request.
+pub fn check_sasl_is_not_required(endpoint: &Endpoint) -> Result<(), Failure> {
+    let lacks_sasl = !endpoint.config().protocol().starts_with("SASL");
+    if lacks_sasl
+        && Connection::connect(endpoint, CONNECT_TIMEOUT).is_ok_and(Connection::requires_sasl)
+    {
+        return Err(Failure::Usage(format!(
+            "{endpoint} requires SASL; set security.protocol and the credentials in --command-config"
+        )));
+    }
+    Ok(())
+}
+
+/// The addresses of a plaintext `HOST:PORT`: at least one.
+pub fn resolved(text: &str) -> Result<Vec<SocketAddr>, Failure> {
+    let text = without_protocol(text, "PLAINTEXT")?;
+    let resolved = text
+        .to_socket_addrs()
+        .map_err(|error| Failure::Usage(format!("`{text}` is not HOST:PORT: {error}")))?;
+    let addresses: Vec<_> = resolved.collect();
+    match addresses.is_empty() {
+        true => Err(Failure::Usage(format!("`{text}` resolves to no address"))),
+        false => Ok(addresses),
+    }
+}
+
+fn without_protocol<'a>(text: &'a str, expected: &str) -> Result<&'a str, Failure> {
+    match text.trim().split_once("://") {
+        None => Ok(text.trim()),
+        Some((protocol, address)) if protocol.eq_ignore_ascii_case(expected) => Ok(address),
+        Some(_) => Err(Failure::Usage(format!(
+            "`{text}`: expected a {} listener; security.protocol in --command-config selects the protocol of --bootstrap",
+            expected.to_lowercase()
+        ))),
+    }
+}
+
+fn load(path: &Path) -> Result<ClientConfig, Failure> {
+    let (mut bytes, limit, shown) = (Vec::new(), MAX_CONFIG_MIB << 20, path.display());
+    File::open(path)
+        .and_then(|file| file.take(limit + 1).read_to_end(&mut bytes))
+        .map_err(|error| input::failure(path, error))?;
+    if bytes.len() as u64 > limit {
+        return Err(Failure::Usage(format!(
+            "{shown}: larger than {MAX_CONFIG_MIB} MiB"
+        )));
+    }
+    let config =
+        ClientConfig::parse(&bytes).map_err(|error| Failure::Usage(format!("{shown}: {error}")))?;
+    if !config.unused().is_empty() {
+        let (unused, protocol) = (config.unused().join(", "), config.protocol());
+        let _ = writeln!(
+            io::stderr(),
+            "warning: {shown}: connecting with {protocol} and ignoring {}",
+            unused.escape_debug()
+        );
+    }
+    Ok(config)
+}
