@@ -76,14 +76,14 @@ fn serve(arguments: &[&str]) -> Output {
 fn all_that_is_wrong_with_the_settings_is_told_at_once() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("server.properties");
-    fs::write(&file, "node.id=1\nnum.partitons=3\nlisteners=SSL://:1\n").expect("a file");
+    fs::write(&file, "node.id=1\nnum.partitons=3\nlisteners=SSL://a\n").expect("a file");
     let file = file.to_string_lossy();
     let output = serve(&["--config", &file, "--set", "fsync=often"]);
     assert_eq!(output.status.code(), Some(2));
     let told = String::from_utf8_lossy(&output.stderr);
     let expected = format!(
         "error: {file}, line 2: no setting `num.partitons`; did you mean `num.partitions`?\n\
-         {file}, line 3: `listeners` cannot be `SSL://:1`: SSL://:1 requires SSL, which is not supported\n\
+         {file}, line 3: `listeners` cannot be `SSL://a`: a has no port\n\
          --set: `fsync` cannot be `often`: expected group or never\n"
     );
     assert_eq!(told, expected);

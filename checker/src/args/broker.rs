@@ -11,12 +11,19 @@ pub struct Serve {
     /// Data directory. Defaults to a temporary directory that is deleted at shutdown.
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Listen address; port 0 picks a free port. Defaults to 127.0.0.1:9092.
+    /// Address of the first listener; port 0 picks a free port. Defaults to 127.0.0.1:9092.
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
     /// Read settings from a Java properties file, such as Kafka's server.properties.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// Also read settings from KAFKA_* variables, as Kafka's container images do. They override only --config.
+    #[arg(long)]
+    pub kafka_env: bool,
+    /// Create a SCRAM credential if the broker has none (repeatable): `SCRAM-SHA-256=[name=NAME,password=PASSWORD]`. The
+    /// setting sasl.scram.initial.credentials does the same without showing the password in the process list.
+    #[arg(long, value_name = "CREDENTIAL")]
+    pub add_scram: Vec<String>,
     /// `group` (the default) responds after fsync, so acknowledged writes survive power loss. `never` responds after the
     /// write, so they survive only a process crash.
     #[arg(long, value_name = "group|never")]

@@ -46,10 +46,6 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
         settings.data_dir = Some(folder.to_owned());
         settings.is_scratch = true;
     }
-    if !settings.listen.ip().is_loopback() {
-        let address = settings.listen;
-        warn!(%address, "other machines can connect, and this broker has no authentication");
-    }
     if let Some(address) = settings.metrics.filter(|it| !it.ip().is_loopback()) {
         warn!(%address, "other machines can read the metrics, which include topic names");
     }
@@ -100,12 +96,17 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
     }
     // Unrelated variables may not be UTF-8.
     let text = |it: OsString| it.to_string_lossy().into_owned();
-    let variables = env::vars_os().map(|(name, value)| (text(name), text(value)));
-    errors.extend(settings.take_environment(variables));
+    let variables = || env::vars_os().map(|(name, value)| (text(name), text(value)));
+    if args.kafka_env {
+        errors.extend(settings.take_kafka_environment(variables()));
+    }
+    errors.extend(settings.take_environment(variables()));
     for pair in &args.set {
         errors.extend(settings.set_pair(pair, "--set").err());
     }
+    let scram = (!args.add_scram.is_empty()).then(|| args.add_scram.join(","));
     let flags = [
+        ("--add-scram", "sasl.scram.initial.credentials", &scram),
         ("--listen", "listeners", &args.listen),
         ("--fsync", "fsync", &args.fsync),
         ("--metrics", "metrics.listener", &args.metrics),
@@ -119,6 +120,10 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
         if let Some(value) = value {
             errors.extend(settings.set(key, value, flag).err());
         }
+    }
+    // After an error the settings are incomplete, and would seem inconsistent.
+    if errors.is_empty() {
+        errors = settings.check();
     }
     if !errors.is_empty() {
         let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
@@ -143,9 +148,10 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
             })
         });
         let all: Vec<_> = all.collect();
+        let overrides: serde_json::Value = settings.listener_overrides().collect();
         return say(&format!(
             "{}\n",
-            json!({ "schema_version": 1, "ok": true, "settings": all })
+            json!({ "schema_version": 1, "ok": true, "settings": all, "listener_overrides": overrides })
         ));
     }
     for key in keys {
@@ -154,6 +160,9 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
             "# {} ({})\n{}={value}\n",
             key.says, key.expected, key.name
         ))?;
+    }
+    for (key, value) in settings.listener_overrides() {
+        say(&format!("{key}={value}\n"))?;
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,10 @@ use tracing::{info, warn};
 
 use crate::metrics::{Listener, Measured, Metrics};
 use crate::node::{Node, NodeConfig, StartError, Unwatched};
-use crate::server::{Server, ServerConfig};
+use crate::security::credentials::CredentialStore;
+use crate::security::session::Endpoint;
+use crate::security::{self, initial_credentials};
+use crate::server::{Listeners, Server, ServerConfig};
 use crate::settings::{KEYS, Settings, topic};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
@@ -37,6 +40,7 @@ pub enum BrokerError {
 #[derive(Debug)]
 pub struct Broker {
     server: Server,
+    endpoints: Vec<(Endpoint, SocketAddr)>,
     torn: Option<String>,
     metrics: Option<SocketAddr>,
 }
@@ -47,7 +51,14 @@ impl Broker {
     /// # Errors
     /// [`BrokerError`].
     pub fn start(settings: &Settings) -> Result<Self, BrokerError> {
-        check_advertised(settings)?;
+        let credentials = CredentialStore::default();
+        let listeners = security::listener::load_all(settings, &credentials)?;
+        let initial_credentials = initial_credentials::load(settings)?;
+        let node = |settings: &Settings, address| NodeConfig {
+            credentials,
+            initial_credentials,
+            ..node(settings, address)
+        };
         topic::check_compaction_lags(&Config::new(), &settings.of_topics()).map_err(|why| {
             io::Error::new(
                 io::ErrorKind::InvalidInput,
@@ -59,9 +70,6 @@ impl Broker {
             let names = passed_over.join(", ");
             warn!("ignoring Kafka settings that have no effect on this broker: {names}");
         }
-        if let Some((host, port)) = &settings.advertised {
-            info!("advertising {host}, port {port}");
-        }
         let server = server(settings);
         let journal = settings.data_dir.as_ref().map(|it| it.join("journal"));
         let listener = settings.metrics.map(Listener::bind).transpose()?;
@@ -71,18 +79,16 @@ impl Broker {
             info!(%address, "metrics at /metrics");
         }
         let Some(directory) = &settings.data_dir else {
-            let server = Server::start_measured(
-                server,
-                &settings.sockets,
-                None,
-                measured,
-                |address, clock| {
+            let listeners = Listeners::bind(listeners, &settings.sockets)?;
+            let endpoints = listeners.endpoints();
+            let server =
+                Server::start_measured(server, listeners, None, measured, |address, clock| {
                     let config = node(settings, address);
                     Ok::<_, BrokerError>(Node::new(config, clock, Box::new(Unwatched)))
-                },
-            )?;
+                })?;
             return Ok(Self {
                 server,
+                endpoints,
                 torn: None,
                 metrics,
             });
@@ -114,12 +120,10 @@ impl Broker {
         }
         let ends = (storage.journal, storage.reader);
         let disk = (storage.writer, storage.background);
-        let server = Server::start_measured(
-            server,
-            &settings.sockets,
-            Some(disk),
-            measured,
-            |address, clock| {
+        let listeners = Listeners::bind(listeners, &settings.sockets)?;
+        let endpoints = listeners.endpoints();
+        let server =
+            Server::start_measured(server, listeners, Some(disk), measured, |address, clock| {
                 let config = node(settings, address);
                 let records: i64 = recovered.partitions.values().map(records).sum();
                 let opened = Node::open(config, clock, Box::new(Unwatched), ends, recovered)?;
@@ -134,16 +138,26 @@ impl Broker {
                     "data directory opened"
                 );
                 Ok::<_, BrokerError>(opened)
-            },
-        )?;
+            })?;
         Ok(Self {
             server,
+            endpoints,
             torn,
             metrics,
         })
     }
 
-    /// The listen address.
+    /// The bound address of the client listener with this name.
+    #[must_use]
+    pub fn listener(&self, name: &str) -> Option<SocketAddr> {
+        let found = self
+            .endpoints
+            .iter()
+            .find(|it| it.0.name.eq_ignore_ascii_case(name));
+        found.map(|it| it.1)
+    }
+
+    /// The bound address of the first client listener.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.server.address()
@@ -190,22 +204,6 @@ impl Broker {
     pub fn wait(self) -> io::Result<()> {
         self.server.wait()
     }
-}
-
-/// Clients reconnect to the advertised address, so as in Kafka it cannot be a wildcard.
-fn check_advertised(settings: &Settings) -> io::Result<()> {
-    let advertised = settings.advertised.as_ref();
-    let host = advertised.map_or_else(|| settings.listen.ip().to_string(), |it| it.0.clone());
-    let bare = host.trim_start_matches('[').trim_end_matches(']');
-    if bare.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()) {
-        let why = format!(
-            "clients cannot be told to connect to {host}; set advertised.listeners=PLAINTEXT://HOST:{} with a name or \
-             address of this machine",
-            settings.listen.port()
-        );
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
-    }
-    Ok(())
 }
 
 /// How many records a log has.

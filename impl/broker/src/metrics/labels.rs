@@ -57,3 +57,31 @@ impl EncodeLabelSet for State {
         ("state", self.0).encode(to.encode_label())
     }
 }
+
+/// The result of an authentication, or the end of its session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Authentication {
+    Successful,
+    Failed,
+    Reauthenticated,
+    FailedReauthentication,
+    Expired,
+}
+
+/// A result on a listener.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct OnListener(pub(super) String, pub(super) Authentication);
+
+impl EncodeLabelSet for OnListener {
+    fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
+        let result = match self.1 {
+            Authentication::Successful => "successful",
+            Authentication::Failed => "failed",
+            Authentication::Reauthenticated => "successful_reauthentication",
+            Authentication::FailedReauthentication => "failed_reauthentication",
+            Authentication::Expired => "expired",
+        };
+        ("listener", self.0.as_str()).encode(to.encode_label())?;
+        ("result", result).encode(to.encode_label())
+    }
+}

@@ -25,10 +25,11 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Metric, Registry};
 
-use labels::{Failed, Partition, Request, State};
+use labels::{Failed, OnListener, Partition, Request, State};
 
 pub(crate) use error_codes::error_codes;
 pub(crate) use http::serve;
+pub(crate) use labels::Authentication;
 pub(crate) use snapshot::Measured;
 
 type Seconds = Gauge<f64, AtomicU64>;
@@ -69,6 +70,7 @@ pub(crate) struct Metrics {
     flush_time: Histogram,
     flushes: Counter,
     connections: Gauge,
+    authentications: Family<OnListener, Counter>,
     open_transactions: Gauge,
     oldest_transaction: Seconds,
     lags: Family<Partition, Gauge>,
@@ -147,6 +149,13 @@ impl Metrics {
                 "kafka_network_connections",
                 "Open connections (kafka.server:type=socket-server-metrics, connection-count)",
                 Gauge::default(),
+            ),
+            authentications: add(
+                all,
+                "kafka_network_authentications",
+                "TLS and SASL authentications, re-authentications and expired sessions, by listener and result \
+                 (kafka.server:type=socket-server-metrics, failed-authentication-total and related)",
+                Family::default(),
             ),
             open_transactions: add(
                 all,
@@ -230,6 +239,12 @@ impl Metrics {
         for code in error_codes(key, version, frame) {
             self.errors.get_or_create(&Failed(key, code)).inc();
         }
+    }
+
+    pub(crate) fn authentication(&self, listener: &str, result: Authentication) {
+        self.authentications
+            .get_or_create(&OnListener(listener.to_owned(), result))
+            .inc();
     }
 
     /// A group of appends is as durable as it is to be, after so many flushes.

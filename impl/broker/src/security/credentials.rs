@@ -148,3 +148,12 @@ impl CredentialStore {
         *self.0.write().unwrap_or_else(PoisonError::into_inner) = users;
     }
 }
+
+/// 128 unpredictable bits in hexadecimal, for a salt or a nonce.
+pub(crate) fn random_text() -> String {
+    let random = ring::rand::generate::<[u8; 16]>(&ring::rand::SystemRandom::new());
+    let bytes = random
+        .expect("the operating system provides random numbers")
+        .expose();
+    format!("{:032x}", u128::from_be_bytes(bytes))
+}

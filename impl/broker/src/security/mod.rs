@@ -3,4 +3,10 @@
 pub(crate) mod authorization;
 #[allow(dead_code)]
 pub(crate) mod credentials;
+pub(crate) mod initial_credentials;
+pub(crate) mod listener;
+mod principal_mapping;
+pub(crate) mod refreshed;
+pub(crate) mod sasl;
 pub(crate) mod session;
+pub(crate) mod tls;

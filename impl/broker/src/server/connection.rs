@@ -1,50 +1,41 @@
 //! One connection: reads request frames and writes responses, within limits.
 
 use std::future;
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use bytes::{Buf, Bytes, BytesMut};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use bytes::Bytes;
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::timeout;
+use tokio::sync::Semaphore;
+use tokio::sync::mpsc::{
+    UnboundedReceiver, UnboundedSender, WeakUnboundedSender, unbounded_channel,
+};
+use tokio::time::{sleep, timeout, timeout_at};
 use tracing::debug;
 
 use super::ServerConfig;
 use super::checking::Checking;
 use super::ending::Ending;
 use super::exchange::Exchange;
-use super::memory::Memory;
+use super::incoming::{Frame, FrameLimits, Incoming, STEP};
+use super::login::{ListenerContext, Login, Verdict};
 use super::message::Message;
-use super::unsent::Response;
+use super::transport::{self, WriteHalf};
+use super::unsent::{Response, Unsent};
 use crate::metrics::Metrics;
 use crate::node::ConnectionId;
-use crate::protocol::apis::Api;
-use crate::protocol::split;
-use crate::security::session::{ANONYMOUS, Session};
 
 /// The most pipelined requests of a connection.
 const AHEAD: u32 = 16;
-/// A request's buffer grows in steps as bytes arrive, whatever length it announces.
-const STEP: usize = 64 * 1024;
-/// The read size while the length is unknown, so that a small request takes one system call.
-const SMALL: usize = 1024;
-/// The lowest accepted transfer rate of a request, in bytes per second.
-const SLOWEST: usize = 256 * 1024;
 
 /// The limits that all connections share.
 #[derive(Clone, Debug)]
 pub(super) struct Limits {
-    max_request_bytes: usize,
-    max_idle: Duration,
+    frames: FrameLimits,
     max_stall: Duration,
-    memory: Memory,
     checking: Checking,
     metrics: Option<Arc<Metrics>>,
 }
@@ -56,18 +47,11 @@ impl Limits {
         metrics: Option<Arc<Metrics>>,
     ) -> Self {
         Self {
-            max_request_bytes: config.max_request_bytes,
-            max_idle: config.max_idle,
+            frames: FrameLimits::new(config),
             max_stall: config.max_stall,
-            memory: Memory::new(config.max_queued_bytes),
             checking,
             metrics,
         }
-    }
-
-    /// The deadline for the body of a request.
-    fn max_body(&self, length: usize) -> Duration {
-        self.max_stall + Duration::from_secs((length / SLOWEST) as u64)
     }
 }
 
@@ -76,12 +60,18 @@ pub(super) async fn serve(
     connection: ConnectionId,
     stream: TcpStream,
     peer: SocketAddr,
+    listener: &ListenerContext,
     inbox: &mpsc::Sender<Message>,
     limits: &Limits,
 ) -> Ending {
-    // A failure only costs latency.
-    let _ = stream.set_nodelay(true);
+    let mut login = Login::new(listener, peer, limits.metrics.as_deref());
+    let (read, mut write, principal) = match transport::open(stream, &listener.security).await {
+        Ok(opened) => opened,
+        Err(ending) => return login.closed(ending),
+    };
+    login.connected(principal);
     let (responses, outbox) = unbounded_channel();
+    let own_responses = responses.downgrade();
     let opened = Message::Opened {
         connection,
         host: peer.ip(),
@@ -90,7 +80,6 @@ pub(super) async fn serve(
     if inbox.send(opened).is_err() {
         return Ending::Stopping;
     }
-    let (read, write) = stream.into_split();
     let (in_flight, exchanges) = unbounded_channel();
     let permits = Arc::new(Semaphore::new(AHEAD as usize));
     let writer = ResponseWriter {
@@ -100,181 +89,147 @@ pub(super) async fn serve(
         max_stall: limits.max_stall,
         metrics: limits.metrics.as_deref(),
     };
-    let reader = RequestReader {
-        session: Arc::new(Session {
-            principal: ANONYMOUS.to_owned(),
-            address: Some(peer.ip().to_canonical()),
-            listener: None,
-        }),
+    let mut reader = RequestReader {
         connection,
+        stream: Incoming::new(read, &limits.frames),
+        login,
         inbox,
+        own_responses,
         in_flight,
         permits,
         limits,
     };
     // Whichever ends first ends the connection.
     let ending = tokio::select! {
-        ending = writer.write(write, outbox) => ending,
-        ending = reader.read(read) => ending,
+        ending = writer.write(&mut write, outbox) => ending,
+        ending = reader.read() => ending,
     };
     let _ = inbox.send(Message::Closed(connection));
+    let ending = reader.login.closed(ending);
+    // Sends TLS's close_notify, unless that would block.
+    let _ = timeout(Duration::ZERO, write.shutdown()).await;
     ending
 }
 
 /// The half that reads requests.
 struct RequestReader<'a> {
-    session: Arc<Session>,
     connection: ConnectionId,
+    stream: Incoming<'a>,
+    login: Login<'a>,
     inbox: &'a mpsc::Sender<Message>,
+    /// For SASL responses. Weak, because the node ends a connection by dropping its sender.
+    own_responses: WeakUnboundedSender<Response>,
     in_flight: UnboundedSender<Exchange>,
     permits: Arc<Semaphore>,
     limits: &'a Limits,
 }
 
 impl RequestReader<'_> {
-    async fn read(self, stream: OwnedReadHalf) -> Ending {
-        let mut stream = Incoming {
-            stream,
-            ahead: BytesMut::new(),
-        };
+    async fn read(&mut self) -> Ending {
         loop {
-            if self.take_permits(1, &mut stream).await.is_err() {
-                return Ending::ByClient;
-            }
-            let (frame, memory) = match read_frame(&mut stream, self.limits).await {
-                Ok(read) => read,
-                Err(ending) => return ending,
+            let handled = match self.login.restrictions() {
+                None => self.next(None).await,
+                // A timeout alone would not stop a client that always has another frame ready.
+                Some((_, deadline)) if deadline <= Instant::now() => {
+                    Err(Ending::authentication_timeout())
+                }
+                Some((limit, deadline)) => timeout_at(deadline.into(), self.next(Some(limit)))
+                    .await
+                    .unwrap_or_else(|_| Err(Ending::authentication_timeout())),
             };
-            if let Some(metrics) = &self.limits.metrics {
-                metrics.asked(frame.len() + 4);
-            }
-            let exchange = Exchange::begin(&frame, Instant::now());
-            // A Fetch response may be large, so nothing is pipelined with it.
-            let permits = if exchange.is_fetch() { AHEAD } else { 1 };
-            if self.take_permits(permits - 1, &mut stream).await.is_err() {
-                return Ending::ByClient;
-            }
-            let api = exchange.api();
-            // The writer returns the permits.
-            let _ = self.in_flight.send(exchange.with_permits(permits));
-            let Some(request) = self.limits.checking.request(frame, &self.session).await else {
-                return Ending::Rejected(Some(api), "record validation panicked".to_owned());
-            };
-            let request = Message::Request {
-                connection: self.connection,
-                request,
-                memory,
-            };
-            if self.inbox.send(request).is_err() {
-                // The broker is stopping, and the writer may still have responses to send.
-                return future::pending().await;
+            if let Err(ending) = handled {
+                return ending;
             }
         }
+    }
+
+    /// Handles one frame. Authentication sees it before anything is decoded or decompressed.
+    async fn next(&mut self, login_limit: Option<usize>) -> Result<(), Ending> {
+        self.take_permits(1).await?;
+        let (frame, memory) = self.stream.frame(login_limit).await?;
+        if let Some(metrics) = &self.limits.metrics {
+            metrics.asked(frame.len() + 4);
+        }
+        let exchange = match self.login.expects_raw() {
+            true => Exchange::raw_sasl(Instant::now()),
+            false => Exchange::begin(&frame, Instant::now()),
+        };
+        match self.login.receive(&frame) {
+            Verdict::Forward => self.forward(exchange, (frame, memory)).await,
+            Verdict::Respond(response) => self.respond(exchange, response).await,
+            Verdict::Close {
+                delay,
+                response,
+                ending,
+            } => {
+                drop((frame, memory));
+                sleep(delay).await;
+                if let Some(response) = response {
+                    self.respond(exchange, response).await?;
+                }
+                // Waits until all responses are written.
+                self.take_permits(AHEAD - 1).await?;
+                Err(ending)
+            }
+        }
+    }
+
+    async fn forward(&mut self, exchange: Exchange, (frame, memory): Frame) -> Result<(), Ending> {
+        // Nothing is pipelined with a Fetch, whose response may be large, or before authentication.
+        let is_alone = exchange.is_fetch() || self.login.restrictions().is_some();
+        let api = exchange.api();
+        self.track(exchange, if is_alone { AHEAD } else { 1 })
+            .await?;
+        let Some(request) = self
+            .limits
+            .checking
+            .request(frame, self.login.session())
+            .await
+        else {
+            return Err(Ending::Rejected(
+                Some(api),
+                "record validation panicked".to_owned(),
+            ));
+        };
+        let request = Message::Request {
+            connection: self.connection,
+            request,
+            memory,
+        };
+        if self.inbox.send(request).is_err() {
+            // The broker is stopping, and the writer may still have responses to send.
+            return future::pending().await;
+        }
+        Ok(())
+    }
+
+    /// Responds without the node. Holding all permits keeps the response behind those to earlier requests.
+    async fn respond(&mut self, exchange: Exchange, response: Bytes) -> Result<(), Ending> {
+        self.track(exchange, AHEAD).await?;
+        let responses = self.own_responses.upgrade().ok_or(Ending::Stopping)?;
+        responses
+            .send(Unsent::default().add(response))
+            .map_err(|_| Ending::Stopping)
+    }
+
+    /// Passes a request to the writer, which returns its permits. One of them is already taken.
+    async fn track(&mut self, exchange: Exchange, permits: u32) -> Result<(), Ending> {
+        self.take_permits(permits - 1).await?;
+        let _ = self.in_flight.send(exchange.with_permits(permits));
+        Ok(())
     }
 
     /// Waits until enough responses are written or the client disconnects.
-    async fn take_permits(&self, count: u32, stream: &mut Incoming) -> io::Result<()> {
+    async fn take_permits(&mut self, count: u32) -> Result<(), Ending> {
         tokio::select! {
             biased;
             permits = self.permits.acquire_many(count) => {
-                permits.map_err(io::Error::other)?.forget();
+                permits.map_err(|_| Ending::Stopping)?.forget();
                 Ok(())
             }
-            () = stream.gone() => Err(io::ErrorKind::UnexpectedEof.into()),
+            () = self.stream.gone() => Err(Ending::ByClient),
         }
     }
-}
-
-/// The read half, with bytes that were read beyond the last request.
-struct Incoming {
-    stream: OwnedReadHalf,
-    ahead: BytesMut,
-}
-
-impl Incoming {
-    /// Completes when the client disconnects, unless unread bytes hide that.
-    async fn gone(&mut self) {
-        if !self.ahead.is_empty() || matches!(self.stream.peek(&mut [0]).await, Ok(1..)) {
-            future::pending().await
-        }
-    }
-
-    /// Reads the length prefix.
-    async fn length(&mut self) -> io::Result<i32> {
-        while self.ahead.len() < size_of::<i32>() {
-            if self.ahead.is_empty() {
-                // An idle connection holds no buffer.
-                self.ahead = BytesMut::new();
-            }
-            self.stream.readable().await?;
-            self.ahead.reserve(SMALL);
-            if self.stream.read_buf(&mut self.ahead).await? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-        }
-        Ok(self.ahead.get_i32())
-    }
-}
-
-/// The next request, with its share of the memory for requests.
-async fn read_frame(
-    stream: &mut Incoming,
-    limits: &Limits,
-) -> Result<(Bytes, OwnedSemaphorePermit), Ending> {
-    let length = timeout(limits.max_idle, stream.length())
-        .await
-        .map_err(|_| Ending::Idle)?
-        .map_err(|_| Ending::ByClient)?;
-    let length = usize::try_from(length)
-        .ok()
-        .filter(|length| *length <= limits.max_request_bytes)
-        .ok_or(Ending::NoRequestLength(length))?;
-    match timeout(limits.max_body(length), read_body(stream, length, limits)).await {
-        Ok(Ok(read)) => Ok(read),
-        Ok(Err(error)) if error.kind() == io::ErrorKind::TimedOut => Err(Ending::SlowRequest),
-        Ok(Err(_)) => Err(Ending::ByClient),
-        Err(_) => Err(Ending::SlowRequest),
-    }
-}
-
-async fn read_body(
-    Incoming { stream, ahead }: &mut Incoming,
-    length: usize,
-    limits: &Limits,
-) -> io::Result<(Bytes, OwnedSemaphorePermit)> {
-    let mut memory = limits.memory.begin(length.min(STEP)).await;
-    let mut frame = BytesMut::with_capacity(length.min(STEP));
-    frame.extend_from_slice(&ahead.split_to(length.min(ahead.len())));
-    while frame.len() < length {
-        let missing = length - frame.len();
-        if frame.len() == frame.capacity() {
-            let more = missing.min(STEP.max(frame.len()));
-            if !frame.is_empty() {
-                memory.grow(more).await;
-            }
-            frame.reserve(more);
-        }
-        let mut part = (&mut *stream).take(missing as u64);
-        if timeout(limits.max_stall, part.read_buf(&mut frame)).await?? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-    }
-    let frame = frame.freeze();
-    if length > STEP
-        && let Some(bytes) = decoded_bytes(&frame)
-    {
-        memory.grow(bytes).await;
-    }
-    Ok((frame, memory.keep()))
-}
-
-/// A request can wait in decoded form, which may be much larger than its frame. `None` if the node will reject it.
-fn decoded_bytes(frame: &Bytes) -> Option<usize> {
-    let (head, body) = split(frame.clone()).ok()?;
-    let size = Api::find(head.api_key, head.version)?
-        .check(head.version, &body)
-        .ok()?;
-    Some(size.decoded_bytes())
 }
 
 /// The half that writes responses.
@@ -289,7 +244,7 @@ struct ResponseWriter<'a> {
 impl ResponseWriter<'_> {
     async fn write(
         mut self,
-        mut stream: OwnedWriteHalf,
+        stream: &mut WriteHalf,
         mut outbox: UnboundedReceiver<Response>,
     ) -> Ending {
         while let Some(response) = outbox.recv().await {
@@ -303,7 +258,11 @@ impl ResponseWriter<'_> {
                 }
             };
             for part in frame.into_iter().flat_map(|bytes| bytes.chunks(STEP)) {
-                match timeout(self.max_stall, stream.write_all(part)).await {
+                let written = async {
+                    stream.write_all(part).await?;
+                    stream.flush().await
+                };
+                match timeout(self.max_stall, written).await {
                     Ok(Ok(())) => {}
                     Ok(Err(_)) => return Ending::ByClient,
                     Err(_) => return Ending::UnreadResponse,
@@ -320,6 +279,7 @@ impl ResponseWriter<'_> {
         let (api, took) = (exchange.api(), exchange.took());
         debug!(peer = %self.peer, %api, client = exchange.client(), ?took, "answered");
         if let Some(metrics) = self.metrics {
+            let frame = frame.filter(|_| exchange.has_header());
             metrics.answered(api.key, api.version, frame, took);
         }
         self.permits.add_permits(exchange.permits() as usize);

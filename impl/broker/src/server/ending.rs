@@ -25,9 +25,17 @@ pub(super) enum Ending {
     UnreadResponse,
     /// A request was rejected for this reason.
     Rejected(Option<Api>, String),
+    /// Authentication failed for this reason.
+    Unauthenticated(String),
+    /// A request arrived after the SASL session had expired.
+    SessionExpired,
 }
 
 impl Ending {
+    pub(super) fn authentication_timeout() -> Self {
+        Self::Unauthenticated("not complete within connection.authentication.timeout.ms".to_owned())
+    }
+
     pub(super) fn log(self, peer: SocketAddr, log: &RateLimit) {
         let why = match self {
             Self::ByClient | Self::Stopping => {
@@ -40,6 +48,8 @@ impl Ending {
             Self::UnreadResponse => "the client did not read a response in time".to_owned(),
             Self::Rejected(Some(api), reason) => format!("{api}: {reason}"),
             Self::Rejected(None, reason) => reason,
+            Self::Unauthenticated(reason) => format!("authentication failed: {reason}"),
+            Self::SessionExpired => "the SASL session expired without re-authentication".to_owned(),
         };
         if let Some(suppressed) = log.now(Instant::now()) {
             info!(%peer, why, suppressed, "connection closed");
@@ -50,7 +60,7 @@ impl Ending {
 /// An invalid length usually comes from another protocol on the wrong port.
 fn no_length(length: i32) -> String {
     match length.to_be_bytes() {
-        [0x16, 0x03, ..] => "it speaks TLS, and this listener is PLAINTEXT".to_owned(),
+        [0x16, 0x03, ..] => "the client uses TLS, and this listener does not".to_owned(),
         [b'G', b'E', b'T', b' '] | [b'P', b'O', b'S', b'T'] | [b'H', b'E', b'A', b'D'] => {
             "it speaks HTTP, and this is Kafka's protocol".to_owned()
         }

@@ -49,6 +49,7 @@ pub(super) struct Exchange {
     client: Option<String>,
     began: Instant,
     permits: u32,
+    has_header: bool,
 }
 
 impl Exchange {
@@ -59,7 +60,26 @@ impl Exchange {
             client,
             began,
             permits: 1,
+            has_header: true,
         }
+    }
+
+    /// A bare SASL message, which has a credential where a request has its client ID.
+    pub(super) fn raw_sasl(began: Instant) -> Self {
+        Self {
+            api: Api {
+                key: ApiKey::SaslAuthenticate as i16,
+                version: 0,
+            },
+            client: None,
+            began,
+            permits: 1,
+            has_header: false,
+        }
+    }
+
+    pub(super) fn has_header(&self) -> bool {
+        self.has_header
     }
 
     /// Sets how many pipelining permits the request holds.

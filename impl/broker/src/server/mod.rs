@@ -2,19 +2,23 @@
 //!
 //! One thread runs the node. Each connection has a task that reads requests and writes responses in order.
 
+mod accept;
 mod checking;
 mod connection;
 mod driver;
 mod ending;
 mod exchange;
 mod guard;
+mod incoming;
 mod listener;
+mod login;
 mod maintenance;
 mod memory;
 mod message;
 mod signals;
 #[cfg(test)]
 mod tests;
+mod transport;
 mod unsent;
 mod workers;
 mod writer;
@@ -30,18 +34,16 @@ use std::time::{Duration, Instant};
 use fencepost_storage::{Background, Writer};
 use tokio::runtime::{self, Runtime};
 use tokio::sync::{Notify, Semaphore, oneshot};
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::faults::Fault;
 use crate::maintenance::Schedule;
 use crate::metrics::{self, Metrics};
-use crate::node::{Clock, ConnectionId, Node, Order, Refusal};
-use crate::settings::sockets::SocketSettings;
+use crate::node::{Clock, Node, Order, Refusal};
+pub(crate) use accept::Listeners;
 use checking::Checking;
 use connection::Limits;
 use driver::Driver;
-use ending::RateLimit;
-use listener::Quotas;
 use maintenance::MaintenanceThread;
 use message::Message;
 use workers::Workers;
@@ -121,23 +123,24 @@ impl Server {
         disk: Option<(Writer, Background)>,
         node: impl FnOnce(SocketAddr, Clock) -> Result<Node, E>,
     ) -> Result<Self, E> {
-        Self::start_measured(config, &SocketSettings::default(), disk, None, node)
+        Self::start_measured(
+            config,
+            Listeners::plaintext(config.listen)?,
+            disk,
+            None,
+            node,
+        )
     }
 
-    /// As [`Self::start`], with socket settings and a metrics endpoint.
+    /// As [`Self::start`], on bound listeners and with a metrics endpoint.
     pub(crate) fn start_measured<E: From<io::Error>>(
         config: ServerConfig,
-        sockets: &SocketSettings,
+        listeners: Listeners,
         disk: Option<(Writer, Background)>,
         measured: Option<(metrics::Listener, Metrics)>,
         node: impl FnOnce(SocketAddr, Clock) -> Result<Node, E>,
     ) -> Result<Self, E> {
-        let listener = listener::bind(config.listen, sockets).map_err(|error| {
-            let why = format!("cannot listen on {}: {error}", config.listen);
-            io::Error::new(error.kind(), why)
-        })?;
-        listener.set_nonblocking(true)?;
-        let address = listener.local_addr()?;
+        let address = listeners.address();
         let (inbox, events) = mpsc::channel();
         let (asked, metrics) = match measured {
             Some((asked, metrics)) => (Some(asked), Some(Arc::new(metrics))),
@@ -189,17 +192,9 @@ impl Server {
             };
             runtime.spawn(metrics::serve(asked, text)?);
         }
-        let listener = tokio::net::TcpListener::from_std(listener)?;
         let limits = Limits::new(&config, checking, metrics);
         let stop_accepting = Arc::new(Notify::new());
-        let quotas = Quotas::new(sockets.clone(), began);
-        let accepted = accept(
-            listener,
-            quotas,
-            limits,
-            Arc::clone(&permits),
-            inbox.clone(),
-        );
+        let accepted = listeners.serve(limits, Arc::clone(&permits), inbox.clone())?;
         let stopped = Arc::clone(&stop_accepting);
         let listening = runtime.spawn(async move {
             tokio::select! {
@@ -358,52 +353,6 @@ impl Drop for Server {
         // Callers that want the result use `wait`.
         let _ = self.inbox.send(Message::Stop);
         let _ = self.end();
-    }
-}
-
-async fn accept(
-    listener: tokio::net::TcpListener,
-    mut quotas: Quotas,
-    limits: Limits,
-    permits: Arc<Semaphore>,
-    inbox: mpsc::Sender<Message>,
-) {
-    let refusals = RateLimit::new(1, Duration::from_secs(10));
-    let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));
-    for number in 0.. {
-        if let Some(resume) = quotas.paused_until() {
-            tokio::time::sleep_until(resume.into()).await;
-        }
-        let (stream, peer) = match listener.accept().await {
-            Ok(accepted) => accepted,
-            Err(error) => {
-                if let Some(suppressed) = refusals.now(Instant::now()) {
-                    warn!(%error, suppressed, "a connection cannot be accepted");
-                }
-                // Usually the process is out of file descriptors, until connections close.
-                tokio::time::sleep(Duration::from_millis(10)).await;
-                continue;
-            }
-        };
-        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
-            if let Some(suppressed) = refusals.now(Instant::now()) {
-                warn!(%peer, suppressed, "connection refused: max.connections are open");
-            }
-            continue;
-        };
-        let Some(slot) = quotas.admit(peer.ip(), Instant::now()) else {
-            if let Some(suppressed) = refusals.now(Instant::now()) {
-                warn!(%peer, suppressed, "connection refused: max.connections.per.ip are open");
-            }
-            continue;
-        };
-        let (inbox, limits, endings) = (inbox.clone(), limits.clone(), Arc::clone(&endings));
-        tokio::spawn(async move {
-            let id = ConnectionId(number);
-            let ending = connection::serve(id, stream, peer, &inbox, &limits).await;
-            ending.log(peer, &endings);
-            drop((permit, slot));
-        });
     }
 }
 

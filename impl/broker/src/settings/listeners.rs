@@ -1,18 +1,90 @@
-//! Selects the plaintext client listener from one of Kafka's listener lists.
+//! Named listeners with their security protocols and advertised addresses (KIP-103).
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
-const PLAINTEXT: &str = "PLAINTEXT";
-const PROTOCOLS: [&str; 4] = [PLAINTEXT, "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+use itertools::Itertools;
 
-/// The roles and protocols of named listeners.
+const PLAINTEXT: &str = "PLAINTEXT";
+const CONTROLLER: &str = "CONTROLLER";
+
+type HostAndPort = (String, u16);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protocol {
+    Plaintext,
+    Ssl,
+    SaslPlaintext,
+    SaslSsl,
+}
+
+impl Protocol {
+    fn from_name(name: &str) -> Option<Self> {
+        let all = [
+            Self::Plaintext,
+            Self::Ssl,
+            Self::SaslPlaintext,
+            Self::SaslSsl,
+        ];
+        all.into_iter()
+            .find(|it| it.name().eq_ignore_ascii_case(name))
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Plaintext => PLAINTEXT,
+            Self::Ssl => "SSL",
+            Self::SaslPlaintext => "SASL_PLAINTEXT",
+            Self::SaslSsl => "SASL_SSL",
+        }
+    }
+}
+
+/// A client listener.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Listener {
+    pub(crate) name: String,
+    pub(crate) protocol: Protocol,
+    pub(crate) address: SocketAddr,
+    /// Port 0 stands for the bound port.
+    pub(crate) advertised: HostAndPort,
+}
+
+impl Listener {
+    /// Clients reconnect to the advertised address, so as in Kafka it cannot be a wildcard.
+    pub(crate) fn check_advertised(&self) -> Result<(), String> {
+        let (name, host, port) = (&self.name, &self.advertised.0, self.address.port());
+        if host
+            .trim_matches(['[', ']'])
+            .parse()
+            .is_ok_and(|ip: IpAddr| ip.is_unspecified())
+        {
+            return Err(format!(
+                "clients cannot be told to connect to {host}; set advertised.listeners={name}://HOST:{port} with a name or address of this machine"
+            ));
+        }
+        Ok(())
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Bound {
+    name: String,
+    /// As it was written, because a certificate may have the name and not the address.
+    host: String,
+    address: SocketAddr,
+}
+
+/// The listener lists. The public fields `Settings::listen` and `Settings::advertised` override their first entries.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Names {
+pub(crate) struct ListenerSettings {
     /// `controller.listener.names`.
     controllers: Vec<String>,
     /// `listener.security.protocol.map`.
-    protocols: BTreeMap<String, String>,
+    protocols: BTreeMap<String, Protocol>,
+    bound: Vec<Bound>,
+    /// An entry without a name belongs to the first listener.
+    advertised: Vec<(Option<String>, HostAndPort)>,
 }
 
 /// The non-empty items of a comma-separated list.
@@ -20,7 +92,7 @@ fn entries(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|it| !it.is_empty())
 }
 
-impl Names {
+impl ListenerSettings {
     pub(super) fn set_controllers(&mut self, text: &str) {
         self.controllers = entries(text).map(str::to_uppercase).collect();
     }
@@ -29,71 +101,203 @@ impl Names {
         self.controllers.join(",")
     }
 
-    /// Returns `None` for a malformed map or an unknown protocol.
+    /// The listener whose settings apply between the nodes of a cluster.
+    pub(crate) fn controller(&self) -> &str {
+        self.controllers.first().map_or(CONTROLLER, String::as_str)
+    }
+
+    fn is_controller(&self, name: &str) -> bool {
+        name == CONTROLLER || self.controllers.iter().any(|it| it == name)
+    }
+
+    /// Returns `None` for a malformed map, an unknown protocol, or two protocols for one name.
     pub(super) fn set_protocols(&mut self, text: &str) -> Option<()> {
-        let protocol = |entry: &str| {
+        let mut protocols = BTreeMap::new();
+        for entry in entries(text) {
             let (name, protocol) = entry.split_once(':')?;
-            let protocol = protocol.trim().to_uppercase();
-            let is_known = PROTOCOLS.contains(&protocol.as_str());
-            is_known.then(|| (name.trim().to_uppercase(), protocol))
-        };
-        self.protocols = entries(text).map(protocol).collect::<Option<_>>()?;
+            let protocol = Protocol::from_name(protocol.trim())?;
+            if *protocols
+                .entry(name.trim().to_uppercase())
+                .or_insert(protocol)
+                != protocol
+            {
+                return None;
+            }
+        }
+        self.protocols = protocols;
         Some(())
     }
 
     pub(super) fn protocols(&self) -> String {
-        let pairs = self.protocols.iter();
-        let pairs: Vec<_> = pairs.map(|(name, it)| format!("{name}:{it}")).collect();
-        pairs.join(",")
+        self.protocols
+            .iter()
+            .map(|(name, it)| format!("{name}:{}", it.name()))
+            .join(",")
+    }
+
+    pub(crate) fn protocol(&self, name: &str) -> Option<Protocol> {
+        self.protocols
+            .get(name)
+            .copied()
+            .or(Protocol::from_name(name))
+    }
+
+    /// Sets `listeners`, and returns the first address. A lone `HOST:PORT` only moves the first listener, so that `--listen`
+    /// cannot turn its security off.
+    pub(super) fn set_bound(&mut self, text: &str) -> Result<SocketAddr, String> {
+        let mut bound = Vec::new();
+        for (name, (host, port)) in self.parse(text)? {
+            let name = name.unwrap_or_else(|| self.first_name().to_owned());
+            let address = resolve((host.clone(), port))?;
+            bound.push(Bound {
+                name,
+                host,
+                address,
+            });
+        }
+        if !text.contains("://") {
+            bound.extend(self.bound.iter().skip(1).cloned());
+        }
+        self.bound = bound;
+        Ok(self.bound[0].address)
+    }
+
+    /// Sets `advertised.listeners`, and returns the first address.
+    pub(super) fn set_advertised(&mut self, text: &str) -> Result<HostAndPort, String> {
+        let advertised = self.parse(text)?;
+        if advertised.iter().any(|(_, (host, _))| host.is_empty()) {
+            return Err("the host is missing".to_owned());
+        }
+        self.advertised = advertised;
+        Ok(self.advertised[0].1.clone())
     }
 
     /// Why a value of `listeners` or `advertised.listeners` is invalid. `None` for other keys.
     pub(super) fn diagnose(&self, key: &str, text: &str) -> Option<String> {
-        let is_advertised = match key {
-            "listeners" => false,
-            "advertised.listeners" => true,
-            _ => return None,
-        };
-        match self.pick(text) {
-            Ok((host, _)) if is_advertised => {
-                host.is_empty().then(|| "the host is missing".to_owned())
-            }
-            Ok(picked) => resolve(picked).err(),
-            Err(why) => Some(why),
+        match key {
+            "listeners" => self.clone().set_bound(text).err(),
+            "advertised.listeners" => self.clone().set_advertised(text).err(),
+            _ => None,
         }
     }
 
-    /// The host and port of the client listener. An address without a listener name is PLAINTEXT.
-    ///
-    /// # Errors
-    /// The list does not have exactly one client listener, or that is not plaintext.
-    pub(super) fn pick(&self, text: &str) -> Result<(String, u16), String> {
-        let mut ours = Vec::new();
+    /// The client listeners of a list, of which there is at least one.
+    fn parse(&self, text: &str) -> Result<Vec<(Option<String>, HostAndPort)>, String> {
+        let mut parsed = Vec::new();
         for entry in entries(text) {
-            let (name, address) = entry.split_once("://").unwrap_or((PLAINTEXT, entry));
-            let name = name.to_uppercase();
-            if name == "CONTROLLER" || self.controllers.contains(&name) {
-                continue;
+            let (name, address) = match entry.split_once("://") {
+                Some((name, address)) => (Some(name.to_uppercase()), address),
+                None => (None, entry),
+            };
+            if !name.as_ref().is_some_and(|it| self.is_controller(it)) {
+                parsed.push((name, host_and_port(address)?));
             }
-            let protocol = self.protocols.get(&name).unwrap_or(&name);
-            if !PROTOCOLS.contains(&protocol.as_str()) {
-                return Err(format!(
-                    "listener.security.protocol.map has no entry for {name}"
-                ));
-            }
-            if protocol != PLAINTEXT {
-                return Err(format!(
-                    "{entry} requires {protocol}, which is not supported"
-                ));
-            }
-            ours.push((entry, address));
         }
-        match ours[..] {
-            [] => Err("the list has no PLAINTEXT://HOST:PORT".to_owned()),
-            [(_, address)] => host_and_port(address),
-            [(one, _), (other, _), ..] => Err(format!(
-                "only one client listener is supported: keep {one} or {other}"
-            )),
+        let names = || parsed.iter().map(|(name, _)| name);
+        match parsed.len() {
+            0 => Err("the list has no client listener".to_owned()),
+            2.. if names().contains(&None) || !names().all_unique() => {
+                Err("each listener needs its own name, as in NAME://HOST:PORT".to_owned())
+            }
+            _ => Ok(parsed),
+        }
+    }
+
+    fn first_name(&self) -> &str {
+        self.bound.first().map_or(PLAINTEXT, |it| &it.name)
+    }
+
+    fn bound_names(&self) -> impl Iterator<Item = &str> {
+        let rest = self.bound.iter().skip(1).map(|it| it.name.as_str());
+        std::iter::once(self.first_name()).chain(rest)
+    }
+
+    /// The names that may follow `listener.name.`.
+    pub(super) fn names(&self) -> Vec<&str> {
+        let controllers = self.controllers.iter().map(String::as_str);
+        self.bound_names()
+            .chain(controllers)
+            .chain([self.controller()])
+            .unique()
+            .collect()
+    }
+
+    /// Whether a listener uses TLS or SASL.
+    pub(super) fn is_secured(&self, name: &str) -> bool {
+        self.protocol(name)
+            .is_some_and(|it| it != Protocol::Plaintext)
+    }
+
+    pub(super) fn secures_clients(&self) -> bool {
+        self.bound_names().any(|it| self.is_secured(it))
+    }
+
+    pub(super) fn bound(&self, first: SocketAddr) -> impl Iterator<Item = (&str, SocketAddr)> {
+        let rest = self.bound.iter().skip(1).map(|it| it.address);
+        self.bound_names().zip(std::iter::once(first).chain(rest))
+    }
+
+    pub(super) fn advertised<'a>(
+        &'a self,
+        first: Option<&'a HostAndPort>,
+    ) -> impl Iterator<Item = (&'a str, &'a HostAndPort)> {
+        let name = self.advertised.first().and_then(|it| it.0.as_deref());
+        let rest = self
+            .advertised
+            .iter()
+            .skip(1)
+            .filter_map(|(name, it)| Some((name.as_deref()?, it)));
+        first
+            .map(|it| (name.unwrap_or(self.first_name()), it))
+            .into_iter()
+            .chain(rest)
+    }
+
+    /// Joins the lists, which may come from different sources in any order.
+    pub(super) fn clients(
+        &self,
+        first: SocketAddr,
+        first_advertised: Option<&HostAndPort>,
+    ) -> Result<Vec<Listener>, String> {
+        let protocol = |name| {
+            self.protocol(name)
+                .ok_or_else(|| format!("listener.security.protocol.map has no entry for {name}"))
+        };
+        let mut listeners = Vec::new();
+        for (name, address) in self.bound(first).filter(|it| !self.is_controller(it.0)) {
+            let written = self
+                .bound
+                .iter()
+                .find(|it| it.name == name && it.address.ip() == address.ip());
+            let host = match written {
+                Some(it) if self.is_secured(name) && !it.host.is_empty() => it.host.clone(),
+                _ => address.ip().to_string(),
+            };
+            listeners.push(Listener {
+                name: name.to_owned(),
+                protocol: protocol(name)?,
+                address,
+                advertised: (host, 0),
+            });
+        }
+        for (name, address) in self
+            .advertised(first_advertised)
+            .filter(|it| !self.is_controller(it.0))
+        {
+            // The names need not match if there is only one plaintext listener.
+            let is_only = self.bound.len().max(self.advertised.len()) <= 1
+                && !self.secures_clients()
+                && protocol(name)? == Protocol::Plaintext;
+            let listener = listeners.iter_mut().find(|it| is_only || it.name == name);
+            listener
+                .ok_or_else(|| {
+                    format!("advertised.listeners has {name}, which is not in listeners")
+                })?
+                .advertised = address.clone();
+        }
+        match listeners.is_empty() {
+            true => Err("the list has no client listener".to_owned()),
+            false => Ok(listeners),
         }
     }
 }
@@ -120,10 +324,10 @@ pub(super) fn host_and_port(address: &str) -> Result<(String, u16), String> {
 }
 
 /// Formats a listener, with an IPv6 host in brackets.
-pub(super) fn format(host: &str, port: u16) -> String {
+pub(super) fn format(name: &str, host: &str, port: u16) -> String {
     match host.contains(':') {
-        true => format!("{PLAINTEXT}://[{host}]:{port}"),
-        false => format!("{PLAINTEXT}://{host}:{port}"),
+        true => format!("{name}://[{host}]:{port}"),
+        false => format!("{name}://{host}:{port}"),
     }
 }
 
@@ -141,95 +345,4 @@ pub(super) fn resolve((host, port): (String, u16)) -> Result<SocketAddr, String>
     let found = (host.as_str(), port).to_socket_addrs();
     let first = found.ok().and_then(|mut it| it.next());
     first.ok_or_else(|| format!("cannot resolve host `{host}`"))
-}
-
-#[cfg(test)]
-mod tests {
-    use fencepost_storage::Random;
-
-    use super::*;
-
-    #[test]
-    fn the_client_listener_is_selected() {
-        let names = Names::default();
-        for (text, expected) in [
-            ("127.0.0.1:1", Ok(("127.0.0.1", 1))),
-            ("plaintext://:9092", Ok(("", 9092))),
-            ("PLAINTEXT://[::1]:1", Ok(("::1", 1))),
-            ("CONTROLLER://b:2, PLAINTEXT://a:1", Ok(("a", 1))),
-            ("PLAINTEXT://a b:1", Err("`a b` is not a valid host")),
-            ("PLAINTEXT://a", Err("a has no port")),
-            (
-                "PLAINTEXT://a:",
-                Err("a: does not end in a port from 0 to 65535"),
-            ),
-            (
-                "PLAINTEXT://a:65536",
-                Err("a:65536 does not end in a port from 0 to 65535"),
-            ),
-            (
-                "PLAINTEXT://a:1,SASL_SSL://a:2",
-                Err("SASL_SSL://a:2 requires SASL_SSL, which is not supported"),
-            ),
-            (
-                "OUT://a:1",
-                Err("listener.security.protocol.map has no entry for OUT"),
-            ),
-            (
-                "PLAINTEXT://a:1,PLAINTEXT://b:2",
-                Err(
-                    "only one client listener is supported: keep PLAINTEXT://a:1 or PLAINTEXT://b:2",
-                ),
-            ),
-            (
-                "CONTROLLER://a:1",
-                Err("the list has no PLAINTEXT://HOST:PORT"),
-            ),
-            ("", Err("the list has no PLAINTEXT://HOST:PORT")),
-        ] {
-            let expected = expected.map(|(host, port)| (host.to_owned(), port));
-            let expected = expected.map_err(str::to_owned);
-            assert_eq!(names.pick(text), expected, "{text}");
-        }
-    }
-
-    /// For random input, an accepted listener occurs in the input and survives formatting and parsing.
-    #[test]
-    fn accepted_listeners_round_trip() {
-        const PARTS: [&str; 16] = [
-            "PLAINTEXT",
-            "CONTROLLER",
-            "SSL",
-            "://",
-            "//",
-            ":",
-            ",",
-            "[",
-            "]",
-            "::1",
-            "host",
-            "10.0.0.1",
-            "9092",
-            "65536",
-            " ",
-            "\u{e9}",
-        ];
-        let mut names = Names::default();
-        names.set_protocols("host:plaintext").expect("a map");
-        let mut taken = 0;
-        for seed in 0..20_000 {
-            let mut random = Random::new(seed);
-            let some = 1 + random.below(8);
-            let parts = (0..some).map(|_| PARTS[random.below(16) as usize]);
-            let text: String = parts.collect();
-            if let Ok((host, port)) = names.pick(&text) {
-                taken += 1;
-                assert!(text.contains(&host), "{text:?}: {host}");
-                assert!(text.contains(&port.to_string()), "{text:?}: {port}");
-                let again = names.pick(&format(&host, port));
-                assert_eq!(again, Ok((host, port)), "{text:?}");
-            }
-        }
-        assert!(taken > 100, "{taken}");
-    }
 }

@@ -2,10 +2,11 @@
 //! command line.
 
 pub(crate) mod describe;
+mod environment;
 mod key;
 mod keys;
-mod listeners;
-mod properties;
+pub(crate) mod listeners;
+pub(crate) mod security;
 pub(crate) mod sockets;
 pub(crate) mod topic;
 mod topic_defaults;
@@ -23,12 +24,14 @@ use fencepost::group::consumer::ConsumerGroupConfig;
 use fencepost::partition::PartitionConfig;
 use fencepost::types::TransactionVersion;
 use fencepost_storage::{Config, Fsync};
+use fencepost_tls::properties;
 use thiserror::Error;
 
 use crate::security::authorization::authorizer::AuthorizerConfig;
 pub use key::Key;
 pub use keys::KEYS;
-use listeners::Names;
+use listeners::{Listener, ListenerSettings};
+use security::SecuritySettings;
 use sockets::SocketSettings;
 use topic_defaults::TopicDefaults;
 
@@ -76,16 +79,37 @@ pub enum SettingError {
 }
 
 fn nearest(key: &str) -> String {
+    match suggestion(key) {
+        Some(name) => format!("; did you mean `{name}`?"),
+        None => "; `fencepost serve --settings` lists all settings".to_owned(),
+    }
+}
+
+fn suggestion(key: &str) -> Option<&'static str> {
     let key = &key.to_lowercase();
     let names = KEYS
         .iter()
         .map(|known| known.name)
         .chain(unsupported::names());
-    let known = names.map(|name| (distance(key, name), name));
-    match known.min() {
-        Some((distance, name)) if distance <= 4 => format!("; did you mean `{name}`?"),
-        Some(_) | None => "; `fencepost serve --settings` lists all settings".to_owned(),
-    }
+    let (distance, name) = names.map(|name| (distance(key, name), name)).min()?;
+    (distance <= 4).then_some(name)
+}
+
+/// Whether a key is neither a setting nor a misspelling of one.
+fn is_foreign(key: &str) -> bool {
+    !security::covers(key)
+        && unsupported::check(key, "").is_none()
+        && keys::find(key).is_none()
+        && (!key.contains('.') || suggestion(key).is_none())
+}
+
+/// The text up to what may be a mistyped separator, so that a secret after it is not printed.
+fn key_part(text: &str) -> &str {
+    text.split([' ', '\t', ':']).next().unwrap_or_default()
+}
+
+fn malformed_escape(key: &str) -> String {
+    format!("`{key}` has a malformed \\uXXXX escape; write a backslash as \\\\")
 }
 
 /// The Levenshtein distance.
@@ -111,9 +135,9 @@ pub struct Settings {
     pub data_dir: Option<PathBuf>,
     /// Whether the data directory is discarded at shutdown, so that fsync can be skipped.
     pub is_scratch: bool,
-    /// `listeners`. Port 0 picks a free port.
+    /// The first client address in `listeners`. Port 0 picks a free port.
     pub listen: SocketAddr,
-    /// `advertised.listeners`. Defaults to the listener's address.
+    /// The first client address in `advertised.listeners`. Defaults to the listener's address.
     pub advertised: Option<(String, u16)>,
     /// Whether responses wait for fsync.
     pub fsync: Fsync,
@@ -170,7 +194,8 @@ pub struct Settings {
     pub(crate) offsets_segment_bytes: u32,
     pub(crate) transaction_log_segment_bytes: u32,
     topics: TopicDefaults,
-    names: Names,
+    pub(crate) listeners: ListenerSettings,
+    pub(crate) security: SecuritySettings,
     /// The settings that were set explicitly.
     explicit: BTreeSet<&'static str>,
     /// The Kafka settings that were set and have no effect here.
@@ -221,7 +246,8 @@ impl Default for Settings {
             offsets_segment_bytes: 100 << 20,
             transaction_log_segment_bytes: 100 << 20,
             topics: TopicDefaults::default(),
-            names: Names::default(),
+            listeners: ListenerSettings::default(),
+            security: SecuritySettings::default(),
             explicit: BTreeSet::new(),
             ignored: BTreeSet::new(),
             warnings: Vec::new(),
@@ -234,10 +260,15 @@ impl Settings {
     /// that would drop a guarantee.
     ///
     /// # Errors
-    /// The key is unknown, or the value is invalid or unsupported.
+    /// The key is unknown, or the value is invalid or unsupported. TLS and SASL settings are left to [`Self::check`].
     pub fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), SettingError> {
         let origin = origin.to_owned();
         let text = value.trim();
+        if security::covers(key) {
+            self.security.set(key, Some(text), &origin);
+            self.explicit.extend(keys::find(key).map(|it| it.key.name));
+            return Ok(());
+        }
         let unsupported = |origin, why| SettingError::Line {
             origin,
             why: format!("`{key}` cannot be `{value}`: {why}"),
@@ -258,7 +289,7 @@ impl Settings {
             self.explicit.retain(|it| !self.topics.is_unset(it));
             return Ok(());
         }
-        let error = match self.names.diagnose(key, text) {
+        let error = match self.listeners.diagnose(key, text) {
             Some(why) => unsupported(origin, &why),
             None => SettingError::Value {
                 origin,
@@ -281,7 +312,7 @@ impl Settings {
     pub fn set_pair(&mut self, pair: &str, origin: &str) -> Result<(), SettingError> {
         let (key, value) = pair.split_once('=').ok_or_else(|| SettingError::Line {
             origin: origin.to_owned(),
-            why: format!("`{pair}` is not KEY=VALUE"),
+            why: format!("`{}` is not KEY=VALUE", key_part(pair)),
         })?;
         self.set(key.trim(), value, origin)
     }
@@ -304,11 +335,19 @@ impl Settings {
                 return vec![SettingError::Line { origin, why }];
             }
         };
-        self.apply_source(
-            properties
-                .into_iter()
-                .map(|it| (it.key, it.value, format!("{file}, line {}", it.line))),
-        )
+        // A private key or password that was wrapped without backslashes reads as unknown keys, which must not be printed.
+        let (mut source, mut strays, mut may_be_secret) = (Vec::new(), Vec::new(), false);
+        for it in properties {
+            let origin = format!("{file}, line {}", it.line);
+            if may_be_secret && is_foreign(&it.key) {
+                let why = "not a setting; if it continues a value, end the previous line with a backslash".to_owned();
+                strays.push(SettingError::Line { origin, why });
+            } else {
+                may_be_secret |= security::covers(&it.key);
+                source.push((it.key, it.value, origin));
+            }
+        }
+        [self.apply_source(source.into_iter()), strays].concat()
     }
 
     /// Applies the variables that start with [`ENVIRONMENT`].
@@ -329,10 +368,59 @@ impl Settings {
         variables: impl Iterator<Item = (String, String)>,
     ) -> Vec<SettingError> {
         self.apply_source(variables.filter_map(|(name, value)| {
-            let key = name.strip_prefix(ENVIRONMENT)?;
-            let key = key.to_ascii_lowercase().replace('_', ".");
+            let key = environment::key(name.strip_prefix(ENVIRONMENT)?);
             Some((key, Some(value), format!("environment variable {name}")))
         }))
+    }
+
+    /// Applies `KAFKA_*` variables as Kafka's container images do, and returns all errors. A variable that resembles no
+    /// setting is ignored, unless security is enabled.
+    #[must_use]
+    pub fn take_kafka_environment(
+        &mut self,
+        variables: impl Iterator<Item = (String, String)>,
+    ) -> Vec<SettingError> {
+        let mut source = Vec::new();
+        for (name, value) in variables {
+            let origin = format!("environment variable {name}");
+            match environment::kafka_key(&name) {
+                Some(key) if is_foreign(&key) => self.security.set(&key, Some(""), &origin),
+                Some(key) => source.push((key, Some(value), origin)),
+                None => {}
+            }
+        }
+        self.apply_source(source.into_iter())
+    }
+
+    /// The errors that show only after all sources are applied: inconsistent listeners and, if security is enabled,
+    /// misspelt or invalid TLS and SASL settings. [`Broker::start`](crate::Broker::start) fails on any of them.
+    #[must_use]
+    pub fn check(&self) -> Vec<SettingError> {
+        match self.client_listeners() {
+            Err(why) => vec![SettingError::Line {
+                origin: "listeners".to_owned(),
+                why,
+            }],
+            Ok(_) if self.listeners.secures_clients() || self.authorizer.is_enabled => {
+                // No released version started with security enabled, so nothing needs to be lenient.
+                [self.security_errors(), self.warnings.clone()].concat()
+            }
+            Ok(_) => Vec::new(),
+        }
+    }
+
+    pub(crate) fn security_errors(&self) -> Vec<SettingError> {
+        self.security.errors(&self.listeners.names())
+    }
+
+    pub(crate) fn client_listeners(&self) -> Result<Vec<Listener>, String> {
+        self.listeners
+            .clients(self.listen, self.advertised.as_ref())
+    }
+
+    /// The keys and values of the `listener.name.*` settings. Secrets are replaced with `[hidden]`.
+    pub fn listener_overrides(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.security.overrides(&self.listeners.names()).into_iter()
     }
 
     /// Applies the keys, values and origins of one source, and returns the errors in source order. A value is `None` if it
@@ -353,13 +441,15 @@ impl Settings {
         for ((_, key), (index, value, origin)) in latest {
             let applied = match value {
                 Some(value) => self.set(&key, &value, &origin),
+                None if security::covers(&key) => {
+                    self.security.set(&key, None, &origin);
+                    Ok(())
+                }
                 // The value of an ignored setting does not matter.
                 None if keys::find(&key).is_none() => self.set(&key, "\\u", &origin),
                 None => Err(SettingError::Line {
                     origin,
-                    why: format!(
-                        "`{key}` has a malformed \\uXXXX escape; write a backslash as \\\\"
-                    ),
+                    why: malformed_escape(&key),
                 }),
             };
             errors.extend(applied.err().map(|error| (index, error)));
@@ -376,7 +466,14 @@ impl Settings {
 
     /// The Kafka settings that were set and have no effect on this broker.
     pub fn passed_over(&self) -> impl Iterator<Item = &str> {
-        self.ignored.iter().map(String::as_str)
+        let names = self.listeners.names();
+        let is_used = names.iter().any(|it| self.listeners.is_secured(it));
+        let security = self
+            .security
+            .ignored(&names, is_used)
+            .into_iter()
+            .map(key_part);
+        itertools::merge(self.ignored.iter().map(String::as_str), security)
     }
 
     /// Invalid values that were skipped instead of rejected, because a released version starts with them.

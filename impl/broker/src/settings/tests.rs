@@ -133,11 +133,11 @@ fn the_file_that_starts_kafka_starts_this_broker() {
 
 #[test]
 fn all_errors_are_reported_with_their_lines() {
-    let file = "num.partitions=x\nlog.dirs=/a\nnum.io.thread=8\nlisteners=SSL://:1\ndefault.replication.factor=3\n";
+    let file = "num.partitions=x\nlog.dirs=/a\nnum.io.thread=8\nlisteners=SSL://a\ndefault.replication.factor=3\n";
     let expected = [
         "f, line 1: `num.partitions` cannot be `x`: expected a number from 1 to 10000",
         "f, line 3: no setting `num.io.thread`; did you mean `num.io.threads`?",
-        "f, line 4: `listeners` cannot be `SSL://:1`: SSL://:1 requires SSL, which is not supported",
+        "f, line 4: `listeners` cannot be `SSL://a`: a has no port",
         "f, line 5: `default.replication.factor` cannot be `3`: there is one broker, so a partition has one replica",
     ];
     assert_eq!(errors(file), expected);

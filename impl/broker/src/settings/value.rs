@@ -13,7 +13,6 @@ pub(crate) enum Type {
     Double = 6,
     List = 7,
     /// A secret, which is never reported.
-    #[allow(dead_code)]
     Password = 9,
 }
 

@@ -1,5 +1,6 @@
 //! Every broker setting that takes effect, one file per area.
 
+mod authentication;
 mod authorization;
 mod groups;
 mod log;
@@ -11,6 +12,7 @@ use super::key::{Definition, Key};
 
 const AREAS: &[&[Definition]] = &[
     network::ALL,
+    authentication::ALL,
     log::ALL,
     topics::ALL,
     transactions::ALL,
@@ -48,4 +50,9 @@ pub(super) fn find(name: &str) -> Option<&'static Definition> {
         .copied()
         .flatten()
         .find(|it| it.key.name == name)
+}
+
+/// A TLS or SASL setting, which a listener can override.
+pub(super) fn find_authentication(name: &str) -> Option<&'static Definition> {
+    authentication::ALL.iter().find(|it| it.key.name == name)
 }

@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use itertools::Itertools;
+
 use crate::settings::key::{Definition, Key, field, setting};
 use crate::settings::value::{Domain, INT_FROM_0, INT_FROM_1, Type, integers};
 use crate::settings::{Settings, listeners};
@@ -17,16 +19,15 @@ const BUFFER_BYTES: Domain = integers!(
 pub(super) const ALL: &[Definition] = &[
     Key {
         name: "advertised.listeners",
-        expected: "PLAINTEXT://HOST:PORT",
-        says: "the address that clients are told to connect to; defaults to the listener's address",
+        expected: "a comma-separated list of NAME://HOST:PORT",
+        says: "the address that the clients of each listener are told to connect to; defaults to the listener's address",
         set: |settings, text| {
-            let picked = settings.names.pick(text).ok();
-            settings.advertised = Some(picked.filter(|(host, _)| !host.is_empty())?);
+            settings.advertised = Some(settings.listeners.set_advertised(text).ok()?);
             Some(())
         },
-        get: |settings| match &settings.advertised {
-            Some((host, port)) => listeners::format(host, *port),
-            None => String::new(),
+        get: |settings| {
+            let all = settings.listeners.advertised(settings.advertised.as_ref());
+            all.map(|(name, (host, port))| listeners::format(name, host, *port)).join(",")
         },
     }.of_type(Type::List),
     Key {
@@ -50,28 +51,28 @@ pub(super) const ALL: &[Definition] = &[
         expected: "a comma-separated list of names",
         says: "Kafka's controller listeners, which are skipped in listener lists, as CONTROLLER always is",
         set: |settings, text| {
-            settings.names.set_controllers(text);
+            settings.listeners.set_controllers(text);
             Some(())
         },
-        get: |settings| settings.names.controllers(),
+        get: |settings| settings.listeners.controllers(),
     }.of_type(Type::List),
     field!("fetch.max.bytes", integers!(Int, 1024..=2147483647), fetch_max_bytes, "maximum size of the records in a Fetch response; a larger first batch is still returned"),
     Key {
         name: "listener.security.protocol.map",
         expected: "a comma-separated list of NAME:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
         says: "the security protocol of each named listener",
-        set: |settings, text| settings.names.set_protocols(text),
-        get: |settings| settings.names.protocols(),
+        set: |settings, text| settings.listeners.set_protocols(text),
+        get: |settings| settings.listeners.protocols(),
     }.of_type(Type::String),
     Key {
         name: "listeners",
-        expected: "HOST:PORT or PLAINTEXT://HOST:PORT",
-        says: "the address to listen on; port 0 picks a free port; an empty host binds all interfaces and requires advertised.listeners",
+        expected: "a comma-separated list of NAME://HOST:PORT, or HOST:PORT to move the first listener",
+        says: "the addresses to listen on; port 0 picks a free port; an empty host binds all interfaces and requires advertised.listeners",
         set: |settings, text| {
-            settings.listen = listeners::resolve(settings.names.pick(text).ok()?).ok()?;
+            settings.listen = settings.listeners.set_bound(text).ok()?;
             Some(())
         },
-        get: |settings| format!("PLAINTEXT://{}", settings.listen),
+        get: |settings| settings.listeners.bound(settings.listen).map(|(name, address)| format!("{name}://{address}")).join(","),
     }.of_type(Type::List),
     field!("max.connection.creation.rate", INT_FROM_1, sockets.creation_rate, "maximum number of connections accepted per second; further ones wait").lenient(),
     field!("max.connections", INT_FROM_1, max_connections, "maximum number of open connections"),

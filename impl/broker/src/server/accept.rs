@@ -1,0 +1,192 @@
+//! The client listeners, and the loop that accepts their connections.
+
+use std::future::poll_fn;
+use std::io;
+use std::net::{self, SocketAddr};
+use std::sync::{Arc, mpsc};
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+use tracing::{info, warn};
+
+use super::connection::{self, Limits};
+use super::ending::RateLimit;
+use super::listener::{self, Quotas};
+use super::login::ListenerContext;
+use super::message::Message;
+use crate::node::ConnectionId;
+use crate::security::listener::ListenerSecurity;
+use crate::security::session::Endpoint;
+use crate::settings::listeners::Listener;
+use crate::settings::sockets::SocketSettings;
+
+/// At least one bound socket.
+pub(crate) struct Listeners {
+    bound: Vec<(net::TcpListener, ListenerContext)>,
+    sockets: SocketSettings,
+}
+
+impl Listeners {
+    pub(crate) fn bind(
+        listeners: Vec<(Listener, ListenerSecurity)>,
+        sockets: &SocketSettings,
+    ) -> io::Result<Self> {
+        let mut bound = Vec::new();
+        for (listener, security) in listeners {
+            let (socket, address) = bind(listener.address, sockets)?;
+            let Listener {
+                name,
+                protocol,
+                advertised: (host, port),
+                ..
+            } = listener;
+            let port = if port == 0 { address.port() } else { port };
+            info!(listener = %name, protocol = %protocol.name(), %address, advertised = %format_args!("{host}:{port}"), "listening");
+            if !address.ip().is_loopback() && security.admits_anonymous() {
+                warn!(%address, "other machines can connect, and listener {name} has no authentication");
+            } else if !address.ip().is_loopback() && security.tls.is_none() {
+                warn!(%address, "other machines can connect, and listener {name} does not encrypt credentials or records");
+            }
+            let endpoint = Some(Endpoint { name, host, port });
+            bound.push((
+                socket,
+                ListenerContext {
+                    address,
+                    endpoint,
+                    security,
+                },
+            ));
+        }
+        Ok(Self {
+            bound,
+            sockets: sockets.clone(),
+        })
+    }
+
+    /// One plaintext listener that advertises the node's own address.
+    pub(crate) fn plaintext(address: SocketAddr) -> io::Result<Self> {
+        let sockets = SocketSettings::default();
+        let (socket, address) = bind(address, &sockets)?;
+        let context = ListenerContext {
+            address,
+            endpoint: None,
+            security: ListenerSecurity::default(),
+        };
+        Ok(Self {
+            bound: vec![(socket, context)],
+            sockets,
+        })
+    }
+
+    /// The bound address of the first listener.
+    pub(crate) fn address(&self) -> SocketAddr {
+        self.bound[0].1.address
+    }
+
+    /// The advertised and the bound address of each named listener.
+    pub(crate) fn endpoints(&self) -> Vec<(Endpoint, SocketAddr)> {
+        self.bound
+            .iter()
+            .filter_map(|(_, it)| Some((it.endpoint.clone()?, it.address)))
+            .collect()
+    }
+
+    /// The accept loop, which takes a permit for each connection. Call this inside the runtime.
+    pub(super) fn serve(
+        self,
+        limits: Limits,
+        permits: Arc<Semaphore>,
+        inbox: mpsc::Sender<Message>,
+    ) -> io::Result<impl Future<Output = ()>> {
+        let bound = self
+            .bound
+            .into_iter()
+            .map(|(socket, context)| Ok((TcpListener::from_std(socket)?, Arc::new(context))));
+        let quotas = Quotas::new(self.sockets, Instant::now());
+        Ok(accept(
+            bound.collect::<io::Result<_>>()?,
+            quotas,
+            limits,
+            permits,
+            inbox,
+        ))
+    }
+}
+
+fn bind(
+    address: SocketAddr,
+    sockets: &SocketSettings,
+) -> io::Result<(net::TcpListener, SocketAddr)> {
+    let socket = listener::bind(address, sockets).map_err(|error| {
+        io::Error::new(error.kind(), format!("cannot listen on {address}: {error}"))
+    })?;
+    socket.set_nonblocking(true)?;
+    let address = socket.local_addr()?;
+    Ok((socket, address))
+}
+
+type Accepting = (TcpListener, Arc<ListenerContext>);
+
+async fn next(
+    listeners: &mut [Accepting],
+) -> io::Result<(TcpStream, SocketAddr, Arc<ListenerContext>)> {
+    // A busy listener must not starve the others.
+    listeners.rotate_left(1);
+    poll_fn(|cx| {
+        let mut polls = listeners.iter().map(|(socket, context)| {
+            socket
+                .poll_accept(cx)
+                .map_ok(|(stream, peer)| (stream, peer, Arc::clone(context)))
+        });
+        polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
+    })
+    .await
+}
+
+async fn accept(
+    mut listeners: Vec<Accepting>,
+    mut quotas: Quotas,
+    limits: Limits,
+    permits: Arc<Semaphore>,
+    inbox: mpsc::Sender<Message>,
+) {
+    let refusals = RateLimit::new(1, Duration::from_secs(10));
+    let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));
+    for number in 0.. {
+        if let Some(resume) = quotas.paused_until() {
+            tokio::time::sleep_until(resume.into()).await;
+        }
+        let (stream, peer, listener) = match next(&mut listeners).await {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                if let Some(suppressed) = refusals.now(Instant::now()) {
+                    warn!(%error, suppressed, "a connection cannot be accepted");
+                }
+                // Usually the process is out of file descriptors, until connections close.
+                tokio::time::sleep(Duration::from_millis(10)).await;
+                continue;
+            }
+        };
+        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
+            if let Some(suppressed) = refusals.now(Instant::now()) {
+                warn!(%peer, suppressed, "connection refused: max.connections are open");
+            }
+            continue;
+        };
+        let Some(slot) = quotas.admit(peer.ip(), Instant::now()) else {
+            if let Some(suppressed) = refusals.now(Instant::now()) {
+                warn!(%peer, suppressed, "connection refused: max.connections.per.ip are open");
+            }
+            continue;
+        };
+        let (inbox, limits, endings) = (inbox.clone(), limits.clone(), Arc::clone(&endings));
+        tokio::spawn(async move {
+            let id = ConnectionId(number);
+            let ending = connection::serve(id, stream, peer, &listener, &inbox, &limits).await;
+            ending.log(peer, &endings);
+            drop((permit, slot));
+        });
+    }
+}

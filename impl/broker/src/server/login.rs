@@ -1,0 +1,170 @@
+//! Gives a connection's SASL state machine its clock, its deadline and its metrics.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use tracing::debug;
+
+use super::ending::Ending;
+use crate::clock::Clock;
+use crate::metrics::{Authentication, Metrics};
+use crate::security::credentials::random_text;
+use crate::security::listener::ListenerSecurity;
+use crate::security::sasl::{Authenticator, Step};
+use crate::security::session::{ANONYMOUS, Endpoint, Session};
+
+/// What the connections of one listener share.
+pub(super) struct ListenerContext {
+    pub(super) address: SocketAddr,
+    pub(super) endpoint: Option<Endpoint>,
+    pub(super) security: ListenerSecurity,
+}
+
+/// What a connection does with a frame.
+pub(super) enum Verdict {
+    Forward,
+    Respond(Bytes),
+    Close {
+        delay: Duration,
+        response: Option<Bytes>,
+        ending: Ending,
+    },
+}
+
+/// The authentication state of one connection, on any kind of listener.
+pub(super) struct Login<'a> {
+    listener: &'a ListenerContext,
+    metrics: Option<&'a Metrics>,
+    peer: SocketAddr,
+    sasl: Option<Authenticator<'a>>,
+    session: Arc<Session>,
+    opened: Instant,
+    /// When the current authentication or re-authentication began.
+    began: Instant,
+    /// Outlasts a client that disconnects before it is told.
+    failure: Option<String>,
+}
+
+impl<'a> Login<'a> {
+    pub(super) fn new(
+        listener: &'a ListenerContext,
+        peer: SocketAddr,
+        metrics: Option<&'a Metrics>,
+    ) -> Self {
+        let now = Instant::now();
+        Self {
+            listener,
+            metrics,
+            peer,
+            sasl: listener
+                .security
+                .sasl
+                .as_ref()
+                .map(|it| Authenticator::new(it, random_text)),
+            session: Arc::new(Session {
+                principal: ANONYMOUS.to_owned(),
+                address: Some(peer.ip().to_canonical()),
+                listener: listener.endpoint.clone(),
+            }),
+            opened: now,
+            began: now,
+            failure: None,
+        }
+    }
+
+    pub(super) fn session(&self) -> &Arc<Session> {
+        &self.session
+    }
+
+    /// The transport is open, with this principal.
+    pub(super) fn connected(&mut self, principal: String) {
+        if self.sasl.is_none() && self.listener.security.tls.is_some() {
+            self.authenticated(principal, Authentication::Successful);
+        }
+    }
+
+    /// The maximum request size and the deadline, while SASL authentication is incomplete.
+    pub(super) fn restrictions(&self) -> Option<(usize, Instant)> {
+        let sasl = self.sasl.as_ref().filter(|it| !it.is_authenticated())?;
+        Some((
+            sasl.config().max_request_bytes,
+            self.began + self.listener.security.timeout,
+        ))
+    }
+
+    pub(super) fn expects_raw(&self) -> bool {
+        self.sasl.as_ref().is_some_and(Authenticator::expects_raw)
+    }
+
+    pub(super) fn receive(&mut self, frame: &Bytes) -> Verdict {
+        let Some(sasl) = &mut self.sasl else {
+            return Verdict::Forward;
+        };
+        let success = match sasl.has_ever_authenticated() {
+            true => Authentication::Reauthenticated,
+            false => Authentication::Successful,
+        };
+        if sasl.is_authenticated() {
+            self.began = Instant::now();
+        }
+        match sasl.receive(frame, Clock::system(self.opened)) {
+            Step::Forward => Verdict::Forward,
+            Step::Respond(response) => {
+                self.failure = sasl.pending_failure();
+                Verdict::Respond(response)
+            }
+            Step::Authenticated {
+                response,
+                principal,
+            } => {
+                self.authenticated(principal, success);
+                Verdict::Respond(response)
+            }
+            Step::Failed { response, reason } => {
+                self.failure = Some(reason.clone());
+                Verdict::Close {
+                    delay: sasl.config().failure_delay,
+                    response,
+                    ending: Ending::Unauthenticated(reason),
+                }
+            }
+            Step::Expired => Verdict::Close {
+                delay: Duration::ZERO,
+                response: None,
+                ending: Ending::SessionExpired,
+            },
+        }
+    }
+
+    /// Counts a failure, and returns the reason to log.
+    pub(super) fn closed(mut self, ending: Ending) -> Ending {
+        let ending = self.failure.take().map_or(ending, Ending::Unauthenticated);
+        let is_repeat = self
+            .sasl
+            .as_ref()
+            .is_some_and(Authenticator::has_ever_authenticated);
+        match ending {
+            Ending::Unauthenticated(_) if is_repeat => {
+                self.count(Authentication::FailedReauthentication)
+            }
+            Ending::Unauthenticated(_) => self.count(Authentication::Failed),
+            Ending::SessionExpired => self.count(Authentication::Expired),
+            _ => {}
+        }
+        ending
+    }
+
+    fn authenticated(&mut self, principal: String, result: Authentication) {
+        debug!(peer = %self.peer, principal, "authenticated");
+        Arc::make_mut(&mut self.session).principal = principal;
+        self.count(result);
+    }
+
+    fn count(&self, result: Authentication) {
+        if let Some((metrics, endpoint)) = self.metrics.zip(self.listener.endpoint.as_ref()) {
+            metrics.authentication(&endpoint.name, result);
+        }
+    }
+}
