@@ -74,6 +74,10 @@ pub struct Background {
     /// Progress that the caller has not received yet.
     stored: Stored,
     pub(crate) cleaner: CleanerState,
+    /// A replica's journal belongs to Raft, and is replayed only after recovery.
+    pub(crate) is_replica: bool,
+    /// While a clone exists, no file is removed or compacted.
+    pub(crate) pin: Arc<()>,
 }
 
 /// Progress since the previous result of [`Background::checkpoint`].
@@ -109,12 +113,18 @@ impl Background {
             leftovers: Leftovers::default(),
             stored: Stored::default(),
             cleaner: CleanerState::default(),
+            is_replica: false,
+            pin: Arc::default(),
         }
     }
 
     /// Sets `producer.id.expiration.check.interval.ms`. Snapshots keep a producer until such a check has expired it.
     pub fn set_producer_expiry_interval(&mut self, interval: std::time::Duration) {
         self.defaults.producer_check_ms = interval.as_millis().try_into().unwrap_or(i64::MAX);
+    }
+
+    pub(crate) fn is_pinned(&self) -> bool {
+        Arc::strong_count(&self.pin) > 1
     }
 
     pub(crate) fn metadata(&self) -> &MetadataImage {
@@ -195,6 +205,10 @@ impl Background {
             ));
         }
         let mut done = self.catch_up(now, scope);
+        if self.is_replica {
+            // Its recovery would miss files that were removed ahead of a checkpoint.
+            return done;
+        }
         for make_room in [Self::make_room, Self::make_room_of_reserve] {
             if !self.lacks_room(&done) {
                 return done;
@@ -316,7 +330,9 @@ impl Background {
         *write(&self.logs.stuck) = self.lagging.stuck.keys().copied().collect();
         self.count_left();
         self.leftovers.logs.extend(changed.into_keys());
-        self.leftovers.journal = Some(self.lagging.needed_from(self.journal).at.file);
+        if !self.is_replica {
+            self.leftovers.journal = Some(self.lagging.needed_from(self.journal).at.file);
+        }
         self.remove_leftovers(now)
     }
 
@@ -388,6 +404,9 @@ impl Background {
     }
 
     fn remove_leftovers(&mut self, now: Timestamp) -> io::Result<()> {
+        if self.is_pinned() {
+            return Ok(());
+        }
         let delay_ms = |at| self.defaults.of(&self.metadata, at).file_delete_delay_ms();
         self.leftovers.delay(&self.logs, now, delay_ms);
         self.leftovers.remove_delayed(&self.logs, Some(now));
@@ -420,6 +439,7 @@ impl Background {
         };
         checkpoint.write(disk)?;
         self.logs.doubt.unless_done(Checkpoint::take_name(disk))?;
+        *write(&self.logs.checkpointed) = checkpoint.journal.applied;
         self.saved = Some(self.journal);
         Ok(())
     }

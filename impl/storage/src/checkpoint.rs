@@ -10,13 +10,13 @@ use fencepost::types::{LeaderEpoch, Offset};
 use crate::codec::{
     FormatError, finish, put_bytes, put_length, take_bytes, take_count, take_offset,
 };
-use crate::disk::Disk;
+use crate::disk::{Disk, read_file};
 use crate::error::OpenError;
 use crate::journal::{self, FileName, Location, Position, Start};
 use crate::metadata::{Metadata, MetadataImage, PartitionId, put_partition, take_partition};
 use crate::segments::{self, Segment, StoredLog};
 
-const NAME: &str = "checkpoint";
+pub(crate) const NAME: &str = "checkpoint";
 const UNFINISHED: &str = "checkpoint.tmp";
 const MAGIC: u32 = 0x4650_4331;
 /// Magic and checksum.
@@ -53,13 +53,11 @@ impl Checkpoint {
                 false => Err(OpenError::MissingCheckpoint { path }),
             };
         }
-        let read = || {
-            let file = disk.open(NAME)?;
-            let mut bytes = vec![0; file.len()? as usize];
-            file.read_at(&mut bytes, 0)?;
-            Ok(bytes)
-        };
-        let mut bytes = Bytes::from(read().map_err(|it| OpenError::io(disk, NAME, it))?);
+        Self::read_existing(disk).map(Some)
+    }
+
+    pub(crate) fn read_existing(disk: &dyn Disk) -> Result<Self, OpenError> {
+        let mut bytes = read_file(disk, NAME).map_err(|it| OpenError::io(disk, NAME, it))?;
         let is_whole = bytes.len() >= HEADER_LEN
             && bytes.get_u32() == MAGIC
             && bytes.get_u32() == crc32c::crc32c(&bytes);
@@ -69,7 +67,7 @@ impl Checkpoint {
         }
         let checkpoint = Self::take(&mut bytes);
         let why = |error: FormatError| OpenError::unreadable(disk, NAME, 0, error.to_string());
-        checkpoint.map(Some).map_err(why)
+        checkpoint.map_err(why)
     }
 
     /// Writes the checkpoint beside the last one. All that it speaks of is durable.

@@ -76,6 +76,9 @@ impl Background {
         below: &dyn Fn(Offset) -> Offset,
         between: &mut Between<'_>,
     ) -> io::Result<()> {
+        if self.is_pinned() {
+            return Ok(());
+        }
         // Records that the swaps of an earlier pass are complete.
         self.store_or_make_room(now, Scope::Step)?;
         if self.request_rolls(now) {

@@ -9,6 +9,25 @@ use crate::migrations::{STEPS, migrate, version_after};
 use crate::{journal, segments};
 
 const LOCK: &str = "lock";
+/// The identity of a cluster member. Its presence makes the directory a replica.
+pub(crate) const MEMBER: &str = "member";
+
+pub(crate) fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
+    let names = disk.list("").map_err(|it| OpenError::io(disk, "", it))?;
+    Ok(names.iter().any(|name| name == MEMBER))
+}
+
+/// A single node would serve a replica's stale state, and diverge from its cluster.
+pub(crate) fn reject_replica(disk: &dyn Disk) -> Result<(), OpenError> {
+    if is_replica(disk)? {
+        let error = io::Error::new(
+            io::ErrorKind::AlreadyExists,
+            "the directory already belongs to a cluster",
+        );
+        return Err(OpenError::io(disk, "", error));
+    }
+    Ok(())
+}
 
 /// Locks the directory and checks that this release can read it; an empty one is made ours.
 pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {

@@ -97,6 +97,14 @@ pub trait Disk: Debug + Send + Sync {
     fn display(&self, path: &str) -> String;
 }
 
+/// Reads a whole file.
+pub(crate) fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes> {
+    let file = disk.open(path)?;
+    let mut bytes = vec![0; file.len()? as usize];
+    file.read_at(&mut bytes, 0)?;
+    Ok(bytes.into())
+}
+
 /// Holds a lock for as long as it lives.
 pub type Lock = Box<dyn Debug + Send + Sync>;
 

@@ -96,6 +96,9 @@ mod partition_log;
 mod random;
 mod reader;
 mod recovery;
+// Public for `fencepost-cluster` only, and not covered by the compatibility promise.
+#[doc(hidden)]
+pub mod replica;
 mod reserve;
 mod segments;
 mod settings;
@@ -179,13 +182,14 @@ impl Storage {
             producer_check_ms: 600_000,
         };
         let (lock, format) = directory::claim(disk.as_ref())?;
+        directory::reject_replica(disk.as_ref())?;
         let (saved, mut metadata, mut stored) = match Checkpoint::read(disk.as_ref())? {
             Some(it) => (Some(it.journal), it.metadata, it.partitions),
             None => Default::default(),
         };
         let ends = stored.iter().map(|(at, log)| (*at, log.end)).collect();
-        let replayed = journal::replay(disk.as_ref(), format.salt, saved, ends)?;
-        let deleted = replayed.entries.iter().filter_map(Entry::deleted_topic);
+        let (replayed, entries) = journal::replay(disk.as_ref(), format.salt, saved, ends)?;
+        let deleted = entries.iter().filter_map(Entry::deleted_topic);
         segments::claim_root(disk.as_ref(), &stored, &deleted.collect())?;
         let issued = Issued::read(disk.as_ref());
         let term = replayed.term.max(issued.term) + 1;
@@ -211,12 +215,7 @@ impl Storage {
             replayed.last,
         )
         .map_err(|it| OpenError::io(disk.as_ref(), journal::DIR, it))?;
-        let chunk = Chunk::replayed(
-            replayed.start,
-            replayed.entries,
-            replayed.last,
-            writer.location(),
-        );
+        let chunk = Chunk::replayed(replayed.start, entries, replayed.last, writer.location());
         let mut background = Background::new(logs.clone(), defaults, metadata, saved, chunk);
         let partitions = background.recover()?;
         let metadata = background.metadata().clone();

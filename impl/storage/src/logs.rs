@@ -11,7 +11,7 @@ use crate::disk::{Disk, Lock};
 use crate::doubt::Doubt;
 use crate::emptied::Emptied;
 use crate::findings::Findings;
-use crate::journal::{Backlog, Entry};
+use crate::journal::{Backlog, Entry, Position};
 use crate::metadata::{Metadata, PartitionId};
 use crate::options::Options;
 use crate::partition_log::PartitionLog;
@@ -28,6 +28,8 @@ pub(crate) struct Logs {
     pub(crate) emptied: Emptied,
     /// Partitions whose segments cannot be written.
     pub(crate) stuck: RwLock<BTreeSet<PartitionId>>,
+    /// The journal is needed only after this position.
+    pub(crate) checkpointed: RwLock<Position>,
     /// `producer.id.expiration.ms`.
     pub(crate) producer_expiration_ms: i64,
     partitions: RwLock<BTreeMap<PartitionId, SharedLog>>,
@@ -65,6 +67,7 @@ impl Logs {
             findings: Findings::default(),
             emptied: Emptied::default(),
             stuck: RwLock::default(),
+            checkpointed: RwLock::default(),
             producer_expiration_ms: options.producer_expiration_ms,
             partitions: RwLock::new(stored.into_iter().map(log).collect()),
             _lock: lock,

@@ -13,7 +13,17 @@ use crate::format::Format;
 pub(crate) type Step = fn(&dyn Disk) -> io::Result<()>;
 
 /// The first leads from version 1 to version 2.
-pub(crate) const STEPS: &[Step] = &[];
+pub(crate) const STEPS: &[Step] = &[to_version_2];
+
+/// Version 2 adds replica directories and the log of ACLs and credentials, which a version 1 release would expose as a topic.
+/// Existing files do not change.
+fn to_version_2(disk: &dyn Disk) -> io::Result<()> {
+    // A full disk must not prevent writing the new version number.
+    match disk.available()? < 64 << 10 {
+        true => crate::reserve::give(disk),
+        false => Ok(()),
+    }
+}
 
 /// The version that the last of these steps leads to.
 pub(crate) const fn version_after(steps: &[Step]) -> u32 {

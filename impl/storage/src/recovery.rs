@@ -39,6 +39,13 @@ impl Background {
         let followed = self.follow_journal();
         followed.map_err(|it| OpenError::io(self.logs.disk.as_ref(), segments::DIR, it))?;
         self.count_left();
+        self.partitions()
+    }
+
+    /// The state of every partition after the entries followed so far.
+    pub(crate) fn partitions(
+        &self,
+    ) -> Result<BTreeMap<PartitionId, RecoveredPartition>, OpenError> {
         let mut recovered = BTreeMap::new();
         for (at, log) in self.logs.all() {
             let found = read(&log).recovered(&self.logs.files(at));
@@ -70,7 +77,8 @@ impl Background {
         let mut log = write(log);
         let stored = log.stored().clone();
         let mut names = files.names()?;
-        if stored.end > below && LogFiles::are_gone(&stored, &names) {
+        // A replica must not continue without a partition: as leader it would spread the loss.
+        if !self.is_replica && stored.end > below && LogFiles::are_gone(&stored, &names) {
             let (start, end) = (stored.start.max(below), stored.end);
             if start < end {
                 let dir = self.logs.disk.display(&segments::dir(at));
@@ -128,7 +136,7 @@ impl Background {
         let topic = self.metadata.topics.get(&at.topic);
         let name = topic.map_or_else(|| at.topic.to_string(), |it| it.name.clone());
         let name = format!("{name}-{}", at.partition);
-        let says = match segments::is_unusable(error) {
+        let says = match segments::is_unusable(error) && !self.is_replica {
             true => format!(
                 "the partition {name} cannot be recovered: {error}. Restore the data directory \
                  from a backup. To discard all records of {name}, move {dir} out of the data directory \

@@ -1,9 +1,14 @@
 //! Journal entries and their positions.
 
+use bytes::{Buf, BufMut, Bytes};
 use fencepost::batch::RecordBatch;
 use uuid::Uuid;
 
-use crate::metadata::{Metadata, PartitionId};
+use crate::codec::{FormatError, put_bytes, take_bytes};
+use crate::metadata::{Metadata, PartitionId, put_partition, take_partition};
+
+const BATCH: u8 = 0;
+const METADATA: u8 = 1;
 
 /// The sequence number of a journal entry, from 1. Zero precedes all entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,6 +37,35 @@ pub enum Entry {
 }
 
 impl Entry {
+    pub(crate) fn put(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Batch { at, batch } => {
+                out.put_u8(BATCH);
+                put_partition(out, *at);
+                put_bytes(out, batch.bytes());
+            }
+            Self::Metadata(change) => {
+                let mut record = Vec::new();
+                change.put(&mut record);
+                out.put_u8(METADATA);
+                put_bytes(out, &record);
+            }
+        }
+    }
+
+    pub(crate) fn take(from: &mut Bytes) -> Result<Self, FormatError> {
+        match from.try_get_u8()? {
+            BATCH => {
+                let at = take_partition(from)?;
+                let batch = RecordBatch::parse(take_bytes(from)?)
+                    .map_err(|_| FormatError::Field("batch"))?;
+                Ok(Self::Batch { at, batch })
+            }
+            METADATA => Metadata::take(take_bytes(from)?).map(Self::Metadata),
+            kind => Err(FormatError::Unknown { kind, version: 0 }),
+        }
+    }
+
     /// The topic that it deletes.
     pub(crate) fn deleted_topic(&self) -> Option<Uuid> {
         match self {
@@ -44,8 +78,8 @@ impl Entry {
 /// Entries that are written together.
 #[derive(Debug)]
 pub struct Group {
-    pub(super) first: Position,
-    pub(super) entries: Vec<Entry>,
+    pub(crate) first: Position,
+    pub(crate) entries: Vec<Entry>,
 }
 
 impl Group {

@@ -4,11 +4,9 @@
 //! that a write that is torn never harms a frame that was durable before.
 
 use bytes::{Buf, BufMut, Bytes};
-use fencepost::batch::RecordBatch;
 
 use super::entry::{Entry, Position};
 use crate::codec::{FormatError, put_bytes, take_bytes};
-use crate::metadata::{Metadata, put_partition, take_partition};
 
 /// Frames begin at multiples of this.
 pub(super) const SECTOR: usize = 512;
@@ -18,8 +16,8 @@ const MAGIC: u32 = 0x4650_4a31;
 const CRC_AT: usize = 8;
 const CRC_COVERS_FROM: usize = 12;
 
-const BATCH: u8 = 0;
-const METADATA: u8 = 1;
+/// A frame is closed at this size, so that a long queue is not held in memory twice.
+const FRAME_BYTES: usize = 4 << 20;
 
 /// The numbers in front of a frame's entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,8 +90,8 @@ impl Frame {
         self.count = 0;
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.bytes.len()
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes.len() >= FRAME_BYTES
     }
 
     pub(super) fn count(&self) -> u32 {
@@ -101,19 +99,13 @@ impl Frame {
     }
 
     pub(super) fn push(&mut self, entry: &Entry) {
-        match entry {
-            Entry::Batch { at, batch } => {
-                self.bytes.put_u8(BATCH);
-                put_partition(&mut self.bytes, *at);
-                put_bytes(&mut self.bytes, batch.bytes());
-            }
-            Entry::Metadata(change) => {
-                let mut record = Vec::new();
-                change.put(&mut record);
-                self.bytes.put_u8(METADATA);
-                put_bytes(&mut self.bytes, &record);
-            }
-        }
+        entry.put(&mut self.bytes);
+        self.count += 1;
+    }
+
+    /// Adds an opaque record, in a replica's journal.
+    pub(super) fn push_record(&mut self, record: &[u8]) {
+        put_bytes(&mut self.bytes, record);
         self.count += 1;
     }
 
@@ -146,21 +138,13 @@ impl Frame {
 /// Takes the entries out of a frame whose checksum is right.
 pub(super) fn entries(header: &Header, mut frame: Bytes) -> Result<Vec<Entry>, FormatError> {
     frame.advance(HEADER_LEN);
-    let mut entries = Vec::new();
-    for _ in 0..header.count {
-        let entry = match frame.try_get_u8()? {
-            BATCH => {
-                let at = take_partition(&mut frame)?;
-                let batch = RecordBatch::parse(take_bytes(&mut frame)?)
-                    .map_err(|_| FormatError::Field("batch"))?;
-                Entry::Batch { at, batch }
-            }
-            METADATA => Entry::Metadata(Metadata::take(take_bytes(&mut frame)?)?),
-            kind => return Err(FormatError::Unknown { kind, version: 0 }),
-        };
-        entries.push(entry);
-    }
-    Ok(entries)
+    (0..header.count).map(|_| Entry::take(&mut frame)).collect()
+}
+
+/// Like [`entries`], for a frame of opaque records.
+pub(super) fn records(header: &Header, mut frame: Bytes) -> Result<Vec<Bytes>, FormatError> {
+    frame.advance(HEADER_LEN);
+    (0..header.count).map(|_| take_bytes(&mut frame)).collect()
 }
 
 #[cfg(test)]

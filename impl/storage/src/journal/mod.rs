@@ -2,11 +2,13 @@
 //!
 //! The node's thread collects entries ([`Journal`]); a thread of its own writes them ([`Writer`]).
 
+mod appender;
 mod backlog;
 mod entry;
 mod files;
 mod flush_policy;
 mod frame;
+mod record_log;
 mod replay;
 mod stored;
 mod writer;
@@ -18,7 +20,9 @@ use fencepost::types::Offset;
 pub(crate) use backlog::{Backlog, Chunk};
 pub use entry::{Entry, Group, Position};
 pub(crate) use files::{DIR, FileName, Location, Start, reuse};
+pub use record_log::{Address, RecordLog};
 pub(crate) use replay::replay;
+pub(crate) use stored::Stored as StoredEnds;
 pub use writer::Writer;
 
 use crate::metadata::{Metadata, MetadataImage, PartitionId};

@@ -11,6 +11,7 @@ use super::entry::{Entry, Position};
 use super::files::{DIR, FileName, Location, Start};
 use super::frame::{self, HEADER_LEN, Header, SECTOR};
 use super::stored::Stored;
+use crate::codec::FormatError;
 use crate::disk::{Disk, DiskFile};
 use crate::error::OpenError;
 use crate::format;
@@ -24,8 +25,6 @@ const SURVEY_BYTES: usize = 1 << 20;
 pub(crate) struct Replayed {
     /// Where reading has begun; none where there was nothing to read.
     pub(crate) start: Option<Start>,
-    /// What comes after the start.
-    pub(crate) entries: VecDeque<Entry>,
     /// The last entry.
     pub(crate) last: Position,
     /// The highest term that has written, or begun to.
@@ -44,6 +43,28 @@ pub(crate) fn replay(
     salt: u64,
     start: Option<Start>,
     stored: BTreeMap<PartitionId, Offset>,
+) -> Result<(Replayed, VecDeque<Entry>), OpenError> {
+    let applied = start.map_or(Position(0), |start| start.applied);
+    let (mut stored, mut entries) = (Stored::new(stored), VecDeque::new());
+    let replayed = read_frames(disk, salt, start, &mut |_, header, frame| {
+        let known = applied.0.saturating_sub(header.first.0 - 1);
+        let unknown = frame::entries(header, frame)?
+            .into_iter()
+            .skip(known as usize);
+        entries.extend(stored.leave_out(unknown));
+        Ok(())
+    })?;
+    Ok((replayed, entries))
+}
+
+/// Receives each intact frame in order.
+type Visit<'a> = dyn FnMut(Location, &Header, Bytes) -> Result<(), FormatError> + 'a;
+
+pub(super) fn read_frames<'a>(
+    disk: &'a dyn Disk,
+    salt: u64,
+    start: Option<Start>,
+    visit: &'a mut Visit<'a>,
 ) -> Result<Replayed, OpenError> {
     let at_dir = |source| OpenError::io(disk, DIR, source);
     disk.sync_dir(DIR).map_err(at_dir)?;
@@ -70,14 +91,12 @@ pub(crate) fn replay(
         applied: start.map_or(Position(0), |start| start.applied),
         synced: Position(next.0 - 1),
         unsure: VecDeque::new(),
-        stored: Stored::new(stored),
-        entries: VecDeque::new(),
+        visit,
     };
     let torn = reader.read_all(start.map_or(0, |start| start.at.offset))?;
     reader.write_again()?;
     Ok(Replayed {
         start,
-        entries: reader.entries,
         last: Position(reader.next.0 - 1),
         term,
         torn,
@@ -110,8 +129,7 @@ struct Reader<'a> {
     synced: Position,
     /// In the order of the journal.
     unsure: VecDeque<Unsure>,
-    stored: Stored,
-    entries: VecDeque<Entry>,
+    visit: &'a mut Visit<'a>,
 }
 
 /// What lies behind a frame that cannot be read.
@@ -294,12 +312,13 @@ impl Reader<'_> {
             let Some((header, frame)) = read.filter(|(header, _)| header.first == self.next) else {
                 break;
             };
-            let entries = frame::entries(&header, frame).map_err(|error| {
+            let location = Location {
+                file: file.name,
+                offset,
+            };
+            (self.visit)(location, &header, frame).map_err(|error| {
                 OpenError::unreadable(self.disk, &file.path, offset, error.to_string())
             })?;
-            let known = self.applied.0.saturating_sub(header.first.0 - 1);
-            let unknown = entries.into_iter().skip(known as usize);
-            self.entries.extend(self.stored.leave_out(unknown));
             self.next = header.end();
             self.synced = self.synced.max(header.synced);
             self.unsure.push_back(Unsure {

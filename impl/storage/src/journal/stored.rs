@@ -14,15 +14,15 @@ use crate::metadata::{Metadata, PartitionId};
 
 /// Up to which offset each log is in segments.
 #[derive(Debug)]
-pub(super) struct Stored(BTreeMap<PartitionId, Offset>);
+pub(crate) struct Stored(BTreeMap<PartitionId, Offset>);
 
 impl Stored {
-    pub(super) fn new(ends: BTreeMap<PartitionId, Offset>) -> Self {
+    pub(crate) fn new(ends: BTreeMap<PartitionId, Offset>) -> Self {
         Self(ends)
     }
 
     /// The entries of one frame, without the batches that are stored. Their places stay.
-    pub(super) fn leave_out(&mut self, entries: impl Iterator<Item = Entry>) -> Vec<Entry> {
+    pub(crate) fn leave_out(&mut self, entries: impl Iterator<Item = Entry>) -> Vec<Entry> {
         let mut has_left_out = false;
         let mut left: Vec<Entry> = entries
             .map(|entry| {

@@ -27,7 +27,7 @@ pub(crate) use compact::{Compaction, Step, may_be_due, must_roll};
 pub(crate) use files::{LogFiles, is_unusable};
 #[cfg(test)]
 pub(crate) use filter::KEY_OVERHEAD;
-pub(crate) use layout::{DIR, dir, partitions, remove_others, remove_topics};
+pub(crate) use layout::{DIR, Kind, dir, partitions, remove_others, remove_topics};
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
 pub(crate) use segment::Segment;
 pub(crate) use stored_log::StoredLog;

@@ -1,0 +1,141 @@
+//! The data directory of a cluster member.
+//!
+//! The journal is Raft's log, a [`RecordLog`] under `raft/`. Only committed entries reach the checkpoint and the segments,
+//! through an [`Applier`]. Applying is idempotent, so Raft only needs a lower bound of what the checkpoint holds.
+//!
+//! A checkpoint with its segments is a *generation*. Generation 0 lies where a single node keeps it. A snapshot is staged as
+//! generation N in `snapshot-N/`, and takes effect with the journal record that names it.
+
+mod applier;
+mod snapshot;
+mod store;
+mod subdirectory;
+
+use std::io;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use fencepost::types::Timestamp;
+
+use crate::checkpoint::Checkpoint;
+use crate::directory::{self, MEMBER};
+use crate::disk::read_file;
+use crate::format::Format;
+use crate::settings::Defaults;
+use crate::{Config, Disk, FormatError, Lock, OpenError, Options, Position, Storage, journal};
+use subdirectory::Subdirectory;
+
+pub use crate::journal::{Address, RecordLog};
+pub use applier::{Applier, EncodedGroup};
+pub use snapshot::Export;
+pub use store::{FollowerState, LeaderState, ReplicaStore};
+
+const RAFT: &str = "raft";
+
+/// Whether the directory belongs to a cluster.
+pub fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
+    directory::is_replica(disk)
+}
+
+/// What a single node has left in its directory.
+#[derive(Clone, Copy, Debug)]
+pub struct Inherited {
+    /// Its last journal position; zero if it never ran.
+    pub position: Position,
+    /// A term above all its epochs.
+    pub term: i32,
+}
+
+/// Turns an empty or single-node directory into a replica whose journal starts with the record from `first_record`. The last
+/// step is a rename; after an interruption the directory is still a single node's.
+pub fn convert(
+    disk: &Arc<dyn Disk>,
+    identity: &str,
+    first_record: impl FnOnce(Inherited) -> io::Result<Bytes>,
+) -> Result<(), OpenError> {
+    let options = Options::default();
+    let (mut storage, recovered) = Storage::open(disk.clone(), options)?;
+    let failed = |error| OpenError::io(disk.as_ref(), "", error);
+    let position = storage.journal.last();
+    let record = first_record(Inherited {
+        position,
+        term: recovered.leader_epoch.get(),
+    })
+    .map_err(failed)?;
+    // The broker's settings are not known here, so nothing may expire.
+    storage
+        .background
+        .checkpoint(Timestamp::from_millis(i64::MIN))
+        .map_err(failed)?;
+    if Checkpoint::read_existing(disk.as_ref())?.journal.applied != position {
+        return Err(failed(io::Error::other(
+            "some partitions cannot be written; start the broker for details",
+        )));
+    }
+    let salt = Format::read_up_to(disk.as_ref(), u32::MAX)?.salt;
+    let write = || {
+        let raft = Subdirectory::create(disk, RAFT)?;
+        RecordLog::create(raft, options, salt)?.append(&[record])?;
+        let unfinished = format!("{MEMBER}.tmp");
+        let file = disk.create(&unfinished)?;
+        file.write_at(identity.as_bytes(), 0)?;
+        file.sync()?;
+        disk.rename(&unfinished, MEMBER)?;
+        disk.sync_dir("")
+    };
+    write().map_err(failed)
+}
+
+/// A locked replica directory.
+#[derive(Debug)]
+pub struct Directory {
+    disk: Arc<dyn Disk>,
+    lock: Arc<Lock>,
+    salt: u64,
+    options: Options,
+    /// The text that was given to [`convert`].
+    pub identity: String,
+}
+
+impl Directory {
+    /// Locks the directory.
+    pub fn open(disk: Arc<dyn Disk>, options: Options) -> Result<Self, OpenError> {
+        let failed = |path, error| OpenError::io(disk.as_ref(), path, error);
+        let identity = read_file(disk.as_ref(), MEMBER).map_err(|it| failed(MEMBER, it))?;
+        let (lock, format) = directory::claim(disk.as_ref())?;
+        // Left by the single node that this directory was.
+        disk.remove_dir(journal::DIR)
+            .and_then(|()| crate::reserve::give(disk.as_ref()))
+            .map_err(|it| failed(journal::DIR, it))?;
+        Ok(Self {
+            identity: String::from_utf8_lossy(&identity).into_owned(),
+            lock: Arc::new(lock),
+            salt: format.salt,
+            options,
+            disk,
+        })
+    }
+
+    /// Opens the journal, passing each of its records to `visit`.
+    pub fn journal(
+        &self,
+        visit: impl FnMut(Address, Bytes) -> Result<(), FormatError>,
+    ) -> Result<RecordLog, OpenError> {
+        RecordLog::open(
+            Subdirectory::open(&self.disk, RAFT),
+            self.options,
+            self.salt,
+            visit,
+        )
+    }
+
+    /// Opens a generation and removes all others. The store keeps the lock.
+    pub fn store(self, generation: u64, topic_defaults: Config) -> Result<ReplicaStore, OpenError> {
+        let defaults = Defaults {
+            options: self.options,
+            config: topic_defaults,
+            producer_check_ms: 600_000,
+        };
+        ReplicaStore::open(self.disk, self.lock, defaults, generation)
+    }
+}

@@ -1,0 +1,246 @@
+//! A replica's checkpoint and segments, owned by the maintenance thread.
+
+use std::collections::{HashSet, VecDeque};
+use std::io;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use fencepost::batch::RecordBatch;
+use fencepost::types::{LeaderEpoch, Offset};
+
+use super::applier::Applier;
+use super::snapshot::{Export, Import};
+use super::subdirectory::Subdirectory;
+use crate::checkpoint::{self, Checkpoint};
+use crate::journal::Chunk;
+use crate::logs::{Logs, write};
+use crate::settings::Defaults;
+use crate::{
+    Background, Disk, Journal, Lock, MetadataImage, OpenError, PartitionId, Reader, Recovered,
+    segments,
+};
+
+const GENERATION: &str = "snapshot-";
+
+/// What a new leader opens its node with.
+#[derive(Debug)]
+pub struct LeaderState {
+    /// Continues after the last committed entry.
+    pub journal: Journal,
+    /// Reads the logs.
+    pub reader: Reader,
+    /// The committed state.
+    pub recovered: Recovered,
+    /// Defers compaction while the coordinators load their logs.
+    pub pin: Arc<()>,
+}
+
+/// What a follower serves clients from.
+#[derive(Debug)]
+pub struct FollowerState {
+    /// Cluster and topic metadata.
+    pub metadata: MetadataImage,
+    /// The whole of the partition that followers track.
+    pub batches: Vec<RecordBatch>,
+    /// Reports sizes and file problems.
+    pub reader: Reader,
+}
+
+#[derive(Debug)]
+enum Staged {
+    Receiving(Import),
+    Complete(Box<Background>),
+}
+
+/// The current generation, and the next one while a snapshot arrives.
+#[derive(Debug)]
+pub struct ReplicaStore {
+    disk: Arc<dyn Disk>,
+    lock: Arc<Lock>,
+    generation: u64,
+    current: Background,
+    staged: Option<Staged>,
+}
+
+impl ReplicaStore {
+    pub(super) fn open(
+        disk: Arc<dyn Disk>,
+        lock: Arc<Lock>,
+        defaults: Defaults,
+        generation: u64,
+    ) -> Result<Self, OpenError> {
+        let current = open_generation(&disk, generation, lock.clone(), defaults)?;
+        let mut store = Self {
+            disk,
+            lock,
+            generation,
+            current,
+            staged: None,
+        };
+        store
+            .remove_other_generations()
+            .map_err(|it| OpenError::io(store.disk.as_ref(), "", it))?;
+        Ok(store)
+    }
+
+    /// For checkpoints, retention and compaction.
+    pub fn background(&mut self) -> &mut Background {
+        &mut self.current
+    }
+
+    /// Starts to apply entries to a generation that was just opened or installed.
+    pub fn follow(&self, tracked: PartitionId) -> io::Result<(Applier, FollowerState)> {
+        let reader = self.reader();
+        let (_, end) = reader.stored(tracked);
+        let mut batches = Vec::new();
+        loop {
+            let from = batches
+                .last()
+                .map_or(Offset::ZERO, RecordBatch::next_offset);
+            match reader.read(tracked, from, end, 1 << 20)? {
+                read if read.is_empty() => break,
+                read => batches.extend(read),
+            }
+        }
+        let metadata = self.current.metadata().clone();
+        Ok((
+            Applier::new(&self.current),
+            FollowerState {
+                metadata,
+                batches,
+                reader,
+            },
+        ))
+    }
+
+    /// The state after all entries applied so far.
+    pub fn lead(&mut self, leader_epoch: LeaderEpoch) -> io::Result<LeaderState> {
+        if !self.current.follow()? {
+            return Err(io::Error::other("a committed entry truncates a partition"));
+        }
+        let storage = &self.current;
+        let metadata = storage.metadata().clone();
+        Ok(LeaderState {
+            journal: Journal::new(
+                storage.journal.applied,
+                metadata.clone(),
+                storage.logs.ends(),
+            ),
+            reader: self.reader(),
+            recovered: Recovered {
+                leader_epoch,
+                metadata,
+                partitions: storage.partitions().map_err(io::Error::other)?,
+                torn: None,
+            },
+            pin: storage.pin.clone(),
+        })
+    }
+
+    /// Reads the current generation.
+    pub fn reader(&self) -> Reader {
+        Reader {
+            logs: self.current.logs.clone(),
+        }
+    }
+
+    /// Starts to send the last checkpoint. Its files stay until the result is dropped.
+    pub fn export(&self) -> io::Result<Export> {
+        Export::new(self.current.logs.disk.clone(), self.current.pin.clone())
+    }
+
+    /// Starts to receive a snapshot, discarding any unfinished one.
+    pub fn begin_import(&mut self) -> io::Result<()> {
+        self.staged = None;
+        let disk = Subdirectory::create(&self.disk, &directory(self.generation + 1))?;
+        self.staged = Some(Staged::Receiving(Import::new(disk)?));
+        Ok(())
+    }
+
+    /// Writes the next chunk of an [`Export`]. After the last one, verifies the snapshot and returns its generation.
+    pub fn import(&mut self, chunk: Bytes) -> io::Result<Option<u64>> {
+        let Some(Staged::Receiving(mut import)) = self.staged.take() else {
+            return Err(io::Error::other("no snapshot is being received"));
+        };
+        if !import.write(chunk)? {
+            self.staged = Some(Staged::Receiving(import));
+            return Ok(None);
+        }
+        let next = self.generation + 1;
+        let opened = open_generation(
+            &self.disk,
+            next,
+            self.lock.clone(),
+            self.current.defaults.clone(),
+        );
+        self.staged = Some(Staged::Complete(Box::new(
+            opened.map_err(io::Error::other)?,
+        )));
+        Ok(Some(next))
+    }
+
+    /// Switches to the received snapshot. The journal must durably name its generation first.
+    pub fn install(&mut self) -> io::Result<()> {
+        let Some(Staged::Complete(mut next)) = self.staged.take() else {
+            return Err(io::Error::other("no snapshot has been received"));
+        };
+        next.cleaner.key_bytes = self.current.cleaner.key_bytes;
+        std::mem::swap(
+            &mut next.cleaner.throttle,
+            &mut self.current.cleaner.throttle,
+        );
+        self.current = *next;
+        self.generation += 1;
+        Ok(())
+    }
+
+    /// Frees the space of replaced generations and of any snapshot that was not installed.
+    pub fn remove_other_generations(&mut self) -> io::Result<()> {
+        self.staged = None;
+        for name in self.disk.list("")? {
+            let generation = name
+                .strip_prefix(GENERATION)
+                .and_then(|it| it.parse::<u64>().ok());
+            if generation.is_some_and(|it| it != self.generation) {
+                self.disk.remove_dir(&name)?;
+            }
+        }
+        if self.generation > 0 {
+            self.disk.remove(checkpoint::NAME)?;
+            segments::remove_others(self.disk.as_ref(), &[])?;
+        }
+        Ok(())
+    }
+}
+
+fn directory(generation: u64) -> String {
+    format!("{GENERATION}{generation}")
+}
+
+fn open_generation(
+    root: &Arc<dyn Disk>,
+    generation: u64,
+    lock: Arc<Lock>,
+    defaults: Defaults,
+) -> Result<Background, OpenError> {
+    let disk = match generation {
+        0 => root.clone(),
+        _ => Subdirectory::open(root, &directory(generation)),
+    };
+    // A killed process may have renamed the checkpoint without making that durable.
+    disk.sync_dir("")
+        .map_err(|it| OpenError::io(disk.as_ref(), "", it))?;
+    let Checkpoint {
+        journal,
+        metadata,
+        partitions,
+    } = Checkpoint::read_existing(disk.as_ref())?;
+    segments::claim_root(disk.as_ref(), &Default::default(), &HashSet::new())?;
+    let logs = Arc::new(Logs::new(disk, lock, &defaults.options, partitions));
+    *write(&logs.checkpointed) = journal.applied;
+    let empty = Chunk::replayed(Some(journal), VecDeque::new(), journal.applied, journal.at);
+    let mut storage = Background::new(logs, defaults, metadata, Some(journal), empty);
+    storage.is_replica = true;
+    storage.recover()?;
+    Ok(storage)
+}
