@@ -1,1 +1,45 @@
-//! Replication of the broker's journal with openraft.
+//! Replication of the broker's journal with [openraft](https://docs.rs/openraft).
+//!
+//! One Raft group replicates the whole journal. [`Engine::step`] takes an input and the time and returns outputs. It has no
+//! socket, thread or clock, so the server and the simulator run the same code, and a seed repeats a run exactly.
+//!
+//! | module | job |
+//! |---|---|
+//! | `directory` | creates and opens a member's data directory |
+//! | `log`, `log_store`, `state_machine`, `network`, `runtime` | the interfaces that openraft requires |
+//! | `codec`, `message`, `rpc`, `inbound` | encodings, and requests between members |
+//! | `leadership` | terms, proposals and quorum confirmation |
+//! | `founding`, `membership` | the first and later sets of voters |
+//! | `retention`, `snapshot` | purging the log, and catching up without it |
+//!
+//! This package is internal to the broker. Its items are not covered by the compatibility promise.
+
+mod api;
+mod codec;
+mod directory;
+mod engine;
+mod founding;
+mod host;
+mod identity;
+mod inbound;
+mod leadership;
+mod log;
+mod log_store;
+mod membership;
+mod message;
+mod network;
+mod retention;
+mod rpc;
+mod runtime;
+mod snapshot;
+mod state_machine;
+mod status;
+mod types;
+
+pub use api::{
+    Command, CommandError, Config, Event, Input, Lane, Output, ReplicaStatus, Status, Task,
+};
+pub use codec::Wire;
+pub use directory::{Replica, init, open};
+pub use engine::Engine;
+pub use identity::{Identity, ReplicaId, parse_member, parse_members};

@@ -1,0 +1,174 @@
+//! Creates and opens a member's data directory.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use fencepost_storage::replica::{
+    self, Applier, Directory, FollowerState, Inherited, ReplicaStore,
+};
+use fencepost_storage::{Disk, Fsync, OpenError, Options, Position};
+use openraft::BasicNode;
+use uuid::Uuid;
+
+use crate::api::Config;
+use crate::identity::{Identity, ReplicaId};
+use crate::log::{HardState, Log, Record};
+use crate::types::{Base, LogId, Membership, StoredMembership, Vote};
+
+/// An opened directory, from which [`crate::Engine::new`] starts. Unlike the engine, it can move between threads.
+pub struct Replica {
+    /// Who this member is.
+    pub identity: Identity,
+    pub(crate) config: Config,
+    pub(crate) log: Log,
+    pub(crate) applier: Applier,
+}
+
+/// Makes a directory a member of a cluster. `voters` has the peer addresses of the founders, or if the node `joins` an existing
+/// cluster, at least its own. A single node's directory keeps its data and becomes a cluster of one voter.
+pub fn init(
+    disk: &Arc<dyn Disk>,
+    cluster: &str,
+    node: i32,
+    voters: &BTreeMap<i32, String>,
+    joins: bool,
+) -> io::Result<Identity> {
+    if !(1..=255).contains(&cluster.len())
+        || cluster.contains(|it: char| it.is_control() || it.is_whitespace())
+    {
+        return Err(io::Error::other(
+            "a cluster ID has 1 to 255 bytes, without spaces or control characters",
+        ));
+    }
+    let address = voters.get(&node).ok_or_else(|| {
+        io::Error::other(format!(
+            "the voters must include node {node}, with its peer address"
+        ))
+    })?;
+    let identity = Identity {
+        cluster: cluster.to_owned(),
+        id: ReplicaId {
+            node,
+            directory: Uuid::from_u64_pair(disk.random(), disk.random()),
+        },
+        address: address.clone(),
+        founders: if joins {
+            BTreeMap::new()
+        } else {
+            voters.clone()
+        },
+    };
+    let first_record = |inherited| Ok(Record::State(first_state(&identity, inherited)?).to_bytes());
+    replica::convert(disk, &identity.text(), first_record).map_err(io::Error::other)?;
+    Ok(identity)
+}
+
+fn first_state(
+    identity: &Identity,
+    Inherited { position, term }: Inherited,
+) -> io::Result<HardState> {
+    if position == Position(0) {
+        return Ok(HardState::default());
+    }
+    if identity.founders.len() != 1 {
+        return Err(io::Error::other(
+            "the directory holds a single node's data. To keep it, initialise this node as the only voter, then add the others \
+             with `fencepost cluster add`",
+        ));
+    }
+    // The existing data counts as a purged entry, so every later member receives it in a snapshot. Terms continue above its epochs.
+    let (id, term) = (identity.id, u64::from(term.cast_unsigned()));
+    let last = Some(LogId::new_term_index(term, 0));
+    let membership = Membership::new(
+        vec![[id].into()],
+        BTreeMap::from([(id, BasicNode::new(&identity.address))]),
+    )
+    .map_err(io::Error::other)?;
+    Ok(HardState {
+        lineage: Some(id.directory),
+        vote: Some(Vote::new(term, id)),
+        base: Base {
+            last,
+            membership: StoredMembership::new(last, membership),
+            position,
+            generation: 0,
+        },
+    })
+}
+
+/// Opens a member's directory. Returns its parts for the engine, the maintenance thread and the node's thread.
+pub fn open(
+    disk: Arc<dyn Disk>,
+    options: Options,
+    topic_defaults: fencepost_storage::Config,
+    config: Config,
+) -> io::Result<(Replica, ReplicaStore, FollowerState)> {
+    if options.fsync != Fsync::Group {
+        return Err(io::Error::other(
+            "a cluster member cannot run with fsync=never: Raft requires durable votes and entries",
+        ));
+    }
+    let root = disk.display("");
+    let directory = Directory::open(disk, options).map_err(describe)?;
+    let identity = Identity::parse(&directory.identity).ok_or_else(|| {
+        corrupt(&format!(
+            "the file `member` in {root} is corrupt or was edited"
+        ))
+    })?;
+    let log = Log::open(&directory, config.cache_bytes).map_err(describe)?;
+    let base = &log.state().base;
+    let store = directory
+        .store(base.generation, topic_defaults)
+        .map_err(describe)?;
+    let (applier, state) = store
+        .follow(config.tracked)
+        .map_err(|it| corrupt(&it.to_string()))?;
+    if applier.checkpointed() < base.position {
+        return Err(corrupt(&format!(
+            "the checkpoint in {root} is older than the Raft log"
+        )));
+    }
+    Ok((
+        Replica {
+            identity,
+            config,
+            log,
+            applier,
+        },
+        store,
+        state,
+    ))
+}
+
+/// Replaces the advice for a single node. A member that is truncated or restored from a backup forgets what it has acknowledged.
+fn describe(error: OpenError) -> io::Error {
+    use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
+    match error {
+        OpenError::Damaged { path, offset } => {
+            corrupt(&format!("{path} is corrupt at byte {offset}"))
+        }
+        OpenError::DamagedWhole { path } | OpenError::Foreign { path, .. } => {
+            corrupt(&format!("{path} is corrupt"))
+        }
+        OpenError::Missing { path } | OpenError::MissingCheckpoint { path } => {
+            corrupt(&format!("{path} is missing"))
+        }
+        OpenError::Io { ref source, .. }
+            if matches!(source.kind(), InvalidData | NotFound | UnexpectedEof) =>
+        {
+            corrupt(&error.to_string())
+        }
+        other => io::Error::other(other),
+    }
+}
+
+fn corrupt(problem: &str) -> io::Error {
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        format!(
+            "{problem}. Do not repair or restore a cluster member. Replace it: run `fencepost cluster init --join` on an empty \
+             directory, start the node, then run `fencepost cluster add`"
+        ),
+    )
+}

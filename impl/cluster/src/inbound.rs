@@ -1,0 +1,145 @@
+//! Messages from other members: which are admitted, and how requests are served.
+
+use std::rc::Rc;
+
+use bytes::Bytes;
+use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest};
+use openraft_rt::{Instant as _, WatchReceiver};
+use tokio::sync::Mutex;
+
+use crate::api::{Event, Lane};
+use crate::identity::ReplicaId;
+use crate::log_store::LogStore;
+use crate::message::{Body, Message, Request, Response};
+use crate::rpc::Rpc;
+use crate::runtime::{Instant, spawn};
+use crate::snapshot;
+use crate::state_machine::Raft;
+
+pub(crate) struct Inbound {
+    raft: Raft,
+    rpc: Rc<Rpc>,
+    store: LogStore,
+    snapshots: Mutex<snapshot::Receiver>,
+}
+
+impl Inbound {
+    pub(crate) fn new(raft: Raft, rpc: Rc<Rpc>, store: LogStore) -> Self {
+        Self {
+            raft,
+            rpc,
+            store,
+            snapshots: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn receive(self: &Rc<Self>, bytes: Bytes) {
+        let message = Message::unseal(bytes).map_err(|it| it.to_string());
+        let Message { from, body, .. } = match message.and_then(|it| self.admit(it)) {
+            Ok(message) => message,
+            Err(reason) => {
+                return self
+                    .rpc
+                    .host
+                    .warn(format!("ignoring a peer's message: {reason}"));
+            }
+        };
+        match body {
+            Body::Response(id, response) => self.rpc.complete(from.id, id, response),
+            Body::Broker(payload) => {
+                if self
+                    .raft
+                    .metrics()
+                    .borrow_watched()
+                    .membership_config
+                    .get_node(&from.id)
+                    .is_some()
+                {
+                    self.rpc.host.emit(Event::Received(from.id.node, payload));
+                }
+            }
+            Body::Request(id, request) => {
+                let this = self.clone();
+                spawn(async move {
+                    if let Some(response) = this.serve(from.id, request).await {
+                        this.rpc.send(
+                            Some(from.id),
+                            &from.address,
+                            Lane::Control,
+                            Body::Response(id, response),
+                        );
+                    }
+                });
+            }
+        }
+    }
+
+    /// Admits only messages of this cluster for this data directory. A new node joins the first cluster that addresses it.
+    fn admit(&self, message: Message) -> Result<Message, String> {
+        let (identity, from) = (&self.rpc.host.identity, &message.from);
+        if matches!(message.body, Body::Request(_, Request::Probe)) {
+            return Ok(message);
+        }
+        if message.to != Some(identity.id) {
+            return Err(format!(
+                "it is for another data directory. If this node replaces a lost one, run `fencepost cluster add {}@{}`",
+                identity.id.node, identity.address
+            ));
+        }
+        if matches!(message.body, Body::Response(_, Response::Probe(..))) {
+            return Ok(message);
+        }
+        let lineage = self.store.log().state().lineage;
+        if from.cluster != identity.cluster || lineage.is_some_and(|it| Some(it) != from.lineage) {
+            return Err(format!(
+                "{:?} belongs to another cluster, with ID {:?}",
+                from.address, from.cluster
+            ));
+        }
+        if lineage.is_none() {
+            self.store
+                .log()
+                .update(|state| state.lineage = from.lineage);
+        }
+        Ok(message)
+    }
+
+    /// Returns `None` if the sender must retry.
+    async fn serve(&self, from: ReplicaId, request: Request) -> Option<Response> {
+        let Self { raft, rpc, .. } = self;
+        match request {
+            Request::Probe => Some(Response::Probe(
+                rpc.sender(),
+                rpc.host.identity.founders_text(),
+            )),
+            Request::Append(request, needed_from) => {
+                let response = raft.append_entries(request).await.ok()?;
+                if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+                    rpc.needed_from.set(needed_from);
+                    rpc.leader_seen.set(Some(Instant::now()));
+                }
+                Some(Response::Append(response))
+            }
+            Request::PreVote(request) => raft.pre_vote(request).await.ok().map(Response::Vote),
+            Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
+            Request::TransferLeader(vote, to, last) => {
+                let result = raft
+                    .handle_transfer_leader(TransferLeaderRequest::new(vote, to, last))
+                    .await
+                    .ok()?;
+                Some(result.map_or_else(
+                    |error| Response::Failed(error.to_string()),
+                    |()| Response::Accepted,
+                ))
+            }
+            // Retries are dropped while a chunk is being written, so at most one is in memory.
+            Request::Snapshot(chunk) => Some(
+                self.snapshots
+                    .try_lock()
+                    .ok()?
+                    .receive(&rpc.host, raft, from, chunk)
+                    .await,
+            ),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! A term as leader: opening it, and its quorum rounds.
+
+use std::io;
+use std::rc::Rc;
+
+use fencepost::types::LeaderEpoch;
+use fencepost_storage::Group;
+use fencepost_storage::replica::EncodedGroup;
+use openraft::impls::ProgressResponder;
+use openraft::{AsyncRuntime, ReadPolicy};
+use openraft_rt::{Select2, WatchReceiver};
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use crate::api::Event;
+use crate::host::Host;
+use crate::runtime::{SteppedRuntime, sleep};
+use crate::state_machine::Raft;
+
+/// The term and the group of each [`crate::Input::Propose`].
+pub(crate) type Proposal = (u64, Option<Group>);
+
+/// Serves each term that this node wins, until Raft stops.
+pub(crate) async fn run(host: Rc<Host>, raft: Raft, mut proposals: UnboundedReceiver<Proposal>) {
+    let (mut role, mut term) = (raft.server_metrics(), 0);
+    while let Ok(won) = role
+        .wait_until(|it| it.state.is_leader() && it.vote.leader_id.term > term)
+        .await
+    {
+        term = won.vote.leader_id.term;
+        let lost = role.wait_until(|it| !it.state.is_leader() || it.vote != won.vote);
+        let leading = Term {
+            host: &host,
+            raft: &raft,
+            term,
+        };
+        if let Select2::Second(Err(error)) =
+            SteppedRuntime::select2(lost, leading.serve(&mut proposals)).await
+        {
+            host.fail(error);
+        }
+        host.emit(Event::Deposed);
+    }
+}
+
+/// Its methods retry for ever. They are cancelled when the term ends.
+struct Term<'a> {
+    host: &'a Host,
+    raft: &'a Raft,
+    term: u64,
+}
+
+impl Term<'_> {
+    async fn serve(&self, proposals: &mut UnboundedReceiver<Proposal>) -> io::Result<()> {
+        // This waits until the term's first entry is applied, and with it all earlier terms (Redpanda #5025).
+        self.confirm().await;
+        let epoch = LeaderEpoch::new(i32::try_from(self.term).map_err(io::Error::other)?);
+        let state = self.host.with_store(move |store| store.lead(epoch)).await?;
+        self.host.emit(Event::Elected(self.term, Box::new(state)));
+        while let Some((term, group)) = proposals.recv().await {
+            if term != self.term {
+                continue;
+            }
+            match group {
+                Some(group) => {
+                    for part in EncodedGroup::split(group, self.host.config.message_bytes) {
+                        self.commit(part).await;
+                    }
+                }
+                None => self.confirm().await,
+            }
+            self.host.emit(Event::Committed);
+        }
+        Ok(())
+    }
+
+    /// A leader whose lease has lapsed rejects a proposal but accepts later ones in the same term. Skipping the rejected one
+    /// would leave a gap in the journal.
+    async fn commit(&self, group: EncodedGroup) {
+        loop {
+            let (responder, result) = ProgressResponder::complete_only();
+            let proposed = self
+                .raft
+                .write(group.clone())
+                .with_leader(self.term)
+                .responder(responder)
+                .await;
+            if proposed.is_ok() && matches!(result.await, Ok(Ok(_))) {
+                return;
+            }
+            self.back_off().await;
+        }
+    }
+
+    /// ReadIndex (Raft dissertation, section 6.4): a majority acknowledges this term after the call began. It relies on no clock.
+    async fn confirm(&self) {
+        loop {
+            let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex).await;
+            if confirmed.is_ok_and(|it| it.committed_leader_id().term == self.term) {
+                return;
+            }
+            self.back_off().await;
+        }
+    }
+
+    async fn back_off(&self) {
+        sleep(self.host.config.heartbeat() / 8).await;
+    }
+}

@@ -1,0 +1,203 @@
+//! Messages between members.
+
+use bytes::{Buf, Bytes};
+use fencepost_storage::FormatError;
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use uuid::Uuid;
+
+use crate::codec::Wire;
+use crate::identity::ReplicaId;
+use crate::types::{Base, LogId, Types, Vote};
+use crate::wire;
+
+const VERSION: u8 = 0;
+/// Reserved for sharding. There is one Raft group.
+pub(crate) const GROUP: u32 = 0;
+
+#[derive(Debug)]
+pub(crate) struct Message {
+    pub(crate) from: Sender,
+    /// `None` in a probe, whose sender does not know the receiver's directory ID yet.
+    pub(crate) to: Option<ReplicaId>,
+    pub(crate) body: Body,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Sender {
+    pub(crate) cluster: String,
+    /// The directory ID of the node that founded the sender's cluster. It tells apart clusters with the same cluster ID.
+    pub(crate) lineage: Option<Uuid>,
+    pub(crate) id: ReplicaId,
+    pub(crate) address: String,
+}
+
+/// Requests and responses carry a correlation ID.
+#[derive(Debug)]
+pub(crate) enum Body {
+    Request(u64, Request),
+    Response(u64, Response),
+    Broker(Bytes),
+}
+
+#[derive(Debug)]
+pub(crate) enum Request {
+    Probe,
+    /// With the first index that some member still needs.
+    Append(AppendEntriesRequest<Types>, u64),
+    PreVote(VoteRequest<Types>),
+    Vote(VoteRequest<Types>),
+    TransferLeader(Vote, ReplicaId, Option<LogId>),
+    Snapshot(Chunk),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Chunk {
+    pub(crate) vote: Vote,
+    pub(crate) base: Base,
+    pub(crate) transfer: u64,
+    pub(crate) sequence: u64,
+    pub(crate) bytes: Bytes,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Response {
+    /// With the receiver's list of founders.
+    Probe(Sender, String),
+    Append(AppendEntriesResponse<Types>),
+    Vote(VoteResponse<Types>),
+    Accepted,
+    Failed(String),
+    /// The snapshot is installed or not needed, unless this vote is higher than the sender's.
+    SnapshotEnded(Vote),
+}
+
+wire!(struct Message { from, to, body });
+wire!(struct Sender { cluster, lineage, id, address });
+wire!(struct Chunk { vote, base, transfer, sequence, bytes });
+wire!(struct AppendEntriesRequest<Types> { vote, prev_log_id, leader_commit, entries });
+wire!(struct VoteRequest<Types> { vote, last_log_id, leadership_transfer });
+wire!(struct VoteResponse<Types> { vote, vote_granted, last_log_id });
+wire!(enum AppendEntriesResponse<Types> {
+    0 => Success,
+    1 => PartialSuccess(last),
+    2 => Conflict,
+    3 => HigherVote(vote),
+});
+wire!(enum Body {
+    0 => Request(id, request),
+    1 => Response(id, response),
+    2 => Broker(payload),
+});
+wire!(enum Request {
+    0 => Probe,
+    1 => Append(request, needed_from),
+    2 => PreVote(request),
+    3 => Vote(request),
+    4 => TransferLeader(vote, to, last),
+    5 => Snapshot(chunk),
+});
+wire!(enum Response {
+    0 => Probe(sender, founders),
+    1 => Append(response),
+    2 => Vote(response),
+    3 => Accepted,
+    4 => Failed(reason),
+    5 => SnapshotEnded(vote),
+});
+
+impl Message {
+    /// Encodes the message behind a checksum and a version.
+    pub(crate) fn seal(&self) -> Bytes {
+        let mut out = vec![0; 4];
+        (VERSION, GROUP).put(&mut out);
+        self.put(&mut out);
+        let checksum = crc32c::crc32c(&out[4..]);
+        out[..4].copy_from_slice(&checksum.to_be_bytes());
+        out.into()
+    }
+
+    pub(crate) fn unseal(mut bytes: Bytes) -> Result<Self, FormatError> {
+        if bytes.try_get_u32()? != crc32c::crc32c(&bytes) {
+            return Err(FormatError::Field("checksum"));
+        }
+        match Wire::take(&mut bytes)? {
+            (VERSION, GROUP) => Self::decode(bytes),
+            (version, _) => Err(FormatError::Unknown { kind: 0, version }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fencepost_storage::replica::EncodedGroup;
+    use fencepost_storage::{Position, Random};
+    use openraft::EntryPayload;
+
+    use super::*;
+    use crate::types::{Entry, Membership};
+
+    fn append() -> Message {
+        let id = ReplicaId {
+            node: 1,
+            directory: Uuid::from_u128(2),
+        };
+        let payloads = [
+            EntryPayload::Blank,
+            EntryPayload::Membership(Membership::new_with_defaults(vec![[id].into()], [])),
+            EntryPayload::Normal(EncodedGroup {
+                previous: Position(3),
+                last: Position(4),
+                bytes: "group".into(),
+            }),
+        ];
+        let entries = (5..).zip(payloads).map(|(index, payload)| Entry {
+            log_id: LogId::new_term_index(6, index),
+            payload,
+        });
+        let request = AppendEntriesRequest {
+            vote: Vote::new_committed(6, id),
+            prev_log_id: Some(LogId::new_term_index(1, 4)),
+            leader_commit: None,
+            entries: entries.collect(),
+        };
+        Message {
+            from: Sender {
+                cluster: "c".to_owned(),
+                lineage: None,
+                id,
+                address: "a:1".to_owned(),
+            },
+            to: Some(id),
+            body: Body::Request(7, Request::Append(request, 8)),
+        }
+    }
+
+    #[test]
+    fn a_message_round_trips_and_every_corrupt_byte_is_detected() {
+        let sealed = append().seal();
+        assert_eq!(Message::unseal(sealed.clone()).unwrap().seal(), sealed);
+        for at in 0..sealed.len() {
+            let mut bytes = sealed.to_vec();
+            bytes[at] ^= 4;
+            assert!(Message::unseal(bytes.into()).is_err(), "byte {at}");
+        }
+    }
+
+    #[test]
+    fn a_mutated_encoding_is_rejected_or_decodes_to_a_stable_message() {
+        let (valid, mut random) = (append().encode(), Random::new(1));
+        for _ in 0..20_000 {
+            let mut bytes = valid.to_vec();
+            for _ in 0..3 {
+                bytes[random.number() as usize % valid.len()] =
+                    random.number() as u8 >> (random.number() % 8);
+            }
+            if let Ok(message) = Message::decode(bytes.into()) {
+                assert_eq!(
+                    Message::decode(message.encode()).unwrap().encode(),
+                    message.encode()
+                );
+            }
+        }
+    }
+}

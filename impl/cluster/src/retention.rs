@@ -1,0 +1,49 @@
+//! When entries leave the log.
+//!
+//! An entry is purged once a checkpoint holds it and no member needs it. Followers keep what the leader keeps, because any of
+//! them may become leader. A member that needs purged entries receives a snapshot.
+
+use std::rc::Rc;
+
+use openraft::LogIdOptionExt;
+use openraft_rt::WatchReceiver;
+
+use crate::log::Log;
+use crate::log_store::LogStore;
+use crate::membership::replicated;
+use crate::rpc::Rpc;
+use crate::runtime::sleep;
+use crate::state_machine::{Raft, StateMachine};
+use crate::types::Metrics;
+
+pub(crate) async fn run(rpc: Rc<Rpc>, raft: Raft, store: LogStore, machine: StateMachine) {
+    loop {
+        sleep(rpc.host.config.election_timeout).await;
+        let metrics = raft.metrics().borrow_watched().clone();
+        if metrics.state.is_leader() {
+            rpc.needed_from
+                .set(needed_from(&rpc, &metrics, &store.log()));
+        }
+        machine.advance_base(if machine.is_low_on_space() {
+            u64::MAX
+        } else {
+            rpc.needed_from.get()
+        });
+        let has_advanced = store.log().state().base.last > metrics.snapshot;
+        if has_advanced && raft.trigger().snapshot().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// The limit does not apply to a member that responds. It could otherwise need a new snapshot after each one.
+fn needed_from(rpc: &Rpc, metrics: &Metrics, log: &Log) -> u64 {
+    let start = log.state().base.last.next_index();
+    let needs = metrics.membership_config.nodes().filter_map(|(id, _)| {
+        let next = replicated(metrics, *id).unwrap_or(start);
+        let is_within_limit =
+            next >= start && log.bytes_after(next) <= rpc.host.config.retention_bytes;
+        (is_within_limit || rpc.is_reachable(*id)).then_some(next)
+    });
+    needs.min().unwrap_or(start)
+}

@@ -1,0 +1,209 @@
+//! Raft's state machine: it passes committed groups to storage, and moves the base of the log behind its checkpoints.
+//!
+//! The broker's own state machines are not here. They run ahead of the log, and only on the leader.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::io;
+use std::rc::Rc;
+
+use fencepost_storage::replica::{Applier, EncodedGroup};
+use fencepost_storage::{Entry as JournalEntry, Position};
+use futures_util::{Stream, TryStreamExt};
+use openraft::storage::{EntryResponder, RaftStateMachine};
+use openraft::{EntryPayload, RaftSnapshotBuilder};
+
+use crate::api::Event;
+use crate::host::Host;
+use crate::log_store::LogStore;
+use crate::runtime::sleep;
+use crate::types::{Base, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types};
+
+pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
+
+/// The state after one entry.
+#[derive(Clone)]
+struct Point {
+    last: Option<LogId>,
+    position: Position,
+    membership: Rc<StoredMembership>,
+}
+
+struct Applied {
+    applier: Applier,
+    current: Point,
+    /// One for each applied entry after the base.
+    history: VecDeque<Point>,
+}
+
+impl Applied {
+    fn new(applier: Applier, base: Base) -> Self {
+        let current = Point {
+            last: base.last,
+            position: base.position,
+            membership: Rc::new(base.membership),
+        };
+        Self {
+            applier,
+            current,
+            history: VecDeque::new(),
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct StateMachine {
+    host: Rc<Host>,
+    store: LogStore,
+    applied: Rc<RefCell<Applied>>,
+}
+
+impl StateMachine {
+    pub(crate) fn new(host: Rc<Host>, store: LogStore, applier: Applier) -> Self {
+        let applied = Rc::new(RefCell::new(Applied::new(
+            applier,
+            store.log().state().base.clone(),
+        )));
+        Self {
+            host,
+            store,
+            applied,
+        }
+    }
+
+    pub(crate) fn caught_up(&self) {
+        self.applied.borrow_mut().applier.caught_up();
+    }
+
+    pub(crate) fn is_low_on_space(&self) -> bool {
+        self.applied.borrow().applier.is_low_on_space()
+    }
+
+    /// Moves the base past the entries before `needed_from` that a checkpoint holds.
+    pub(crate) fn advance_base(&self, needed_from: u64) {
+        let Applied {
+            applier, history, ..
+        } = &mut *self.applied.borrow_mut();
+        let checkpointed = applier.checkpointed();
+        let count = history.partition_point(|it| {
+            it.position <= checkpointed && it.last.is_some_and(|id| id.index < needed_from)
+        });
+        if let Some(point) = history.drain(..count).next_back() {
+            self.store.log().update(|state| {
+                state.base.last = point.last;
+                state.base.position = point.position;
+                state.base.membership.clone_from(&point.membership);
+            });
+        }
+    }
+
+    fn apply_entry(&self, Entry { log_id, payload }: Entry) -> io::Result<()> {
+        let Applied {
+            applier,
+            current,
+            history,
+        } = &mut *self.applied.borrow_mut();
+        match payload {
+            EntryPayload::Blank => {}
+            EntryPayload::Membership(membership) => {
+                current.membership = Rc::new(StoredMembership::new(Some(log_id), membership))
+            }
+            EntryPayload::Normal(group) if group.previous != current.position => {
+                return Err(io::Error::other(format!(
+                    "the journal ends at {}, but entry {log_id} holds {group}",
+                    current.position.0
+                )));
+            }
+            EntryPayload::Normal(group) => {
+                self.apply_group(applier, &group)?;
+                current.position = group.last;
+            }
+        }
+        current.last = Some(log_id);
+        history.push_back(current.clone());
+        Ok(())
+    }
+
+    fn apply_group(&self, applier: &mut Applier, group: &EncodedGroup) -> io::Result<()> {
+        let mut tracked = Vec::new();
+        let observe = |entry: &JournalEntry| match entry {
+            JournalEntry::Batch { at, .. } if *at != self.host.config.tracked => {}
+            JournalEntry::Batch { .. } | JournalEntry::Metadata(_) => tracked.push(entry.clone()),
+        };
+        applier.apply(group, observe).map_err(io::Error::other)?;
+        if !tracked.is_empty() {
+            self.host.emit(Event::Applied(tracked));
+        }
+        Ok(())
+    }
+}
+
+impl RaftStateMachine<Types> for StateMachine {
+    type SnapshotData = Base;
+    type SnapshotBuilder = Self;
+
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
+        let current = &self.applied.borrow().current;
+        Ok((current.last, StoredMembership::clone(&current.membership)))
+    }
+
+    async fn apply<S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin>(
+        &mut self,
+        mut entries: S,
+    ) -> io::Result<()> {
+        let mut bytes = 0;
+        while let Some((entry, responder)) = entries.try_next().await? {
+            // A leader limits its backlog by rejecting Produce, and must still commit deletions.
+            while responder.is_none() && self.applied.borrow().applier.is_full() {
+                sleep(self.host.config.heartbeat()).await;
+            }
+            bytes += crate::types::entry_bytes(&entry);
+            self.apply_entry(entry)?;
+            if let Some(responder) = responder {
+                responder.send(());
+            } else if bytes > self.host.config.message_bytes {
+                // A long replay must not delay heartbeats.
+                bytes = 0;
+                sleep(std::time::Duration::from_micros(100)).await;
+            }
+        }
+        Ok(())
+    }
+
+    async fn get_snapshot_builder(&mut self) -> Self {
+        self.clone()
+    }
+
+    /// The files are already staged as `base.generation`. The journal record commits them.
+    async fn install_snapshot(&mut self, _: &SnapshotMeta, base: Base) -> io::Result<()> {
+        self.applied.borrow_mut().history.clear();
+        self.store.log().update(|state| state.base = base.clone());
+        self.store.durable().await?;
+        let tracked = self.host.config.tracked;
+        let installed = self.host.with_store(move |store| {
+            store.install()?;
+            store.follow(tracked)
+        });
+        let (applier, state) = installed.await?;
+        tracing::info!(node = self.host.identity.id.node, "installed a snapshot");
+        self.applied.replace(Applied::new(applier, base));
+        self.host.emit(Event::Installed(Box::new(state)));
+        Ok(())
+    }
+
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
+        let base = self.store.log().state().base.clone();
+        Ok(base.last.is_some().then(|| base.into_snapshot()))
+    }
+}
+
+impl RaftSnapshotBuilder<Types> for StateMachine {
+    type SnapshotData = Base;
+
+    /// Copies nothing: it reports the base, after which openraft purges the log up to there.
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
+        let base = self.store.log().state().base.clone();
+        self.store.durable().await?;
+        Ok(base.into_snapshot())
+    }
+}

@@ -1,0 +1,106 @@
+//! Reports this node's view of the cluster to the broker.
+
+use std::rc::Rc;
+
+use openraft::LogIdOptionExt;
+use openraft::type_config::alias::WatchReceiverOf;
+use openraft_rt::{Instant as _, WatchReceiver};
+
+use crate::api::{Event, ReplicaStatus, Status};
+use crate::membership::replicated;
+use crate::rpc::Rpc;
+use crate::runtime::Instant;
+use crate::state_machine::{Raft, StateMachine};
+use crate::types::{LogId, Metrics, Types};
+
+pub(crate) struct Reporter {
+    rpc: Rc<Rpc>,
+    machine: StateMachine,
+    metrics: WatchReceiverOf<Types, Metrics>,
+    has_caught_up: bool,
+    reported: Option<(Instant, Summary)>,
+}
+
+/// A change of these is reported at once.
+#[derive(Clone, Copy, PartialEq)]
+struct Summary {
+    term: u64,
+    leader: Option<i32>,
+    membership: Option<LogId>,
+    has_caught_up: bool,
+}
+
+impl Reporter {
+    pub(crate) fn new(rpc: Rc<Rpc>, raft: &Raft, machine: StateMachine) -> Self {
+        Self {
+            rpc,
+            machine,
+            metrics: raft.metrics(),
+            has_caught_up: false,
+            reported: None,
+        }
+    }
+
+    pub(crate) fn report(&mut self) {
+        let (metrics, host) = (self.metrics.borrow_watched(), &self.rpc.host);
+        if let Err(error) = &metrics.running_state {
+            return host.fail(std::io::Error::other(format!(
+                "replication has failed: {error}"
+            )));
+        }
+        // A new leader's commit index is a lower bound until it reaches that leader's own term.
+        if metrics.cluster_committed.is_some_and(|it| {
+            it.leader_id.term == metrics.current_term && metrics.last_applied >= Some(it)
+        }) {
+            self.machine.caught_up();
+            self.has_caught_up = true;
+        }
+        let summary = Summary {
+            term: metrics.current_term,
+            leader: self.leader(&metrics),
+            membership: *metrics.membership_config.log_id(),
+            has_caught_up: self.has_caught_up,
+        };
+        if self
+            .reported
+            .is_some_and(|(at, last)| last == summary && at.elapsed() < host.config.heartbeat())
+        {
+            return;
+        }
+        self.reported = Some((Instant::now(), summary));
+        let membership = &metrics.membership_config;
+        let replicas = membership.nodes().map(|(id, node)| ReplicaStatus {
+            id: *id,
+            address: node.addr.clone(),
+            is_voter: membership.voter_ids().any(|it| it == *id),
+            replicated: replicated(&metrics, *id),
+            silent_for: self.rpc.silent_for(*id),
+        });
+        host.emit(Event::Status(Status {
+            term: summary.term,
+            leader: summary.leader,
+            committed: metrics.local_committed.next_index(),
+            has_caught_up: summary.has_caught_up,
+            replicas: replicas.collect(),
+        }));
+    }
+
+    /// An isolated openraft leader does not resign, and its followers keep naming it while they hold pre-votes.
+    fn leader(&self, metrics: &Metrics) -> Option<i32> {
+        let leader = metrics.current_leader?;
+        let is_in_contact = if leader == metrics.id {
+            let mut quorums = metrics.membership_config.get_joint_config().iter();
+            metrics.state.is_leader()
+                && quorums.all(|voters| {
+                    voters
+                        .iter()
+                        .filter(|it| self.rpc.is_reachable(**it))
+                        .count()
+                        > voters.len() / 2
+                })
+        } else {
+            self.rpc.leader_seen.get()?.elapsed() < self.rpc.host.config.unreachable_after()
+        };
+        is_in_contact.then_some(leader.node)
+    }
+}
