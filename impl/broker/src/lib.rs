@@ -12,6 +12,7 @@
 //! | `api` | one handler for each Kafka API |
 //! | `state` | the node's parts, and the routing of effects between the state machines |
 //! | `commit` | holds each response until its journal position is committed |
+//! | `cluster` | on a cluster member, runs the node while it leads and redirects clients otherwise |
 
 mod api;
 mod broker;
@@ -30,6 +31,8 @@ mod state;
 pub mod testing;
 
 // Public for the simulator only, and not covered by the compatibility promise.
+#[doc(hidden)]
+pub mod cluster;
 #[doc(hidden)]
 pub mod commit;
 #[doc(hidden)]

@@ -305,7 +305,7 @@ impl MetadataImage {
     }
 
     /// The records that give this image.
-    pub(crate) fn records(&self) -> impl Iterator<Item = Metadata> {
+    pub fn records(&self) -> impl Iterator<Item = Metadata> {
         let cluster = self.cluster.map(|id| Metadata::Cluster { id });
         let level = self.transaction_version.map(Metadata::TransactionVersion);
         let topics = self.topics.iter().map(|(id, topic)| {

@@ -1,4 +1,4 @@
-//! AlterPartitionReassignments (KIP-455). With one broker, the only valid assignment is the current one.
+//! AlterPartitionReassignments (KIP-455). Every voter holds every partition, so the only valid assignment is the current one.
 
 use fencepost::types::TopicPartition;
 use kafka_protocol::ResponseError;
@@ -6,15 +6,16 @@ use kafka_protocol::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, BrokerId,
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
 
 use super::context::{Handled, RequestContext};
 use crate::security::authorization::acl::Resource;
-use crate::state::controller::BROKER_ID;
 use crate::state::replicas::Replicas;
+use crate::state::topology::Topology;
 
-pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Topology) -> Handled {
+    let (is_valid, voters) = (topology.assignment_test(), topology.replicas().len());
     let request: AlterPartitionReassignmentsRequest = cx.decode()?;
     let denied = cx
         .access
@@ -32,7 +33,7 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
                 (None, _) => ResponseError::UnknownTopicOrPartition.code(),
                 // Null cancels a reassignment.
                 (Some(_), None) => ResponseError::NoReassignmentInProgress.code(),
-                (Some(_), Some([BrokerId(BROKER_ID)])) => 0,
+                (Some(_), Some(brokers)) if brokers.len() == voters && is_valid(brokers) => 0,
                 (Some(_), Some(_)) => ResponseError::InvalidReplicaAssignment.code(),
             };
             ReassignablePartitionResponse::default()

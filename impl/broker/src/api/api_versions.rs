@@ -9,7 +9,7 @@ use kafka_protocol::messages::api_versions_response::{
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse};
 
 use super::context::{Handled, RequestContext, encode};
-use crate::protocol::apis::APIS;
+use crate::protocol::apis::{APIS, QUORUM_APIS};
 use crate::protocol::rejection::RequestError;
 use crate::state::config::NodeConfig;
 use crate::state::controller::Controller;
@@ -30,7 +30,7 @@ pub(super) fn handle(
 ) -> Handled {
     let response = ApiVersionsResponse::default();
     if cx.version() < FEATURES_VERSION {
-        return cx.respond(&response.with_api_keys(advertised()));
+        return cx.respond(&response.with_api_keys(advertised(config.topology.cluster.is_some())));
     }
     let request: ApiVersionsRequest = cx.decode()?;
     if !is_valid_name(&request.client_software_name)
@@ -48,9 +48,15 @@ pub(super) fn handle(
             .with_min_version_level(level)
             .with_max_version_level(level)
     });
+    // Clients use the features with the highest epoch, which must be the leader's.
+    let features_epoch = if topics.is_leader {
+        controller.features_epoch(topics.leader_epoch)
+    } else {
+        0
+    };
     let mut response = response
-        .with_api_keys(advertised())
-        .with_finalized_features_epoch(controller.features_epoch(topics.leader_epoch))
+        .with_api_keys(advertised(config.topology.cluster.is_some()))
+        .with_finalized_features_epoch(features_epoch)
         .with_finalized_features(finalized.into());
     // KAFKA-17011: clients of version 3 cannot read a feature whose lowest level is 0.
     if cx.version() > FEATURES_VERSION {
@@ -72,7 +78,7 @@ pub(super) fn handle(
 
 /// KIP-511: an unknown version gets a version 0 response with the versions of ApiVersions, so that the client can retry.
 pub(super) fn unsupported_version() -> Result<Bytes, RequestError> {
-    let own = advertised()
+    let own = advertised(false)
         .into_iter()
         .filter(|it| it.api_key == ApiKey::ApiVersions as i16);
     encode(
@@ -92,19 +98,23 @@ fn is_valid_name(name: &str) -> bool {
             .all(|c| is_alphanumeric(c) || matches!(c, '-' | '.'))
 }
 
-fn advertised() -> Vec<ApiVersion> {
-    let apis = APIS.chunk_by(|a, b| a.key == b.key).map(|rows| {
-        let (first, last) = (&rows[0], &rows[rows.len() - 1]);
-        // KAFKA-18659: librdkafka disables compression unless Produce is advertised from version 0.
-        let min = if first.key == ApiKey::Produce {
-            0
-        } else {
-            *first.versions.start()
-        };
-        ApiVersion::default()
-            .with_api_key(first.key as i16)
-            .with_min_version(min)
-            .with_max_version(*last.versions.end())
-    });
+fn advertised(is_cluster: bool) -> Vec<ApiVersion> {
+    let quorum = QUORUM_APIS.chunks(1).filter(|_| is_cluster);
+    let apis = APIS
+        .chunk_by(|a, b| a.key == b.key)
+        .chain(quorum)
+        .map(|rows| {
+            let (first, last) = (&rows[0], &rows[rows.len() - 1]);
+            // KAFKA-18659: librdkafka disables compression unless Produce is advertised from version 0.
+            let min = if first.key == ApiKey::Produce {
+                0
+            } else {
+                *first.versions.start()
+            };
+            ApiVersion::default()
+                .with_api_key(first.key as i16)
+                .with_min_version(min)
+                .with_max_version(*last.versions.end())
+        });
     apis.collect()
 }

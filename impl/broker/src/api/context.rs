@@ -10,7 +10,8 @@ use fencepost::group;
 use fencepost::types::{GroupId, RequestId, Timestamp, TopicPartition};
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
-use kafka_protocol::protocol::{Decodable, Encodable};
+use kafka_protocol::messages::BrokerId;
+use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use crate::protocol::Head;
 use crate::protocol::limits::MAX_RESPONSE_BYTES;
@@ -98,11 +99,27 @@ impl RequestContext<'_> {
         verdict.map_or(Authorization::Denied, |()| self.rights().all)
     }
 
-    /// This broker's host and port on the client's listener.
-    pub(super) fn advertised(&self, config: &NodeConfig) -> (String, u16) {
-        match &self.session.listener {
-            Some(listener) => (listener.host.clone(), listener.port),
-            None => config.advertised.clone(),
+    /// The ID, host and port of each live broker that has the client's listener.
+    pub(super) fn brokers(&self, config: &NodeConfig) -> Vec<(BrokerId, StrBytes, i32)> {
+        let broker =
+            |id: i32, host: &String, port: u16| (id.into(), host.clone().into(), port.into());
+        let (topology, listener) = (&config.topology, self.session.listener.as_ref());
+        match (&topology.cluster, listener) {
+            (None, None) => vec![broker(
+                topology.node,
+                &config.advertised.0,
+                config.advertised.1,
+            )],
+            (None, Some(own)) => vec![broker(topology.node, &own.host, own.port)],
+            (Some(cluster), _) => {
+                let listed = cluster.brokers.iter().filter_map(|(id, endpoints)| {
+                    let endpoint = endpoints
+                        .iter()
+                        .find(|it| listener.is_none_or(|own| own.name == it.name))?;
+                    Some(broker(*id, &endpoint.host, endpoint.port))
+                });
+                listed.collect()
+            }
         }
     }
 

@@ -12,7 +12,6 @@ use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::Resource;
-use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topics::is_internal;
 
@@ -69,9 +68,12 @@ fn grow(
     admin.check_count(current, topic.count)?;
     if let Some(assignments) = &topic.assignments {
         let added = topic.count.abs_diff(current) as usize;
-        if assignments.len() != added || assignments.iter().any(|it| it.broker_ids != [BROKER_ID]) {
+        let topology = &admin.config.topology;
+        let is_valid = topology.assignment_test();
+        if assignments.len() != added || assignments.iter().any(|it| !is_valid(&it.broker_ids)) {
             let message = format!(
-                "Each of the {added} new partition(s) must be assigned to broker {BROKER_ID} only."
+                "Each of the {added} new partition(s) must be assigned to {}.",
+                topology.assignable()
             );
             return Err(ApiError::new(
                 ResponseError::InvalidReplicaAssignment,

@@ -17,8 +17,8 @@ use crate::protocol::rejection::ApiError;
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::{Operation, Resource};
 use crate::settings::describe::{Describer, Source};
-use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::TopicAdmin;
+use crate::state::topology::Topology;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
     let (mut request, version): (CreateTopicsRequest, _) = (cx.decode()?, cx.version());
@@ -82,7 +82,11 @@ fn create(
     admin.check_name(&topic.name)?;
     let mut requested = requested_config(topic)?;
     let config = admin.check_config(&topic.name, requested.clone())?;
-    let partitions = partition_count(topic, admin.config.default_partitions)?;
+    let partitions = partition_count(
+        topic,
+        admin.config.default_partitions,
+        &admin.config.topology,
+    )?;
     admin.check_count(0, partitions)?;
     let configs = describer.topic(&config).into_iter().map(|entry| {
         // Unlike DescribeConfigs, Kafka here also credits a synonym in another unit, such as `log.retention.hours`.
@@ -106,7 +110,7 @@ fn create(
     });
     let result = CreatableTopicResult::default()
         .with_num_partitions(partitions)
-        .with_replication_factor(1)
+        .with_replication_factor(admin.config.topology.replication_factor())
         .with_configs(Some(configs.collect()));
     // KIP-525.
     let result = match access.allows_to(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
@@ -131,18 +135,30 @@ fn requested_config(topic: &CreatableTopic) -> Result<Config, ApiError> {
     configs.collect()
 }
 
-fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, ApiError> {
+fn partition_count(
+    topic: &CreatableTopic,
+    default: i32,
+    topology: &Topology,
+) -> Result<i32, ApiError> {
     let requested = (topic.num_partitions, topic.replication_factor);
     if topic.assignments.is_empty() {
-        return match requested {
-            (-1, -1 | 1) => Ok(default),
+        let (factor, voters) = (topic.replication_factor, topology.replication_factor());
+        let is_possible = factor == -1 || (1..=voters).contains(&factor);
+        return match topic.num_partitions {
+            -1 if is_possible => Ok(default),
+            count if is_possible => Ok(count),
             // An invalid count takes precedence over a lack of brokers.
-            (count, -1 | 1) | (count @ (..-1 | 0), 2..) => Ok(count),
-            (_, factor) => Err(ApiError::new(
+            count @ (..-1 | 0) if factor > voters => Ok(count),
+            _ => Err(ApiError::new(
                 ResponseError::InvalidReplicationFactor,
-                format!(
-                    "The replication factor must be 1, not {factor}: the cluster has one broker."
-                ),
+                match voters {
+                    1 => format!(
+                        "The replication factor must be 1, not {factor}: the cluster has one broker."
+                    ),
+                    _ => format!(
+                        "The replication factor must be from 1 to {voters}, the number of voters, not {factor}."
+                    ),
+                },
             )),
         };
     }
@@ -153,14 +169,13 @@ fn partition_count(topic: &CreatableTopic, default: i32) -> Result<i32, ApiError
     }
     let count = i32::try_from(topic.assignments.len()).unwrap_or(i32::MAX);
     let indexes = topic.assignments.iter().map(|it| it.partition_index);
+    let is_valid = topology.assignment_test();
     if !indexes.sorted().eq(0..count)
-        || topic
-            .assignments
-            .iter()
-            .any(|it| it.broker_ids != [BROKER_ID])
+        || topic.assignments.iter().any(|it| !is_valid(&it.broker_ids))
     {
         let message = format!(
-            "Partitions must be numbered consecutively from 0 and assigned to broker {BROKER_ID} only."
+            "Partitions must be numbered consecutively from 0 and assigned to {}.",
+            topology.assignable()
         );
         return Err(ApiError::new(
             ResponseError::InvalidReplicaAssignment,

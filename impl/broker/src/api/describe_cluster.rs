@@ -5,10 +5,9 @@ use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
 use super::context::{Handled, RequestContext};
-use super::convert::text;
 use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
-use crate::state::controller::{BROKER_ID, Controller};
+use crate::state::controller::Controller;
 
 /// Endpoint types (KIP-919).
 const BROKERS: i8 = 1;
@@ -31,15 +30,16 @@ pub(super) fn handle(
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = cx.access.authorized_operations(Resource::Cluster);
     }
-    let (host, port) = &cx.advertised(config);
-    let broker = DescribeClusterBroker::default()
-        .with_broker_id(BROKER_ID.into())
-        .with_host(text(host))
-        .with_port(i32::from(*port));
+    let brokers = cx.brokers(config).into_iter().map(|(id, host, port)| {
+        DescribeClusterBroker::default()
+            .with_broker_id(id)
+            .with_host(host)
+            .with_port(port)
+    });
     cx.respond(
         &response
             .with_cluster_id(controller.cluster_id().into())
-            .with_controller_id(BROKER_ID.into())
-            .with_brokers(vec![broker]),
+            .with_controller_id(config.topology.leader_id())
+            .with_brokers(brokers.collect()),
     )
 }

@@ -19,7 +19,6 @@ use crate::security::authorization::acl::Resource;
 use crate::settings::describe::Entry;
 use crate::settings::value::Type;
 use crate::state::config::NodeConfig;
-use crate::state::controller::BROKER_ID;
 use crate::state::topic_admin::{check_legal_name, unknown_topic};
 use crate::state::topics::Topics;
 
@@ -35,6 +34,7 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             .iter()
             .map(|it| (it.resource_type, &it.resource_name)),
     )?;
+    let node = config.topology.node;
     let describer = config.describer();
     let group = LazyCell::new(|| describer.group());
     let owned = |entries: Vec<Entry>| entries.into_iter().map(Cow::Owned).collect();
@@ -45,10 +45,8 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             Ok(describer.topic(&topics.topic(name).ok_or_else(unknown_topic)?.config))
         }
         (BROKER, "") => Ok(owned(describer.cluster())),
-        (BROKER, _) if name == BROKER_ID.to_string() => Ok(owned(describer.broker())),
-        (BROKER, _) => Err(invalid(&format!(
-            "The broker ID must be {BROKER_ID} or empty."
-        ))),
+        (BROKER, _) if name == node.to_string() => Ok(owned(describer.broker())),
+        (BROKER, _) => Err(invalid(&format!("The broker ID must be {node} or empty."))),
         (GROUP, "") => Err(invalid("The group name must not be empty.")),
         (GROUP, _) => Ok(group.iter().map(Cow::Borrowed).collect()),
         _ => Err(invalid("Only topics, groups and brokers have configs.")),

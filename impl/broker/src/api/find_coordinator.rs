@@ -1,4 +1,4 @@
-//! FindCoordinator. This broker coordinates every group and every transaction.
+//! FindCoordinator. The leader coordinates every group and every transaction.
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
@@ -8,7 +8,6 @@ use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
-use crate::state::controller::BROKER_ID;
 
 /// The first version that batches keys (KIP-699).
 const BATCHED_VERSION: i16 = 4;
@@ -27,17 +26,27 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
             GROUP | TRANSACTION => None,
             _ => Some(ResponseError::InvalidRequest),
         });
-    let (host, port) = &cx.advertised(config);
-    let (access, host) = (cx.access.clone(), text(host));
+    let leader = cx
+        .brokers(config)
+        .into_iter()
+        .find(|(id, ..)| *id == config.topology.leader_id());
+    let access = cx.access.clone();
     let locate = |key: &str| {
         let verdict = match request.key_type {
             GROUP => access.require(Resource::Group(key)),
             TRANSACTION => access.require(Resource::TransactionalId(key)),
             _ => Ok(()),
         };
-        match verdict.err().or(error) {
-            None => (0, BROKER_ID, host.clone(), i32::from(*port)),
-            Some(error) => (error.code(), -1, text(""), -1),
+        match (verdict.err().or(error), leader.clone()) {
+            (None, Some((id, host, port))) => (0, id.0, host, port),
+            (error, _) => (
+                error
+                    .unwrap_or(ResponseError::CoordinatorNotAvailable)
+                    .code(),
+                -1,
+                text(""),
+                -1,
+            ),
         }
     };
     let response = FindCoordinatorResponse::default();

@@ -46,6 +46,8 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
             Ok(classic) => classic
                 .iter()
                 .for_each(|it| list(&it.group, "classic", &it.protocol_type, it.phase.name())),
+            // Each broker lists its own groups, and a follower has none.
+            Err(fencepost::error_code::ErrorCode::NotCoordinator) => {}
             Err(error) => response.error_code = error.code(),
         }
         for (id, state) in coordinator.consumer_groups().unwrap_or_default() {

@@ -1,4 +1,4 @@
-//! Metadata, including automatic topic creation. This broker leads every partition.
+//! Metadata, including automatic topic creation. One broker leads every partition.
 
 use fencepost_storage::Config;
 use itertools::Itertools;
@@ -13,9 +13,9 @@ use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::{Operation, Resource};
-use crate::state::controller::{BROKER_ID, Controller};
+use crate::state::controller::Controller;
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::topics::{Topics, is_internal, is_valid_name};
+use crate::state::topics::{is_internal, is_valid_name};
 
 /// The first version that looks topics up by ID. Versions 10 and 11 have the field, but their responses require a name.
 const TOPIC_ID_VERSION: i16 = 12;
@@ -49,7 +49,7 @@ pub(super) fn handle(
             .topics
             .iter()
             .filter(|(name, _)| cx.access.allows(Resource::Topic(name)))
-            .filter_map(|(name, _)| describe(admin.topics, name))
+            .filter_map(|(name, _)| describe(&admin, name))
             .collect_vec(),
         // An ID takes precedence over the name beside it.
         Some(topics) => topics
@@ -81,15 +81,19 @@ pub(super) fn handle(
             }
         }
     }
-    let (host, port) = &cx.advertised(admin.config);
-    let broker = MetadataResponseBroker::default()
-        .with_node_id(BROKER_ID.into())
-        .with_host(text(host))
-        .with_port(i32::from(*port));
+    let brokers = cx
+        .brokers(admin.config)
+        .into_iter()
+        .map(|(id, host, port)| {
+            MetadataResponseBroker::default()
+                .with_node_id(id)
+                .with_host(host)
+                .with_port(port)
+        });
     let mut response = MetadataResponse::default()
-        .with_brokers(vec![broker])
+        .with_brokers(brokers.collect())
         .with_cluster_id(Some(controller.cluster_id().into()))
-        .with_controller_id(BROKER_ID.into())
+        .with_controller_id(admin.config.topology.leader_id())
         .with_topics(topics);
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = cx.access.authorized_operations(Resource::Cluster);
@@ -111,7 +115,7 @@ fn find_or_create(
         let name = admin.topics.name(requested.topic_id);
         name.map_or(Ok(()), |it| access.require(Resource::Topic(it)))?;
         return name
-            .and_then(|name| describe(admin.topics, name))
+            .and_then(|name| describe(admin, name))
             .ok_or(ResponseError::UnknownTopicId);
     };
     access.require(Resource::Topic(name))?;
@@ -122,6 +126,10 @@ fn find_or_create(
         if !is_valid_name(name) {
             return Err(ResponseError::InvalidTopicException);
         }
+        if !admin.topics.is_leader {
+            // A follower forwards this request whenever there is a leader.
+            return Err(ResponseError::LeaderNotAvailable);
+        }
         if *creations_left > 0 {
             *creations_left -= 1;
             admin
@@ -129,7 +137,7 @@ fn find_or_create(
                 .map_err(|it| it.error)?;
         }
     }
-    describe(admin.topics, name).ok_or(ResponseError::UnknownTopicOrPartition)
+    describe(admin, name).ok_or(ResponseError::UnknownTopicOrPartition)
 }
 
 fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataResponseTopic {
@@ -139,16 +147,23 @@ fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataR
         .with_error_code(error.code())
 }
 
-fn describe(topics: &Topics, name: &str) -> Option<MetadataResponseTopic> {
-    let topic = topics.topic(name)?;
-    let partitions = (0..topic.partition_count()).map(|index| {
-        MetadataResponsePartition::default()
-            .with_partition_index(index)
-            .with_leader_id(BROKER_ID.into())
-            .with_leader_epoch(topics.leader_epoch.get())
-            .with_replica_nodes(vec![BROKER_ID.into()])
-            .with_isr_nodes(vec![BROKER_ID.into()])
-    });
+fn describe(admin: &TopicAdmin<'_>, name: &str) -> Option<MetadataResponseTopic> {
+    let (topic, topology) = (admin.topics.topic(name)?, &admin.config.topology);
+    let replicas = topology.replicas();
+    let (online, offline) = replicas.iter().partition(|it| topology.is_online(**it));
+    let partition = MetadataResponsePartition::default()
+        .with_error_code(
+            topology
+                .leader
+                .map_or(ResponseError::LeaderNotAvailable.code(), |_| 0),
+        )
+        .with_leader_id(topology.leader_id())
+        .with_leader_epoch(admin.topics.leader_epoch.get())
+        .with_replica_nodes(replicas)
+        .with_isr_nodes(online)
+        .with_offline_replicas(offline);
+    let partitions =
+        (0..topic.partition_count()).map(|index| partition.clone().with_partition_index(index));
     Some(
         MetadataResponseTopic::default()
             .with_name(Some(text(name).into()))

@@ -5,6 +5,7 @@
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
+mod add_raft_voter;
 mod alter_configs;
 mod alter_partition_reassignments;
 mod alter_user_scram_credentials;
@@ -27,9 +28,11 @@ mod describe_configs;
 mod describe_groups;
 mod describe_log_dirs;
 mod describe_producers;
+mod describe_quorum;
 mod describe_transactions;
 mod describe_user_scram_credentials;
 mod elect_leaders;
+mod end_quorum_epoch;
 mod end_txn;
 pub(crate) mod fetch;
 mod find_coordinator;
@@ -48,6 +51,8 @@ mod offset_delete;
 mod offset_fetch;
 mod offset_for_leader_epoch;
 mod produce;
+mod quorum;
+mod remove_raft_voter;
 mod sasl_authenticate;
 mod sasl_handshake;
 mod sync_group;
@@ -90,7 +95,8 @@ pub(crate) fn handle(
     request: Request,
 ) -> Result<(Origin, Response), RequestError> {
     let (head, body) = split(request.frame.clone())?;
-    let api = Api::find(head.api_key, head.version);
+    let api = Api::find(head.api_key, head.version)
+        .filter(|it| state.config.topology.cluster.is_some() || !it.needs_cluster());
     let response = match api {
         Some(api) => {
             if request.writes.is_none() {
@@ -230,7 +236,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::IncrementalAlterConfigs => {
             incremental_alter_configs::handle(cx, TopicAdmin::new(config, replicas, store, ids))
         }
-        ApiKey::AlterPartitionReassignments => alter_partition_reassignments::handle(cx, replicas),
+        ApiKey::AlterPartitionReassignments => {
+            alter_partition_reassignments::handle(cx, replicas, &config.topology)
+        }
         ApiKey::ListPartitionReassignments => list_partition_reassignments::handle(cx),
         ApiKey::OffsetDelete => offset_delete::handle(cx, replicas),
         ApiKey::DescribeUserScramCredentials => {
@@ -248,6 +256,10 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             consumer_group_heartbeat::handle(cx, &replicas.groups, regexes, visible_matches, ids)
         }
         ApiKey::ConsumerGroupDescribe => consumer_group_describe::handle(cx, &replicas.groups),
+        ApiKey::EndQuorumEpoch => end_quorum_epoch::handle(cx, controller, &config.topology),
+        ApiKey::DescribeQuorum => describe_quorum::handle(cx, &config.topology),
+        ApiKey::AddRaftVoter => add_raft_voter::handle(cx, controller),
+        ApiKey::RemoveRaftVoter => remove_raft_voter::handle(cx, controller),
         _ => Err(RequestError::Unsupported),
     }
 }

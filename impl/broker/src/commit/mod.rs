@@ -12,11 +12,18 @@ use fencepost_storage::{Group, Position};
 
 /// A log that commits groups of entries in order: by fsync on a single node, by a quorum if it is replicated.
 pub trait Journal {
+    /// Whether another node can take over the log. This node may then be deposed without knowing it, and its state outdated, so
+    /// every response also waits for a quorum round that began after its request arrived.
+    const IS_REPLICATED: bool = false;
+
     /// Starts to commit `group`, without blocking. At most one group is in flight.
     ///
     /// Success is reported through [`CommitGate::commit`]. If the outcome is unknown, as after a failed fsync or a lost
     /// leadership, the owner must drop the gate and the node: their state is ahead of the log, and no held response may be sent.
     fn propose(&mut self, group: Group);
+
+    /// Like [`Self::propose`], for a round without entries. Only a replicated journal needs it.
+    fn confirm(&mut self) {}
 }
 
 /// Holds responses `R` to connections `C` until journal `J` has committed what they depend on.
@@ -28,6 +35,8 @@ pub struct CommitGate<J, C, R> {
     held: BTreeMap<Position, Vec<(C, R)>>,
     /// The position of the last held response of each connection that has one. Later responses must not overtake it.
     last_held: HashMap<C, Position>,
+    /// With a replicated journal, the responses that wait for the next round to begin.
+    unconfirmed: Vec<(C, R)>,
 }
 
 impl<J: Journal, C: Copy + Eq + Hash, R> CommitGate<J, C, R> {
@@ -39,12 +48,18 @@ impl<J: Journal, C: Copy + Eq + Hash, R> CommitGate<J, C, R> {
             committed,
             held: BTreeMap::new(),
             last_held: HashMap::new(),
+            unconfirmed: Vec::new(),
         }
     }
 
     /// Holds a response that depends on everything up to `position`, or returns it if it may be sent now.
     #[must_use]
     pub fn submit(&mut self, connection: C, position: Position, response: R) -> Option<(C, R)> {
+        if J::IS_REPLICATED {
+            // The next round includes everything appended so far.
+            self.unconfirmed.push((connection, response));
+            return None;
+        }
         let earlier = self.last_held.get(&connection).copied();
         let position = position.max(earlier.unwrap_or_default());
         if position <= self.committed {
@@ -61,11 +76,19 @@ impl<J: Journal, C: Copy + Eq + Hash, R> CommitGate<J, C, R> {
     /// Proposes the next group unless one is in flight. Appends accumulate in the meantime, which gives group commit without a
     /// linger time.
     pub fn propose(&mut self, next_group: impl FnOnce() -> Option<Group>) {
-        if !self.is_in_flight
-            && let Some(group) = next_group()
-        {
-            self.is_in_flight = true;
-            self.journal.propose(group);
+        if self.is_in_flight {
+            return;
+        }
+        let group = next_group();
+        let end = group.as_ref().map_or(self.committed, Group::last);
+        match group {
+            Some(group) => self.journal.propose(group),
+            None if self.unconfirmed.is_empty() => return,
+            None => self.journal.confirm(),
+        }
+        self.is_in_flight = true;
+        if !self.unconfirmed.is_empty() {
+            self.held.insert(end, std::mem::take(&mut self.unconfirmed));
         }
     }
 

@@ -9,16 +9,21 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::io;
 use std::time::Duration;
 
 use fencepost::types::Offset;
 use fencepost::{coordinator, group};
-use fencepost_storage::{Group, Journal, PartitionId, Reader, Recovered};
+use fencepost_cluster::{Command, CommandError, Status};
+use fencepost_storage::replica::FollowerState;
+use fencepost_storage::{Entry, Group, Journal, PartitionId, Reader, Recovered};
 
 use crate::api;
 use crate::faults::injector::Injector;
 use crate::faults::{self, Fault};
 use crate::maintenance::Report;
+use crate::metadata_log::METADATA_PARTITION;
+use crate::security::session::Endpoint;
 use crate::state::fetches::Progress;
 use crate::state::fetches::read::Logs;
 use crate::state::jobs::{SegmentRead, Task, TaskResult};
@@ -28,7 +33,7 @@ use crate::state::pending::Outcome;
 use crate::state::router::Router;
 use crate::state::store::Store;
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::{State, recovery};
+use crate::state::{State, following, recovery};
 
 pub use crate::clock::{Clock, timestamp};
 pub use crate::compat::Tamper;
@@ -79,6 +84,73 @@ impl Node {
         node.router().run();
         node.state.store.report_findings(&node.state.replicas, None);
         Ok(node)
+    }
+
+    /// A node without leaderships, which serves a cluster member's committed metadata and redirects clients.
+    pub(crate) fn follower(
+        mut config: NodeConfig,
+        clock: Clock,
+        committed: FollowerState,
+    ) -> Result<Self, StartError> {
+        recovery::adopt_settings(&mut config, &committed.metadata)?;
+        let mut state = State::new(config, clock, Box::new(Unwatched));
+        state.replicas.topics.is_leader = false;
+        state.store = Store::following(committed.reader);
+        let mut node = Self {
+            injector: Injector::new(state.config.tamper),
+            state,
+        };
+        node.follow(committed.metadata.records().map(Entry::Metadata))?;
+        node.follow(committed.batches.into_iter().map(|batch| Entry::Batch {
+            at: METADATA_PARTITION,
+            batch,
+        }))?;
+        node.publish_metadata();
+        Ok(node)
+    }
+
+    /// Applies committed metadata on a follower.
+    pub(crate) fn follow(&mut self, entries: impl IntoIterator<Item = Entry>) -> io::Result<()> {
+        entries
+            .into_iter()
+            .try_for_each(|entry| following::apply(&mut self.state, entry))?;
+        self.router().run();
+        Ok(())
+    }
+
+    /// Makes the rest of the process use this node's credentials, in place of a deposed leader's uncommitted ones.
+    pub(crate) fn publish_metadata(&mut self) {
+        self.state.metadata.publish(&self.state.config.credentials);
+    }
+
+    pub(crate) fn update_topology(
+        &mut self,
+        status: &Status,
+        leader: Option<i32>,
+        brokers: &BTreeMap<i32, Vec<Endpoint>>,
+    ) {
+        self.state.config.topology.update(status, leader, brokers);
+        let topics = &mut self.state.replicas.topics;
+        if let Ok(term) = i32::try_from(status.term)
+            && leader.is_some()
+            && !topics.is_leader
+        {
+            topics.leader_epoch = recovery::epoch_of_term(term);
+        }
+    }
+
+    /// The quorum changes requested since the last call. Each result must come back through [`Self::complete_command`].
+    pub(crate) fn take_commands(&mut self) -> Vec<(u64, Command)> {
+        self.state.controller.take_commands()
+    }
+
+    pub(crate) fn complete_command(
+        &mut self,
+        token: u64,
+        result: Result<(), CommandError>,
+    ) -> Vec<Outgoing> {
+        self.router().complete(token, result.into());
+        self.serve()
     }
 
     fn lead(state: State) -> Self {

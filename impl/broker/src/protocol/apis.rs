@@ -90,9 +90,22 @@ pub(crate) static APIS: &[Api] = &[
     api(ConsumerGroupDescribe, 0..=1, &CONSUMER_GROUP_DESCRIBE),
 ];
 
+/// Served only by the members of a cluster.
+pub(crate) static QUORUM_APIS: &[Api] = &[
+    api(EndQuorumEpoch, 0..=0, &END_QUORUM_EPOCH),
+    api(DescribeQuorum, 0..=2, &DESCRIBE_QUORUM),
+    api(AddRaftVoter, 0..=0, &ADD_RAFT_VOTER),
+    api(RemoveRaftVoter, 0..=0, &REMOVE_RAFT_VOTER),
+];
+
 impl Api {
+    pub(crate) fn needs_cluster(&self) -> bool {
+        QUORUM_APIS.iter().any(|it| it.key == self.key)
+    }
+
     pub(crate) fn find(key: i16, version: i16) -> Option<&'static Self> {
         APIS.iter()
+            .chain(QUORUM_APIS)
             .find(|api| api.key as i16 == key && api.versions.contains(&version))
     }
 

@@ -249,6 +249,38 @@ pub static TXN_OFFSET_COMMIT: Shape = shape(
     ],
 );
 
+pub static END_QUORUM_EPOCH: Shape = shape(
+    1,
+    &[
+        TEXT,
+        Field::always(Array(&[
+            TEXT,
+            Field::always(Array(&[INT32, INT32, INT32, Field::always(Values(4))])),
+        ])),
+    ],
+);
+
+pub static DESCRIBE_QUORUM: Shape = shape(
+    0,
+    &[Field::always(Array(&[
+        TEXT,
+        Field::always(Array(&[INT32])),
+    ]))],
+);
+
+pub static ADD_RAFT_VOTER: Shape = shape(
+    0,
+    &[
+        TEXT,
+        INT32,
+        INT32,
+        Field::always(Fixed(16)),
+        Field::always(Array(&[TEXT, TEXT, INT16])),
+    ],
+);
+
+pub static REMOVE_RAFT_VOTER: Shape = shape(0, &[TEXT, INT32, Field::always(Fixed(16))]);
+
 pub static DESCRIBE_PRODUCERS: Shape = shape(0, &[PARTITIONS]);
 
 pub static DESCRIBE_TRANSACTIONS: Shape = shape(0, &[Field::always(Texts)]);

@@ -10,11 +10,13 @@ use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::types::TransactionVersion;
 use fencepost_storage::Config;
 
+use super::topology::Topology;
 use crate::compat::Tamper;
 use crate::metadata_log::image::Image;
 use crate::security::authorization::authorizer::{Authorizer, AuthorizerConfig};
 use crate::security::authorization::denials::Denials;
 use crate::security::credentials::{CredentialStore, ScramUsers};
+use crate::security::session::Endpoint;
 use crate::settings::describe::Describer;
 
 /// The settings of a node.
@@ -68,6 +70,9 @@ pub struct NodeConfig {
     /// `max.partitions`: the most partitions in all user topics together.
     pub(crate) max_partitions: usize,
     pub(crate) authorizer: AuthorizerConfig,
+    pub(crate) topology: Topology,
+    /// The advertised address of each listener. Empty without sockets.
+    pub(crate) listeners: Vec<Endpoint>,
     /// Shared by the nodes of one process, so that the counts survive a change of leader.
     pub(crate) denials: Denials,
     /// `delete.topic.enable`.
@@ -115,6 +120,8 @@ impl NodeConfig {
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
             authorizer: AuthorizerConfig::default(),
+            topology: Topology::default(),
+            listeners: Vec::new(),
             denials: Denials::default(),
             delete_topics: true,
             credentials: CredentialStore::default(),
@@ -128,6 +135,19 @@ impl NodeConfig {
                 ("unclean.leader.election.enable", "false"),
             ]),
         }
+    }
+
+    /// What this node announces to the other members of its cluster.
+    pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
+        if !self.listeners.is_empty() {
+            return self.listeners.clone();
+        }
+        let (host, port) = self.advertised.clone();
+        vec![Endpoint {
+            name: "PLAINTEXT".to_owned(),
+            host,
+            port,
+        }]
     }
 
     /// The image of an empty metadata log.

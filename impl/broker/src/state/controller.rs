@@ -1,19 +1,25 @@
-//! Cluster-wide metadata other than topics: the cluster ID, producer ID blocks and the feature epoch.
+//! Cluster-wide metadata other than topics: the cluster ID, producer ID blocks, the feature epoch and quorum changes.
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fencepost::coordinator::ProducerIdBlock;
 use fencepost::types::{LeaderEpoch, ProducerId, TransactionVersion};
+use fencepost_cluster::Command;
 use fencepost_storage::{Metadata, MetadataImage};
+use ring::digest::{SHA256, digest};
 use uuid::Uuid;
 
 use super::store::Store;
-
-/// The ID of this broker.
-pub(crate) const BROKER_ID: i32 = 1;
 
 /// The part of Kafka's controller that a broker depends on.
 #[derive(Debug)]
 pub(crate) struct Controller {
     cluster: Uuid,
+    /// The ID given to `cluster init`.
+    name: Option<String>,
+    is_founded: bool,
+    /// Commands for the replication engine, each with the token of its operation.
+    commands: Vec<(u64, Command)>,
     next_producer_id: i64,
     block_size: i32,
     /// Changes of `transaction.version` since the node started.
@@ -21,9 +27,12 @@ pub(crate) struct Controller {
 }
 
 impl Controller {
-    pub(crate) fn new(cluster: Uuid, block_size: i32) -> Self {
+    pub(crate) fn new(random: Uuid, name: Option<String>, block_size: i32) -> Self {
         Self {
-            cluster,
+            cluster: name.as_deref().map_or(random, id_of),
+            name,
+            is_founded: false,
+            commands: Vec::new(),
             next_producer_id: 0,
             block_size,
             feature_changes: 0,
@@ -31,7 +40,9 @@ impl Controller {
     }
 
     pub(crate) fn recover(&mut self, image: &MetadataImage) {
-        self.cluster = image.cluster.unwrap_or(self.cluster);
+        if let Some(id) = image.cluster {
+            self.found(id);
+        }
         self.next_producer_id = image.next_producer_id;
     }
 
@@ -39,19 +50,27 @@ impl Controller {
         self.cluster
     }
 
-    /// The cluster ID as Kafka prints it: URL-safe Base64 without padding.
+    pub(crate) fn found(&mut self, cluster: Uuid) {
+        (self.cluster, self.is_founded) = (cluster, true);
+    }
+
+    /// Whether the cluster ID comes from the journal.
+    pub(crate) fn is_founded(&self) -> bool {
+        self.is_founded
+    }
+
+    /// The ID that clients see. A single node that became a cluster keeps its own, because clients reject a change.
     pub(crate) fn cluster_id(&self) -> String {
-        const DIGITS: &[u8; 64] =
-            b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-        let id = self.cluster.as_u128();
-        // The last of the 22 digits holds only two bits.
-        let digit = |at: u32| match at {
-            21 => (id << 4) & 0x3f,
-            _ => (id >> (122 - 6 * at)) & 0x3f,
-        };
-        (0..22)
-            .map(|at| char::from(DIGITS[digit(at) as usize]))
-            .collect()
+        let name = self.name.clone().filter(|it| id_of(it) == self.cluster);
+        name.unwrap_or_else(|| URL_SAFE_NO_PAD.encode(self.cluster))
+    }
+
+    pub(crate) fn submit(&mut self, token: u64, command: Command) {
+        self.commands.push((token, command));
+    }
+
+    pub(crate) fn take_commands(&mut self) -> Vec<(u64, Command)> {
+        std::mem::take(&mut self.commands)
     }
 
     /// The first producer ID and the size of the next block.
@@ -80,4 +99,9 @@ impl Controller {
     pub(crate) fn features_epoch(&self, leader_epoch: LeaderEpoch) -> i64 {
         (i64::from(leader_epoch.get()) << 32) + self.feature_changes
     }
+}
+
+/// How the journal records a cluster's name.
+fn id_of(name: &str) -> Uuid {
+    Uuid::from_slice(&digest(&SHA256, name.as_bytes()).as_ref()[..16]).expect("16 bytes")
 }

@@ -110,9 +110,8 @@ fn replay(
             Ok(batches) => apply(state, &batches),
             Err(error) => {
                 state.store.report_findings(&state.replicas, Some(id));
-                state.store.report(format!(
-                    "{}-{} cannot be read, so its coordinator is unavailable: {error}. Restore the data directory from a \
-                     backup or repair the disk, then restart the broker",
+                state.store.report_unreadable_log(format!(
+                    "{}-{} cannot be read, so its coordinator is unavailable: {error}",
                     at.topic, at.partition
                 ));
                 return false;

@@ -5,6 +5,7 @@ pub(crate) mod config;
 pub(crate) mod connections;
 pub(crate) mod controller;
 pub(crate) mod fetches;
+pub(crate) mod following;
 pub(crate) mod group_log;
 pub(crate) mod hooks;
 pub(crate) mod ids;
@@ -22,6 +23,7 @@ mod tail_cache;
 pub(crate) mod timers;
 pub(crate) mod topic_admin;
 pub(crate) mod topics;
+pub(crate) mod topology;
 mod txn_events;
 pub(crate) mod txn_log;
 pub(crate) mod watch;
@@ -70,7 +72,11 @@ impl State {
     /// The state of a new cluster, in memory and before any election.
     pub(crate) fn new(config: NodeConfig, clock: Clock, watch: Box<dyn Watch>) -> Self {
         let mut ids = IdGenerator::new(config.seed);
-        let controller = Controller::new(ids.uuid(), config.producer_id_block);
+        let controller = Controller::new(
+            ids.uuid(),
+            config.topology.cluster.as_ref().map(|it| it.name.clone()),
+            config.producer_id_block,
+        );
         let replicas = Replicas::new(&config, &mut ids);
         let timers = Timers::new(&config, clock);
         replicas.topics.checks.set_shift(timers.shift);

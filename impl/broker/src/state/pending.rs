@@ -7,12 +7,13 @@ use fencepost::coordinator::{self, MarkerTicket};
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
 use fencepost::types::{Offset, RequestId, Timestamp, TopicPartition};
+use fencepost_cluster::CommandError;
 use kafka_protocol::ResponseError;
 
 use super::connections::ConnectionId;
 use super::offset_search::FoundOffset;
 use crate::protocol::Head;
-use crate::protocol::rejection::RequestError;
+use crate::protocol::rejection::{ApiError, RequestError};
 
 /// The result of one operation.
 #[derive(Debug)]
@@ -22,6 +23,8 @@ pub(crate) enum Outcome {
     Produced(Produced),
     Offset(FoundOffset),
     MarkerWritten,
+    /// Of a change to the Raft quorum.
+    Command(Result<(), ApiError>),
     Rejected(ResponseError),
 }
 
@@ -47,6 +50,7 @@ impl Outcome {
             ) => error.code(),
             Self::Group(group::Response::ConsumerHeartbeat(Err(error))) => error.code(),
             Self::Rejected(error) => error.code(),
+            Self::Command(result) => result.as_ref().err().map_or(0, |it| it.error.code()),
             Self::Group(_) | Self::Produced(_) | Self::Offset(_) | Self::MarkerWritten => 0,
         }
     }
@@ -66,6 +70,20 @@ impl Outcome {
                 .collect(),
             _ => vec![self.code(); count],
         }
+    }
+}
+
+impl From<Result<(), CommandError>> for Outcome {
+    fn from(result: Result<(), CommandError>) -> Self {
+        Self::Command(result.map_err(|error| {
+            let code = match error {
+                CommandError::NotLeader => ResponseError::NotLeaderOrFollower,
+                CommandError::Pending(_) => ResponseError::RequestTimedOut,
+                CommandError::NotFound(_) => ResponseError::VoterNotFound,
+                CommandError::Invalid(_) => ResponseError::InvalidRequest,
+            };
+            ApiError::new(code, error.to_string())
+        }))
     }
 }
 

@@ -54,10 +54,14 @@ pub(crate) fn adopt_settings(
     Ok(())
 }
 
+/// Storage and Raft count terms from 1, Kafka counts epochs from 0.
+pub(crate) fn epoch_of_term(term: i32) -> LeaderEpoch {
+    LeaderEpoch::new(term - 1)
+}
+
 /// Loads all topics into a new `state`, or founds a cluster if the directory is empty.
 pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(), StartError> {
-    // Storage counts starts from 1, Kafka counts epochs from 0.
-    let epoch = recovered.leader_epoch.get() - 1;
+    let epoch = epoch_of_term(recovered.leader_epoch.get()).get();
     state.replicas.topics.leader_epoch = LeaderEpoch::new(epoch);
     state.replicas.txn_log.coordinator_epoch = epoch;
     state.controller.recover(&recovered.metadata);

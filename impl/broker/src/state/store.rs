@@ -34,6 +34,10 @@ pub(crate) enum LogChange {
 #[derive(Debug, Default)]
 pub(crate) struct Store {
     disk: Option<Disk>,
+    /// A follower reads sizes and findings, but appends nothing.
+    follower: Option<Reader>,
+    /// Why a coordinator could not load its log.
+    unreadable_log: Option<String>,
     recovered: Position,
     position: Position,
     is_low_on_space: bool,
@@ -65,6 +69,22 @@ impl Store {
         }
     }
 
+    pub(crate) fn following(reader: Reader) -> Self {
+        Self {
+            follower: Some(reader),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn unreadable_log(&self) -> Option<&str> {
+        self.unreadable_log.as_deref()
+    }
+
+    pub(crate) fn report_unreadable_log(&mut self, problem: String) {
+        self.report(format!("{problem}. Restore the data directory from a backup or repair the disk, then restart the broker"));
+        self.unreadable_log = Some(problem);
+    }
+
     /// The position of the last append.
     pub(crate) fn position(&self) -> Position {
         self.position
@@ -76,7 +96,10 @@ impl Store {
     }
 
     pub(crate) fn reader(&self) -> Option<&Reader> {
-        self.disk.as_ref().map(|it| &it.reader)
+        self.disk
+            .as_ref()
+            .map(|it| &it.reader)
+            .or(self.follower.as_ref())
     }
 
     /// Appends a metadata change to the journal.
@@ -188,7 +211,9 @@ impl Store {
 
     /// Polls storage for back-pressure, because the maintenance thread may be too busy to report it.
     pub(crate) fn check_health(&mut self) {
-        let Some(reader) = self.reader() else { return };
+        let Some(Disk { reader, .. }) = &self.disk else {
+            return;
+        };
         let is_far_behind = reader.is_far_behind();
         if reader.is_low_on_space() {
             self.set_low_on_space(true);

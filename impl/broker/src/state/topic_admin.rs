@@ -11,6 +11,7 @@ use super::ids::IdGenerator;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
+use super::topology::{MIN_ISR, check_min_isr};
 use crate::metadata_log::METADATA_TOPIC;
 use crate::protocol::ErrorCode;
 use crate::protocol::rejection::{ApiError, response_error};
@@ -127,6 +128,15 @@ impl<'a> TopicAdmin<'a> {
         let current = self.topics.topic(name).map_or(&none, |it| &it.config);
         let config = topic::validate(config, current, &self.config.topic_defaults)
             .map_err(|it| invalid(&it))?;
+        let min_isr = config
+            .get(MIN_ISR)
+            .filter(|it| Some(*it) != current.get(MIN_ISR));
+        if let Some(required) = min_isr.and_then(|it| it.parse().ok())
+            && self.config.topology.cluster.is_some()
+        {
+            check_min_isr(MIN_ISR, required, self.config.topology.replicas().len())
+                .map_err(|it| invalid(&it))?;
+        }
         if is_internal(name)
             && config
                 .get("cleanup.policy")

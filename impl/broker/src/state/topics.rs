@@ -55,8 +55,10 @@ impl Topic {
 /// All topics, by name and by ID.
 #[derive(Debug)]
 pub(crate) struct Topics {
-    /// The leader epoch of every partition. Only a restart changes it.
+    /// The leader epoch of every partition. Only a restart or an election changes it.
     pub(crate) leader_epoch: LeaderEpoch,
+    /// False on a follower.
+    pub(crate) is_leader: bool,
     /// Each topic's record validation rules, shared with the network threads.
     pub(crate) checks: Checks,
     partition_config: PartitionConfig,
@@ -77,6 +79,7 @@ impl Topics {
     pub(crate) fn new(partition_config: PartitionConfig, defaults: Config) -> Self {
         Self {
             leader_epoch: LeaderEpoch::new(0),
+            is_leader: true,
             checks: Checks::default(),
             partition_config,
             defaults,
@@ -106,7 +109,7 @@ impl Topics {
         self.configure(name, config);
     }
 
-    /// Appends replicas to a user topic and makes them leaders.
+    /// Appends replicas to a user topic and makes them leaders, unless the node follows.
     pub(crate) fn add_partitions(
         &mut self,
         name: &str,
@@ -117,11 +120,13 @@ impl Topics {
         };
         let leader_epoch = self.leader_epoch;
         for mut replica in replicas {
-            // Becoming leader has no effects and does not depend on the time.
-            replica.handle(
-                Event::BecomeLeader { leader_epoch },
-                Timestamp::from_millis(0),
-            );
+            if self.is_leader {
+                // Becoming leader has no effects and does not depend on the time.
+                replica.handle(
+                    Event::BecomeLeader { leader_epoch },
+                    Timestamp::from_millis(0),
+                );
+            }
             topic.epoch_starts.push(replica.log().end_offset());
             topic.partitions.push(replica);
             self.user_partitions += 1;
@@ -284,8 +289,15 @@ impl Topics {
             .copied()
     }
 
+    pub(crate) fn check_leader(&self) -> Result<(), ResponseError> {
+        self.is_leader
+            .then_some(())
+            .ok_or(ResponseError::NotLeaderOrFollower)
+    }
+
     /// KIP-320: a request with another leader epoch is based on older or newer metadata than the broker's.
     pub(crate) fn check_leader_epoch(&self, requested: i32) -> Result<(), ResponseError> {
+        self.check_leader()?;
         match LeaderEpoch::from_wire(requested) {
             Some(epoch) if epoch < self.leader_epoch => Err(ResponseError::FencedLeaderEpoch),
             Some(epoch) if epoch > self.leader_epoch => Err(ResponseError::UnknownLeaderEpoch),

@@ -63,7 +63,7 @@ pub(crate) const fn permissions(api: Api) -> Permissions {
         Api::DescribeAcls | Api::DescribeLogDirs | Api::DescribeQuorum | Api::DescribeUserScramCredentials
         | Api::ListPartitionReassignments => &[(Describe, Cluster)],
         Api::AddRaftVoter | Api::AlterPartitionReassignments | Api::AlterUserScramCredentials | Api::CreateAcls | Api::DeleteAcls
-        | Api::ElectLeaders | Api::RemoveRaftVoter | Api::UpdateFeatures => &[(Alter, Cluster)],
+        | Api::ElectLeaders | Api::EndQuorumEpoch | Api::RemoveRaftVoter | Api::UpdateFeatures => &[(Alter, Cluster)],
 
         _ => panic!("a served API needs a row in security/authorization/table.rs"),
     }

@@ -14,7 +14,7 @@ pub(crate) fn epoch_end_offset(
     if epoch == current {
         return Some(log.end_offset());
     }
-    // Only this broker has led, and it truncates nothing that a consumer has seen, so one bound serves all earlier epochs.
+    // No leader truncates anything that a consumer has seen, so one bound serves all earlier epochs.
     let start = replicas
         .topics
         .epoch_start(at)

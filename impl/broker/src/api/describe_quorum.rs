@@ -1,0 +1,108 @@
+//! DescribeQuorum (KIP-595, KIP-836, KIP-853). Offsets count Raft entries, and the epoch is the Raft term.
+
+use fencepost_cluster::{ReplicaStatus, Status};
+use itertools::Itertools;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::describe_quorum_response::{
+    Listener, Node, PartitionData, ReplicaState, TopicData,
+};
+use kafka_protocol::messages::{DescribeQuorumRequest, DescribeQuorumResponse};
+
+use super::context::{Handled, RequestContext};
+use super::convert::text;
+use crate::metadata_log::METADATA_TOPIC;
+use crate::protocol::rejection::RequestError;
+use crate::security::authorization::acl::Resource;
+use crate::state::topology::Topology;
+
+/// The first version with directory IDs and addresses.
+const ENDPOINTS_VERSION: i16 = 2;
+
+pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
+    let request: DescribeQuorumRequest = cx.decode()?;
+    let status = &topology
+        .cluster
+        .as_ref()
+        .ok_or(RequestError::Unsupported)?
+        .status;
+    let mut response = DescribeQuorumResponse::default();
+    let requested = request.topics.iter().flat_map(|topic| {
+        topic
+            .partitions
+            .iter()
+            .map(|it| (topic.topic_name.as_str(), it.partition_index))
+    });
+    let exists = requested
+        .eq([(METADATA_TOPIC, 0)])
+        .then_some(())
+        .ok_or(ResponseError::UnknownTopicOrPartition);
+    if let Err(error) = cx.access.require(Resource::Cluster).and(exists) {
+        return cx.respond(&response.with_error_code(error.code()));
+    }
+    let replicas = |are_voters| {
+        status
+            .replicas
+            .iter()
+            .filter(|it| it.is_voter == are_voters)
+            .map(|it| replica(&cx, status, it))
+            .collect()
+    };
+    let partition = PartitionData::default()
+        .with_error_code(
+            topology
+                .leader
+                .map_or(ResponseError::NotLeaderOrFollower.code(), |_| 0),
+        )
+        .with_leader_id(topology.leader_id())
+        .with_leader_epoch(i32::try_from(status.term).unwrap_or(i32::MAX))
+        .with_high_watermark(status.committed.cast_signed())
+        .with_current_voters(replicas(true))
+        .with_observers(replicas(false));
+    response.topics.push(
+        TopicData::default()
+            .with_topic_name(text(METADATA_TOPIC).into())
+            .with_partitions(vec![partition]),
+    );
+    if cx.version() >= ENDPOINTS_VERSION {
+        response.nodes.extend(
+            status
+                .replicas
+                .iter()
+                .unique_by(|it| it.id.node)
+                .filter_map(node),
+        );
+    }
+    cx.respond(&response)
+}
+
+fn replica(cx: &RequestContext<'_>, status: &Status, replica: &ReplicaStatus) -> ReplicaState {
+    let responded = replica
+        .silent_for
+        .map_or(-1, |it| cx.now.as_millis() - it.as_millis() as i64);
+    let mut state = ReplicaState::default()
+        .with_replica_id(replica.id.node.into())
+        .with_log_end_offset(replica.replicated.map_or(-1, u64::cast_signed))
+        .with_last_fetch_timestamp(responded)
+        .with_last_caught_up_timestamp(if replica.replicated >= Some(status.committed) {
+            responded
+        } else {
+            -1
+        });
+    if cx.version() >= ENDPOINTS_VERSION {
+        state.replica_directory_id = replica.id.directory;
+    }
+    state
+}
+
+fn node(replica: &ReplicaStatus) -> Option<Node> {
+    let (host, port) = replica.address.rsplit_once(':')?;
+    let listener = Listener::default()
+        .with_name(text("CONTROLLER"))
+        .with_host(text(host.trim_matches(['[', ']'])))
+        .with_port(port.parse().ok()?);
+    Some(
+        Node::default()
+            .with_node_id(replica.id.node.into())
+            .with_listeners(vec![listener]),
+    )
+}

@@ -1,0 +1,167 @@
+//! The node of one term, behind a commit gate whose journal is the Raft log.
+
+use std::collections::BTreeMap;
+
+use fencepost_cluster::Input;
+use fencepost_storage::replica::LeaderState;
+use fencepost_storage::{Group, Position};
+
+use crate::commit::{CommitGate, Journal};
+use crate::node::{
+    Clock, ConnectionId, Event, Node, NodeConfig, Outgoing, Reply, Request, StartError, Unwatched,
+};
+
+/// Turns the gate's rounds into inputs of the replication engine.
+#[derive(Debug)]
+struct RaftJournal {
+    term: u64,
+    proposed: Position,
+    round: Option<Input>,
+}
+
+impl Journal for RaftJournal {
+    const IS_REPLICATED: bool = true;
+
+    fn propose(&mut self, group: Group) {
+        self.proposed = group.last();
+        self.round = Some(Input::Propose {
+            term: self.term,
+            group: Some(group),
+        });
+    }
+
+    fn confirm(&mut self) {
+        self.round = Some(Input::Propose {
+            term: self.term,
+            group: None,
+        });
+    }
+}
+
+/// Where a response goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Recipient {
+    Client(ConnectionId),
+    /// A follower's node ID, and its ID of the forwarded request.
+    Follower(i32, u64),
+}
+
+#[derive(Debug)]
+pub(super) struct Leader {
+    pub(super) term: u64,
+    pub(super) node: Node,
+    gate: CommitGate<RaftJournal, Recipient, Reply>,
+    held_bytes: usize,
+    /// Each forwarded request has its own connection. Their numbers count down, away from the server's.
+    forwarded: BTreeMap<ConnectionId, Recipient>,
+    last_forwarded: u64,
+}
+
+impl Leader {
+    pub(super) fn open(
+        mut config: NodeConfig,
+        term: u64,
+        state: LeaderState,
+        clock: Clock,
+    ) -> Result<Self, StartError> {
+        // An earlier term of this process must not repeat its topic and member IDs.
+        config.seed ^= fencepost_storage::Random::new(term).number();
+        let node = Node::open(
+            config,
+            clock,
+            Box::new(Unwatched),
+            (state.journal, state.reader),
+            state.recovered,
+        )?;
+        drop(state.pin);
+        if let Some(error) = node.state().store.unreadable_log() {
+            return Err(std::io::Error::other(format!(
+                "{error}. This node stops so that an intact replica leads; replace it"
+            ))
+            .into());
+        }
+        let journal = RaftJournal {
+            term,
+            proposed: node.recovered(),
+            round: None,
+        };
+        Ok(Self {
+            term,
+            gate: CommitGate::new(journal, node.recovered()),
+            node,
+            held_bytes: 0,
+            forwarded: BTreeMap::new(),
+            last_forwarded: u64::MAX,
+        })
+    }
+
+    pub(super) fn step(&mut self, event: Event, clock: Clock) {
+        let outgoing = self.node.step(event, clock);
+        self.hold(outgoing, clock);
+    }
+
+    pub(super) fn serve_forwarded(&mut self, recipient: Recipient, request: Request, clock: Clock) {
+        self.last_forwarded -= 1;
+        let connection = ConnectionId(self.last_forwarded);
+        self.forwarded.insert(connection, recipient);
+        self.step(
+            Event::Request {
+                connection,
+                request,
+            },
+            clock,
+        );
+    }
+
+    pub(super) fn hold(&mut self, outgoing: Vec<Outgoing>, clock: Clock) {
+        let mut finished = Vec::new();
+        for Outgoing {
+            connection,
+            reply,
+            after,
+        } in outgoing
+        {
+            let follower = self.forwarded.remove(&connection);
+            finished.extend(follower.map(|_| connection));
+            self.held_bytes += size(&reply);
+            let released = self.gate.submit(
+                follower.unwrap_or(Recipient::Client(connection)),
+                after,
+                reply,
+            );
+            assert!(released.is_none(), "a replicated gate holds every response");
+        }
+        for connection in finished {
+            self.step(Event::Closed { connection }, clock);
+        }
+    }
+
+    /// The next quorum round, if one is needed and none is in flight.
+    pub(super) fn propose(&mut self) -> Option<Input> {
+        self.gate.propose(|| self.node.take_group());
+        self.gate.journal().round.take()
+    }
+
+    pub(super) fn committed(&mut self) -> Vec<(Recipient, Reply)> {
+        let position = self.gate.journal().proposed;
+        let released = self.gate.commit(position);
+        self.held_bytes -= released.iter().map(|(_, reply)| size(reply)).sum::<usize>();
+        released
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        !self.gate.is_in_flight()
+    }
+
+    pub(super) fn limit_fetches(&mut self, max_bytes: usize) {
+        self.node
+            .limit_fetches(max_bytes.saturating_sub(self.held_bytes));
+    }
+}
+
+fn size(reply: &Reply) -> usize {
+    match reply {
+        Reply::Frame(frame) => frame.len(),
+        Reply::Nothing | Reply::Close => 0,
+    }
+}

@@ -1,0 +1,504 @@
+//! Passes each client request to this node's leader, to its follower or to another node, as leadership moves.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencepost_cluster::{self as engine, Command, Identity, Status, Wire};
+use fencepost_storage::Random;
+use fencepost_storage::replica::FollowerState;
+use tracing::{info, warn};
+
+use super::clients::{Client, Clients};
+use super::leader::{Leader, Recipient};
+use super::peer::{Announcement, Announcements, PeerMessage};
+use super::routing::{Action, Situation, route};
+use crate::maintenance::Report;
+use crate::node::{Clock, ConnectionId, Event, Job, JobDone, Node, NodeConfig, Reply, StartError};
+use crate::state::topology::Topology;
+
+/// How long the leader may take to respond to a forwarded request.
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
+const LEADER_CHANGED: &str = "the leader changed while a request was in progress";
+
+/// Identifies the node that created a job: the leader of this term, or the follower.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct NodeTag(Option<u64>);
+
+/// An input of [`Member::step`].
+#[derive(Debug)]
+pub enum Input {
+    /// A connection's event, or [`Event::Wake`]. Every connection starts with [`Event::Opened`].
+    Client(Event),
+    /// The result of [`Output::Job`].
+    Done(NodeTag, JobDone),
+    /// An event of the replication engine.
+    Engine(engine::Event),
+    /// A report of the maintenance scheduler.
+    Maintained(Report),
+    /// Starts to hand over leadership. The node may exit once [`Member::has_stopped`].
+    ShutDown,
+}
+
+/// An output of [`Member::poll`].
+#[derive(Debug)]
+pub enum Output {
+    /// Ends the connection's oldest request, with this response if it has one.
+    Respond(ConnectionId, Option<bytes::Bytes>),
+    /// Closes the connection for this reason.
+    Close(ConnectionId, String),
+    /// An input for the replication engine.
+    Engine(engine::Input),
+    /// Work for another thread.
+    Job(NodeTag, Job),
+}
+
+/// What a pending [`Command`] is for.
+#[derive(Debug, PartialEq, Eq)]
+enum Purpose {
+    /// The operation with this token in the leader's node.
+    Request(u64),
+    ShutDown,
+}
+
+/// One broker of a cluster.
+#[derive(Debug)]
+pub struct Member {
+    config: NodeConfig,
+    timeouts: engine::Config,
+    clock: Clock,
+    ids: Random,
+    status: Status,
+    announcements: Announcements,
+    follower: Node,
+    /// It is kept while the quorum is unreachable, because the term may continue.
+    leader: Option<Leader>,
+    /// Whether requests go to `leader`.
+    is_leading: bool,
+    clients: Clients,
+    commands: BTreeMap<u64, Purpose>,
+    stop_by: Option<Duration>,
+    outputs: Vec<Output>,
+}
+
+impl Member {
+    /// Starts as a follower. `config.seed` must differ between starts.
+    pub fn new(
+        mut config: NodeConfig,
+        identity: &Identity,
+        timeouts: engine::Config,
+        state: FollowerState,
+        clock: Clock,
+    ) -> Result<Self, StartError> {
+        config.topology = Topology::member(identity);
+        Ok(Self {
+            follower: Node::follower(config.clone(), clock, state)?,
+            ids: Random::new(config.seed),
+            config,
+            timeouts,
+            clock,
+            status: Status::default(),
+            announcements: Announcements::default(),
+            leader: None,
+            is_leading: false,
+            clients: Clients::default(),
+            commands: BTreeMap::new(),
+            stop_by: None,
+            outputs: Vec::new(),
+        })
+    }
+
+    /// Handles one input. After an error this replica's data is unusable, and the node must stop.
+    pub fn step(&mut self, input: Input, clock: Clock) -> Result<(), StartError> {
+        self.clock = clock;
+        match input {
+            Input::Client(Event::Opened { connection, host }) => {
+                self.clients.open(connection, host);
+                self.step_nodes(|| Event::Opened { connection, host });
+            }
+            Input::Client(Event::Request {
+                connection,
+                request,
+            }) => {
+                if let Some(client) = self.clients.get(connection) {
+                    client.queued.push_back((request, clock.elapsed));
+                    self.dispatch(connection);
+                }
+            }
+            Input::Client(Event::Closed { connection }) => self.forget(connection),
+            Input::Client(Event::Wake) => self.step_nodes(|| Event::Wake),
+            Input::Client(Event::Done(done)) | Input::Done(NodeTag(None), done) => {
+                self.step_follower(Event::Done(done));
+                self.dispatch_all();
+            }
+            Input::Done(NodeTag(Some(term)), done) => {
+                if let Some(leader) = self.leader.as_mut().filter(|it| it.term == term) {
+                    leader.step(Event::Done(done), clock);
+                }
+            }
+            Input::Engine(event) => self.handle(event)?,
+            Input::Maintained(report) => match &mut self.leader {
+                Some(leader) => leader.node.maintained(report),
+                // Retention is the leader's decision. A follower only reports file problems.
+                None => self.follower.stored(BTreeMap::new()),
+            },
+            Input::ShutDown => {
+                let handover = if self.is_leading {
+                    self.timeouts.unreachable_after()
+                } else {
+                    Duration::ZERO
+                };
+                self.stop_by.get_or_insert(clock.elapsed + handover);
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts the next quorum round and returns all outputs. Call it after each batch of steps.
+    pub fn poll(&mut self) -> Vec<Output> {
+        let mut problems = self.follower.take_problems();
+        self.outputs.extend(
+            self.follower
+                .take_jobs()
+                .into_iter()
+                .map(|job| Output::Job(NodeTag(None), job)),
+        );
+        if let Some(leader) = &mut self.leader {
+            let tag = NodeTag(Some(leader.term));
+            problems.extend(leader.node.take_problems());
+            self.outputs.extend(
+                leader
+                    .node
+                    .take_jobs()
+                    .into_iter()
+                    .map(|job| Output::Job(tag, job)),
+            );
+            self.outputs.extend(leader.propose().map(Output::Engine));
+            let hands_over = self.stop_by.is_some()
+                && leader.is_idle()
+                && !self.commands.values().any(|it| *it == Purpose::ShutDown);
+            let requested = leader
+                .node
+                .take_commands()
+                .into_iter()
+                .map(|(token, command)| (Purpose::Request(token), command));
+            for (purpose, command) in requested
+                .chain(hands_over.then_some((Purpose::ShutDown, Command::TransferLeadership(None))))
+            {
+                let id = self.ids.number();
+                self.commands.insert(id, purpose);
+                self.outputs
+                    .push(Output::Engine(engine::Input::Command(id, command)));
+            }
+        }
+        problems.iter().for_each(|problem| warn!("{problem}"));
+        std::mem::take(&mut self.outputs)
+    }
+
+    /// The monotonic time by which the member needs [`Event::Wake`].
+    pub fn wakes(&self) -> Duration {
+        self.follower.wakes().min(
+            self.leader
+                .as_ref()
+                .map_or(Duration::MAX, |it| it.node.wakes()),
+        )
+    }
+
+    /// Whether a shutdown is complete: another node leads, or the hand-over has failed.
+    pub fn has_stopped(&self) -> bool {
+        self.stop_by
+            .is_some_and(|deadline| self.clock.elapsed >= deadline || self.other_leader().is_some())
+    }
+
+    /// The node that serves clients now.
+    pub fn node(&self) -> &Node {
+        self.leader
+            .as_ref()
+            .filter(|_| self.is_leading)
+            .map_or(&self.follower, |it| &it.node)
+    }
+
+    /// As [`Node::limit_fetches`].
+    pub fn limit_fetches(&mut self, max_bytes: usize) {
+        self.leader
+            .iter_mut()
+            .for_each(|it| it.limit_fetches(max_bytes));
+    }
+
+    fn other_leader(&self) -> Option<i32> {
+        self.announcements.leader(&self.status)
+    }
+
+    fn handle(&mut self, event: engine::Event) -> Result<(), StartError> {
+        let (node, clock) = (self.config.topology.node, self.clock);
+        match event {
+            engine::Event::Committed => {
+                for (recipient, reply) in self
+                    .leader
+                    .as_mut()
+                    .map(Leader::committed)
+                    .unwrap_or_default()
+                {
+                    match recipient {
+                        Recipient::Client(connection) => self.respond(connection, reply),
+                        Recipient::Follower(to, id) => {
+                            self.send(to, &PeerMessage::Reply(id, reply))
+                        }
+                    }
+                }
+            }
+            engine::Event::Applied(entries) => self.follower.follow(entries)?,
+            engine::Event::Installed(state) => {
+                self.close_where(|it| it.in_progress > 0, "the node has installed a snapshot");
+                self.follower = Node::follower(self.config.clone(), clock, *state)?;
+                self.refresh();
+            }
+            engine::Event::Elected(term, state) => {
+                let leader =
+                    self.leader
+                        .insert(Leader::open(self.config.clone(), term, *state, clock)?);
+                self.clients
+                    .opened()
+                    .for_each(|event| leader.step(event, clock));
+                info!(node, term, "leading the cluster");
+                self.announce();
+                self.refresh();
+            }
+            engine::Event::Deposed => {
+                self.leader = None;
+                self.commands.clear();
+                self.follower.publish_metadata();
+                self.refresh();
+            }
+            engine::Event::Status(status) => {
+                if (status.term, status.leader) != (self.status.term, self.status.leader) {
+                    match status.leader {
+                        Some(leader) => info!(node, term = status.term, leader, "leader elected"),
+                        None => info!(node, term = status.term, "no leader is reachable"),
+                    }
+                    self.close_where(|it| it.forwarded.is_some(), LEADER_CHANGED);
+                }
+                self.close_where(
+                    |it| {
+                        it.forwarded
+                            .is_some_and(|(_, deadline)| deadline <= clock.elapsed)
+                    },
+                    "the leader did not respond",
+                );
+                self.status = status;
+                self.announce();
+                self.refresh();
+            }
+            engine::Event::Received(from, payload) => match PeerMessage::decode(payload) {
+                Ok(message) => self.receive(from, message),
+                Err(error) => warn!(from, %error, "ignoring a broker's message"),
+            },
+            engine::Event::Completed(id, result) => {
+                match (self.commands.get(&id), &mut self.leader) {
+                    (Some(&Purpose::Request(token)), Some(leader)) => {
+                        self.commands.remove(&id);
+                        let outgoing = leader.node.complete_command(token, result);
+                        leader.hold(outgoing, clock);
+                    }
+                    (Some(Purpose::ShutDown), _) if result.is_err() => {
+                        self.stop_by = Some(clock.elapsed)
+                    }
+                    _ => {}
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn receive(&mut self, from: i32, message: PeerMessage) {
+        match message {
+            PeerMessage::Announce(endpoints, leads_in) => {
+                let expires = self.clock.elapsed + self.timeouts.unreachable_after();
+                self.announcements.insert(
+                    from,
+                    Announcement {
+                        endpoints,
+                        leads_in,
+                        expires,
+                    },
+                );
+                self.refresh();
+            }
+            PeerMessage::Forward(id, envelope) => {
+                match self.leader.as_mut().filter(|_| self.stop_by.is_none()) {
+                    Some(leader) => leader.serve_forwarded(
+                        Recipient::Follower(from, id),
+                        envelope.into_request(),
+                        self.clock,
+                    ),
+                    None => self.send(from, &PeerMessage::Reply(id, Reply::Close)),
+                }
+            }
+            PeerMessage::Reply(id, reply) => {
+                for connection in self
+                    .clients
+                    .select(|it| it.forwarded.is_some_and(|(pending, _)| pending == id))
+                {
+                    self.respond(connection, reply.clone());
+                    self.dispatch(connection);
+                }
+            }
+        }
+    }
+
+    fn announce(&mut self) {
+        let node = self.config.topology.node;
+        if self.status.has_caught_up {
+            let others: Vec<_> = self
+                .status
+                .replicas
+                .iter()
+                .map(|it| it.id.node)
+                .filter(|it| *it != node)
+                .collect();
+            let message = PeerMessage::Announce(
+                self.config.endpoints(),
+                self.leader.as_ref().map(|it| it.term),
+            );
+            others.into_iter().for_each(|to| self.send(to, &message));
+        }
+    }
+
+    fn send(&mut self, to: i32, message: &PeerMessage) {
+        self.outputs.push(Output::Engine(engine::Input::Send {
+            to,
+            payload: message.encode(),
+        }));
+    }
+
+    /// Brings the nodes and the connections up to date with the state of the cluster.
+    fn refresh(&mut self) {
+        let node = self.config.topology.node;
+        let is_leading = self.leader.is_some() && self.status.leader == Some(node);
+        if is_leading != std::mem::replace(&mut self.is_leading, is_leading) {
+            // Never an error response: the next leader may still commit what these requests appended (Redpanda #3616).
+            self.close_where(|it| it.in_progress > 0, LEADER_CHANGED);
+        }
+        let mut brokers = self.announcements.brokers(&self.status, self.clock.elapsed);
+        brokers.insert(node, self.config.endpoints());
+        self.follower
+            .update_topology(&self.status, self.other_leader(), &brokers);
+        if let Some(leader) = &mut self.leader {
+            leader
+                .node
+                .update_topology(&self.status, Some(node), &brokers);
+        }
+        self.dispatch_all();
+    }
+
+    fn dispatch_all(&mut self) {
+        for connection in self.clients.select(|it| !it.queued.is_empty()) {
+            self.dispatch(connection);
+        }
+    }
+
+    /// Starts the connection's queued requests, as far as they need not wait.
+    fn dispatch(&mut self, connection: ConnectionId) {
+        let (now, other_leader) = (self.clock.elapsed, self.other_leader());
+        while let Some(client) = self.clients.get(connection)
+            && let Some((request, arrived)) = client.queued.pop_front()
+        {
+            let action = match self.is_leading {
+                // During a hand-over, requests wait to be redirected.
+                true if self.stop_by.is_some() => Action::Wait,
+                true => Action::Serve,
+                false if client.in_progress > 0 => Action::Wait,
+                false => {
+                    let state = self.follower.state();
+                    let situation = Situation {
+                        leader: other_leader,
+                        has_caught_up: self.status.has_caught_up,
+                        has_timed_out: now >= arrived + self.timeouts.unreachable_after(),
+                        is_member: !self.status.replicas.is_empty()
+                            && state.controller.is_founded(),
+                        may_report_no_leader: !client.saw_no_leader,
+                        knows_brokers: state.config.topology.knows_other_brokers(),
+                    };
+                    situation.decide(route(&request.frame, &state.replicas.topics))
+                }
+            };
+            client.in_progress += usize::from(action != Action::Wait);
+            client.saw_no_leader |= action == Action::ReportNoLeader;
+            match (action, self.leader.as_mut().filter(|_| self.is_leading)) {
+                (Action::Wait, _) => return client.queued.push_front((request, arrived)),
+                (Action::Close, _) => {
+                    self.close(connection, "the cluster has no reachable leader".to_owned())
+                }
+                (Action::Forward(to), _) => {
+                    let id = self.ids.number();
+                    client.forwarded = Some((id, now + FORWARD_TIMEOUT));
+                    self.send(to, &PeerMessage::Forward(id, request.into()));
+                }
+                (Action::Serve | Action::ReportNoLeader, Some(leader)) => leader.step(
+                    Event::Request {
+                        connection,
+                        request,
+                    },
+                    self.clock,
+                ),
+                (Action::Serve | Action::ReportNoLeader, None) => {
+                    self.step_follower(Event::Request {
+                        connection,
+                        request,
+                    })
+                }
+            }
+        }
+    }
+
+    fn step_nodes(&mut self, event: impl Fn() -> Event) {
+        self.step_follower(event());
+        if let Some(leader) = &mut self.leader {
+            leader.step(event(), self.clock);
+        }
+    }
+
+    /// A follower knows only committed state, so its responses pass no gate.
+    fn step_follower(&mut self, event: Event) {
+        for outgoing in self.follower.step(event, self.clock) {
+            self.respond(outgoing.connection, outgoing.reply);
+        }
+    }
+
+    fn respond(&mut self, connection: ConnectionId, reply: Reply) {
+        let Some(client) = self.clients.get(connection) else {
+            return;
+        };
+        client.in_progress -= 1;
+        client.forwarded = None;
+        match reply {
+            Reply::Frame(frame) => self.outputs.push(Output::Respond(connection, Some(frame))),
+            Reply::Nothing => self.outputs.push(Output::Respond(connection, None)),
+            Reply::Close => {
+                let reason = self.node().state().connections.close_reason(connection);
+                self.close(
+                    connection,
+                    reason.map_or_else(
+                        || "the leader did not serve a forwarded request".to_owned(),
+                        ToString::to_string,
+                    ),
+                );
+            }
+        }
+    }
+
+    fn close_where(&mut self, matches: impl Fn(&Client) -> bool, reason: &str) {
+        for connection in self.clients.select(matches) {
+            self.close(connection, reason.to_owned());
+        }
+    }
+
+    fn close(&mut self, connection: ConnectionId, reason: String) {
+        self.outputs.push(Output::Close(connection, reason));
+        self.forget(connection);
+    }
+
+    fn forget(&mut self, connection: ConnectionId) {
+        self.clients.remove(connection);
+        self.step_nodes(|| Event::Closed { connection });
+    }
+}

@@ -1,0 +1,19 @@
+//! The broker as a member of a replicated cluster. Like the node, it does no I/O, so the server and the simulator share it.
+//!
+//! Only the Raft leader runs the state machines. It opens a node when it is elected, as a single broker does at start-up, and
+//! drops it when it is deposed, as in a crash. Every member also has a node without leaderships, which serves metadata and
+//! redirects clients.
+
+mod clients;
+mod leader;
+mod member;
+mod peer;
+mod routing;
+
+pub use member::{Input, Member, NodeTag, Output};
+
+/// The default configuration of the replication engine.
+#[must_use]
+pub fn engine_config(seed: u64) -> fencepost_cluster::Config {
+    fencepost_cluster::Config::new(crate::metadata_log::METADATA_PARTITION, seed)
+}

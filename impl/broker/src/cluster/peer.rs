@@ -1,0 +1,104 @@
+//! Messages between brokers, which the replication engine carries, and the addresses learnt from them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use fencepost_cluster::{Status, wire};
+
+use crate::node::{Reply, Request};
+use crate::security::session::{Endpoint, Session};
+
+#[derive(Debug)]
+pub(super) enum PeerMessage {
+    /// The sender serves clients on these listeners, and as leader in this term once it has loaded its state.
+    Announce(Vec<Endpoint>, Option<u64>),
+    /// A client's request for the leader, which authorizes it (as in KIP-590).
+    Forward(u64, Envelope),
+    Reply(u64, Reply),
+}
+
+#[derive(Debug)]
+pub(super) struct Envelope {
+    principal: String,
+    address: Option<String>,
+    listener: Option<Endpoint>,
+    frame: Bytes,
+}
+
+wire!(struct Endpoint { name, host, port });
+wire!(struct Envelope { principal, address, listener, frame });
+wire!(enum Reply {
+    0 => Frame(frame),
+    1 => Nothing,
+    2 => Close,
+});
+wire!(enum PeerMessage {
+    0 => Announce(endpoints, term),
+    1 => Forward(id, envelope),
+    2 => Reply(id, reply),
+});
+
+impl From<Request> for Envelope {
+    fn from(Request { frame, session, .. }: Request) -> Self {
+        Self {
+            principal: session.principal.clone(),
+            address: session.address.map(|it| it.to_string()),
+            listener: session.listener.clone(),
+            frame,
+        }
+    }
+}
+
+impl Envelope {
+    pub(super) fn into_request(self) -> Request {
+        let session = Session {
+            principal: self.principal,
+            address: self.address.and_then(|it| it.parse().ok()),
+            listener: self.listener,
+        };
+        Request::new(self.frame, Arc::new(session))
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Announcement {
+    pub(super) endpoints: Vec<Endpoint>,
+    pub(super) leads_in: Option<u64>,
+    pub(super) expires: Duration,
+}
+
+/// The last announcement of each other member.
+#[derive(Debug, Default)]
+pub(super) struct Announcements(BTreeMap<i32, Announcement>);
+
+impl Announcements {
+    pub(super) fn insert(&mut self, node: i32, announcement: Announcement) {
+        self.0.insert(node, announcement);
+    }
+
+    /// The leader, if it is another node and ready for requests.
+    pub(super) fn leader(&self, status: &Status) -> Option<i32> {
+        status.leader.filter(|node| {
+            self.0
+                .get(node)
+                .is_some_and(|it| it.leads_in == Some(status.term))
+        })
+    }
+
+    /// The brokers to list in Metadata. Without a leader this node may be the isolated one, so it lists all that it knows.
+    pub(super) fn brokers(&self, status: &Status, now: Duration) -> BTreeMap<i32, Vec<Endpoint>> {
+        let listed = status.replicas.iter().filter_map(|replica| {
+            let (
+                node,
+                Announcement {
+                    endpoints, expires, ..
+                },
+            ) = self.0.get_key_value(&replica.id.node)?;
+            (now < *expires || status.leader.is_none_or(|it| it == *node))
+                .then(|| (*node, endpoints.clone()))
+        });
+        listed.collect()
+    }
+}

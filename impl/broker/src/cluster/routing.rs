@@ -1,0 +1,120 @@
+//! Where a follower handles each request.
+
+use bytes::Bytes;
+use kafka_protocol::messages::ApiKey::*;
+use kafka_protocol::messages::{DescribeConfigsRequest, InitProducerIdRequest, MetadataRequest};
+use kafka_protocol::protocol::Decodable;
+
+use crate::protocol::apis::Api;
+use crate::protocol::split;
+use crate::state::topics::Topics;
+
+/// Config resource types whose values differ between nodes.
+const BROKER_RESOURCES: [i8; 2] = [4, 8];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Route {
+    /// On the follower, which mostly responds NOT_LEADER_OR_FOLLOWER or NOT_COORDINATOR.
+    Local,
+    /// On the follower, but the response names the leader, so it waits briefly for an election.
+    Discovery,
+    /// On the leader if there is one, otherwise as [`Self::Discovery`].
+    PreferLeader,
+    /// On the leader if there is one. Otherwise the operator gets this node's view.
+    Quorum,
+    /// On the leader. Clients send these requests to any broker.
+    Leader,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Serve,
+    /// Serve a response that names no leader.
+    ReportNoLeader,
+    Forward(i32),
+    Wait,
+    Close,
+}
+
+/// What a follower knows when it decides on a request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Situation {
+    pub(super) leader: Option<i32>,
+    /// Until then, outdated ACLs and credentials could cause errors that clients treat as fatal.
+    pub(super) has_caught_up: bool,
+    /// The request has waited as long as an election should take.
+    pub(super) has_timed_out: bool,
+    /// The node has some committed state.
+    pub(super) is_member: bool,
+    /// A client keeps querying the broker that it is connected to, so it is disconnected the second time.
+    pub(super) may_report_no_leader: bool,
+    /// A response without other brokers would make the client forget them.
+    pub(super) knows_brokers: bool,
+}
+
+impl Situation {
+    pub(super) fn decide(self, route: Route) -> Action {
+        use Route::{Discovery, Leader, Local, PreferLeader, Quorum};
+        match (route, self.leader) {
+            (Local, _) | (Discovery, Some(_)) if self.has_caught_up => Action::Serve,
+            (Discovery | PreferLeader | Quorum | Leader, Some(leader)) => Action::Forward(leader),
+            _ if !self.has_timed_out => Action::Wait,
+            (Local | Quorum, None) if self.is_member => Action::Serve,
+            (Discovery | PreferLeader, None) if self.may_report_no_leader && self.knows_brokers => {
+                Action::ReportNoLeader
+            }
+            (Local, _) | (Discovery | PreferLeader | Quorum | Leader, None) => Action::Close,
+        }
+    }
+}
+
+/// An invalid request is local, where the node rejects it.
+pub(super) fn route(frame: &Bytes, topics: &Topics) -> Route {
+    try_route(frame, topics).unwrap_or(Route::Local)
+}
+
+#[rustfmt::skip]
+fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
+    let (head, mut body) = split(frame.clone()).ok()?;
+    let api = Api::find(head.api_key, head.version)?;
+    api.check(head.version, &body).ok()?;
+    Some(match api.key {
+        ApiVersions | SaslHandshake | SaslAuthenticate | DescribeLogDirs
+        | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | DescribeProducers | WriteTxnMarkers
+        | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | DescribeTransactions | ListTransactions
+        | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat
+        | OffsetCommit | OffsetFetch | OffsetDelete | TxnOffsetCommit
+        | DescribeGroups | ConsumerGroupDescribe | ListGroups | DeleteGroups => Route::Local,
+
+        FindCoordinator | DescribeCluster => Route::Discovery,
+        DescribeQuorum => Route::Quorum,
+
+        // Only the leader knows that a topic does not exist, and only it can create one.
+        Metadata => {
+            let requested = MetadataRequest::decode(&mut body, head.version).ok()?.topics;
+            let are_known = requested.iter().flatten().all(|it| {
+                let name = topics.resolve(it.name.as_ref().map_or("", |it| it.as_str()), it.topic_id);
+                name.and_then(|it| topics.topic(it)).is_some()
+            });
+            if are_known { Route::Discovery } else { Route::PreferLeader }
+        }
+        // The codec lacks version 6, so only the leading transactional ID is examined.
+        InitProducerId => match body.starts_with(null_string::<InitProducerIdRequest>(head.version)) {
+            true => Route::Leader,
+            false => Route::Local,
+        },
+        DescribeConfigs => {
+            let resources = DescribeConfigsRequest::decode(&mut body, head.version).ok()?.resources;
+            let is_per_node = resources.iter().any(|it| BROKER_RESOURCES.contains(&it.resource_type) && !it.resource_name.is_empty());
+            if is_per_node { Route::Local } else { Route::Leader }
+        }
+
+        // The safe default, because a follower cannot commit a change.
+        _ => Route::Leader,
+    })
+}
+
+fn null_string<R: kafka_protocol::protocol::HeaderVersion>(version: i16) -> &'static [u8] {
+    let is_flexible = R::header_version(version) >= 2;
+    if is_flexible { &[0] } else { &[0xff, 0xff] }
+}

@@ -1,0 +1,76 @@
+//! Keeps a follower's topics, ACLs and credentials up to date with the committed journal. Its partitions stay empty.
+
+use std::io;
+
+use fencepost::partition::Partition;
+use fencepost::types::TransactionVersion;
+use fencepost_storage::{Entry, Metadata};
+
+use super::State;
+use super::replicas::Groups;
+use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use super::txn_log::TxnLog;
+use crate::metadata_log::METADATA_PARTITION;
+
+/// After a restart or a snapshot, entries that the state already reflects may come again. The last of them restores it.
+pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
+    let change = match entry {
+        Entry::Batch { batch, .. } => return state.metadata.apply(&batch),
+        Entry::Metadata(change) => change,
+    };
+    let topics = &mut state.replicas.topics;
+    let name_of = |id| topics.name(id).map(str::to_owned);
+    match change {
+        Metadata::Cluster { id } => state.controller.found(id),
+        Metadata::TransactionVersion(level) => {
+            state.config.transaction_version =
+                TransactionVersion::from_level(level).unwrap_or(state.config.transaction_version);
+        }
+        Metadata::TopicCreated { id, .. } if id == METADATA_PARTITION.topic => {}
+        Metadata::TopicCreated {
+            id,
+            name,
+            partitions,
+            config,
+        } => {
+            topics.insert(id, &name, config);
+            add_partitions(state, &name, partitions);
+        }
+        Metadata::PartitionsAdded { id, partitions } => {
+            if let Some(name) = name_of(id) {
+                let current = topics.topic(&name).map_or(0, |it| it.partition_count());
+                topics.add_empty_partitions(&name, partitions - current);
+            }
+        }
+        Metadata::TopicConfigured { id, config } => {
+            if let Some(name) = name_of(id) {
+                topics.configure(&name, config);
+            }
+        }
+        Metadata::TopicDeleted { id } => {
+            if let Some(name) = name_of(id) {
+                topics.remove(&name);
+            }
+        }
+        Metadata::NextProducerId(_) | Metadata::LogStart { .. } | Metadata::Truncated { .. } => {}
+    }
+    Ok(())
+}
+
+fn add_partitions(
+    State {
+        config, replicas, ..
+    }: &mut State,
+    name: &str,
+    count: i32,
+) {
+    let empty = || (0..count).map(|_| Partition::new(config.partition));
+    match name {
+        OFFSETS_TOPIC => replicas.groups = Groups::new(config, empty()),
+        TRANSACTIONS_TOPIC => replicas.txn_log = TxnLog::new(empty(), 0),
+        _ => return replicas.topics.add_empty_partitions(name, count),
+    }
+    replicas
+        .topics
+        .start_epoch(name, &empty().collect::<Vec<_>>());
+}

@@ -1,0 +1,137 @@
+//! The brokers of the cluster and its leader, as this node reports them. Every voter is a replica of every partition.
+
+use std::collections::BTreeMap;
+
+use fencepost_cluster::{Identity, Status};
+use itertools::Itertools;
+use kafka_protocol::messages::BrokerId;
+
+use crate::security::session::Endpoint;
+
+/// The ID of a broker that belongs to no cluster.
+const SINGLE_NODE: i32 = 1;
+
+pub(crate) const MIN_ISR: &str = "min.insync.replicas";
+
+/// Raft commits on a majority, so it cannot promise more copies.
+pub(crate) fn check_min_isr(name: &str, required: usize, voters: usize) -> Result<(), String> {
+    let majority = voters / 2 + 1;
+    if required > majority {
+        return Err(format!(
+            "{name} cannot be {required}: a write is acknowledged by {majority} of the {voters} voters"
+        ));
+    }
+    Ok(())
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Topology {
+    /// This broker's ID.
+    pub(crate) node: i32,
+    /// The leader of every partition, the coordinator of every group and transaction, and the controller.
+    pub(crate) leader: Option<i32>,
+    /// `None` for a single node.
+    pub(crate) cluster: Option<Cluster>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Cluster {
+    /// The ID given to `cluster init`.
+    pub(crate) name: String,
+    pub(crate) status: Status,
+    /// The listeners of the live brokers, including this one.
+    pub(crate) brokers: BTreeMap<i32, Vec<Endpoint>>,
+}
+
+impl Default for Topology {
+    fn default() -> Self {
+        Self {
+            node: SINGLE_NODE,
+            leader: Some(SINGLE_NODE),
+            cluster: None,
+        }
+    }
+}
+
+impl Topology {
+    pub(crate) fn member(identity: &Identity) -> Self {
+        let cluster = Cluster {
+            name: identity.cluster.clone(),
+            status: Status::default(),
+            brokers: BTreeMap::new(),
+        };
+        Self {
+            node: identity.id.node,
+            leader: None,
+            cluster: Some(cluster),
+        }
+    }
+
+    pub(crate) fn update(
+        &mut self,
+        status: &Status,
+        leader: Option<i32>,
+        brokers: &BTreeMap<i32, Vec<Endpoint>>,
+    ) {
+        self.leader = leader;
+        if let Some(cluster) = &mut self.cluster {
+            cluster.status.clone_from(status);
+            cluster.brokers.clone_from(brokers);
+        }
+    }
+
+    /// The leader's ID as a response carries it.
+    pub(crate) fn leader_id(&self) -> BrokerId {
+        BrokerId(self.leader.unwrap_or(-1))
+    }
+
+    /// The leader comes first, so tools see it as the preferred replica.
+    pub(crate) fn replicas(&self) -> Vec<BrokerId> {
+        let voters = self
+            .cluster
+            .iter()
+            .flat_map(|it| &it.status.replicas)
+            .filter(|it| it.is_voter);
+        self.leader
+            .into_iter()
+            .chain(voters.map(|it| it.id.node))
+            .unique()
+            .map(BrokerId)
+            .collect()
+    }
+
+    pub(crate) fn replication_factor(&self) -> i16 {
+        i16::try_from(self.replicas().len()).unwrap_or(i16::MAX)
+    }
+
+    pub(crate) fn is_online(&self, broker: BrokerId) -> bool {
+        self.cluster
+            .as_ref()
+            .is_none_or(|it| it.brokers.contains_key(&broker.0))
+    }
+
+    pub(crate) fn knows_other_brokers(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|it| it.brokers.len() > 1)
+    }
+
+    /// A test for replica assignments. Any distinct voters will do, since all voters store the partition.
+    pub(crate) fn assignment_test(&self) -> impl Fn(&[BrokerId]) -> bool + use<> {
+        let replicas = self.replicas();
+        move |brokers| {
+            !brokers.is_empty()
+                && brokers.iter().all(|it| replicas.contains(it))
+                && brokers.iter().all_unique()
+        }
+    }
+
+    /// Completes "must be assigned to".
+    pub(crate) fn assignable(&self) -> String {
+        match &self.replicas()[..] {
+            [only] => format!("broker {} only", only.0),
+            all => format!(
+                "distinct brokers among {}",
+                all.iter().map(|it| it.0).sorted().join(", ")
+            ),
+        }
+    }
+}
