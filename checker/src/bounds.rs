@@ -38,8 +38,8 @@ impl Bounds {
     /// The bounds of a scenario.
     pub fn of(scenario: &Scenario) -> Self {
         let steps = match scenario.granularity {
-            Granularity::E0 => "every delivery a step (E0)",
-            Granularity::E2 => "answers delivered at once (E2)",
+            Granularity::E0 => "each delivery is a step (E0)",
+            Granularity::E2 => "responses delivered immediately (E2)",
         };
         Self::with(scenario, steps)
     }
@@ -68,7 +68,7 @@ impl Bounds {
             parts.push("a group with its offsets partition".to_owned());
         }
         if !readers.is_empty() {
-            parts.push(format!("readers of {}", readers.join(", ")));
+            parts.push(format!("consumers of {}", readers.join(", ")));
         }
         match scenario.seed {
             Seed::Fresh => {}
@@ -87,7 +87,7 @@ impl Bounds {
             )),
         }
         if scenario.brokers > 1 && !scenario.stale_routing {
-            parts.push("client and leader know the same coordinator".to_owned());
+            parts.push("client and leader agree on the coordinator".to_owned());
         }
         if !scenario.verification {
             parts.push("verification off".to_owned());
@@ -124,9 +124,9 @@ impl Bounds {
             Fsync::Never => "never",
         };
         let steps = if scenario.stepwise {
-            "every delivery a step"
+            "each delivery is a step"
         } else {
-            "a request taken to its end in one step"
+            "each request completes in one step"
         };
         let failures = [("power-cut", scenario.power_cuts), ("kill", scenario.kills)];
         let failures = failures.into_iter().filter(|(_, count)| *count > 0);
@@ -189,7 +189,7 @@ fn producer((i, workload): (usize, &Workload)) -> String {
         .map(|item| match item {
             Item::Send(p) => format!("send to p{}", p.0),
             Item::FetchOffset => "fetch the offset".to_owned(),
-            Item::CommitOffset => "stage an offset".to_owned(),
+            Item::CommitOffset => "commit an offset".to_owned(),
         })
         .collect();
     let what = match workload.transactional_id {
@@ -211,7 +211,9 @@ fn producer((i, workload): (usize, &Workload)) -> String {
         ));
     }
     if let Some(earlier) = workload.takes_over {
-        text.push_str(&format!(", takes over what {earlier} has prepared"));
+        text.push_str(&format!(
+            ", resumes the transaction that {earlier} prepared"
+        ));
     }
     if let Some(earlier) = workload.starts_after_crash_of {
         text.push_str(&format!(", starts after {earlier} crashed"));

@@ -28,7 +28,7 @@ pub fn is_scenario(text: &str) -> bool {
 pub fn scenario_goes(path: &Path) -> String {
     let path = path.display();
     format!(
-        "{path} is a scenario: `fencepost check --scenario {path}` searches it, and find, explore, explain and coverage take it so too"
+        "{path} is a scenario: run `fencepost check --scenario {path}`; find, explore, explain and coverage also accept --scenario"
     )
 }
 
@@ -54,7 +54,7 @@ const PACKED: [(&[u8], &str); 5] = [
 pub fn no_text(start: &[u8]) -> Option<String> {
     if let Some((_, tool)) = PACKED.iter().find(|(mark, _)| start.starts_with(mark)) {
         return Some(format!(
-            "it is compressed; `{tool} FILE` prints what is in it"
+            "it is compressed; decompress it with `{tool} FILE`"
         ));
     }
     // A batch: its first offset, which is far below 2^48, its length, an epoch, and the version of its format.
@@ -63,8 +63,8 @@ pub fn no_text(start: &[u8]) -> Option<String> {
         && length.is_some_and(|it| i32::from_be_bytes(it) > 0)
         && start.get(16).is_some_and(|version| *version <= 2);
     is_batch.then(|| {
-        "it is a segment as a broker stores it; `kafka-dump-log.sh --print-data-log --files FILE` prints it, for one of \
-         __transaction_state with --transaction-log-decoder"
+        "it is a binary log segment; dump it with `kafka-dump-log.sh --print-data-log --files FILE`, adding \
+         --transaction-log-decoder for __transaction_state"
             .to_owned()
     })
 }

@@ -69,7 +69,7 @@ pub fn text() -> String {
     let (alone, pairs): (Vec<_>, Vec<_>) = squares.iter().partition(|it| it.faults.count() == 1);
     let meet = pairs.iter().filter(|it| !it.meets.is_empty()).count();
     let mut text = format!(
-        "{} of {}: {meet} meet, {} never do\n\n",
+        "{} of {}: {meet} interact, {} cannot\n\n",
         several(pairs.len(), "pair"),
         several(alone.len(), "fault"),
         pairs.len() - meet
@@ -104,13 +104,13 @@ pub fn text() -> String {
         let signs: String = line.into_iter().map(Square::sign).collect();
         let _ = writeln!(text, "{number:>2} {:width$} {signs}", fault.name());
     }
-    text += "\n. nothing breaks that neither breaks alone   1, 2 under that transaction.version something does   * under both\n\
-             u in an upgrade from 1 to 2                  - they never meet   At the end of a line: the fault alone\n";
+    text += "\n. no new violation   1, 2 a new violation under that transaction.version   * under both\nu in an upgrade from 1 \
+     to 2   - the faults cannot interact   Last cell of a row: the fault alone\n";
     text + &apart() + &broken(&squares)
 }
 
 fn apart() -> String {
-    let mut text = "\nWhy some never meet:\n".to_owned();
+    let mut text = "\nFaults that cannot interact:\n".to_owned();
     for row in APART {
         let others: Vec<_> = row.others.iter().map(|it| it.name()).collect();
         let except: Vec<_> = row.except.iter().map(|it| it.name()).collect();
@@ -147,7 +147,7 @@ fn broken(squares: &[Square]) -> String {
     if by_reason.is_empty() {
         return String::new();
     }
-    let mut text = "\nWhat two faults break that neither breaks alone:\n".to_owned();
+    let mut text = "\nViolations that need both faults:\n".to_owned();
     for (why, runs) in by_reason {
         let _ = writeln!(text, "  {why}\n    {}", runs.join("\n    "));
     }

@@ -46,16 +46,7 @@ pub fn report(suite: &str, cases: &[Case]) -> String {
 
 /// Text for an XML attribute or element.
 pub fn escape(text: &str) -> String {
-    text.chars().fold(String::new(), |mut escaped, character| {
-        match character {
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '&' => escaped.push_str("&amp;"),
-            '"' => escaped.push_str("&quot;"),
-            other => escaped.push(other),
-        }
-        escaped
-    })
+    maud::html! { (text) }.into_string()
 }
 
 #[cfg(test)]

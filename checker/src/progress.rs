@@ -67,7 +67,7 @@ pub fn progress(name: &str, asked: bool) -> ProgressFn {
     Arc::new(move |search| {
         pace.tell(|| {
             format!(
-                "{name}: {} states, depth {}, {} a second",
+                "{name}: {} states, depth {}, {} states/s",
                 count(search.distinct),
                 search.depth,
                 count(search.per_second() as u64),

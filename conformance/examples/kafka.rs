@@ -25,7 +25,7 @@ fn main() -> ExitCode {
     let stopped = match stop::asked() {
         Ok(stopped) => stopped,
         Err(problem) => {
-            eprintln!("no signal handler: {problem}");
+            eprintln!("cannot install the signal handler: {problem}");
             return ExitCode::from(4);
         }
     };
@@ -53,7 +53,7 @@ fn config(arguments: impl Iterator<Item = String>) -> Result<KafkaConfig, String
         match (name.as_str(), value.parse()) {
             ("--transaction-version", Ok(level @ 0..=2)) => config.transaction_version = level,
             ("--brokers", Ok(brokers @ 1..=9)) => config.nodes = brokers as usize,
-            _ => return Err(format!("cannot read {name} {value}")),
+            _ => return Err(format!("invalid value for {name}: {value}")),
         }
     }
     Ok(config)

@@ -29,7 +29,7 @@ fn main() -> ExitCode {
     let stopped = match stop::asked() {
         Ok(stopped) => stopped,
         Err(problem) => {
-            eprintln!("no signal handler: {problem}");
+            eprintln!("cannot install the signal handler: {problem}");
             return ExitCode::from(4);
         }
     };
@@ -60,7 +60,7 @@ fn config(
     let mut arguments = arguments;
     while let Some(name) = arguments.next() {
         let value = arguments.next().ok_or(format!("{name} needs a value"))?;
-        let unreadable = || format!("cannot read {name} {value}");
+        let unreadable = || format!("invalid value for {name}: {value}");
         match name.as_str() {
             "--listen" => config.listen = value.parse().map_err(|_| unreadable())?,
             "--transaction-version" => {

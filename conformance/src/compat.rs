@@ -1,4 +1,4 @@
-//! Other names of these modules.
+//! Module paths of earlier releases. Code in this workspace uses the current ones.
 
 pub use fencepost_lockstep as lockstep;
 pub use fencepost_lockstep::{actors, map};

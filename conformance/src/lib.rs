@@ -1,7 +1,13 @@
-//! Spec against implementation.
+//! Checks Kafka brokers against the model, over the wire.
 //!
-//! Modules use only those above them: what Apache Kafka answered, what the model allows, the cases that ask a broker for it, and the judge of
-//! recorded runs. What compares spec and cores without a broker is [`fencepost_lockstep`].
+//! | Module | Purpose |
+//! |---|---|
+//! | `suite` | sends test cases to a broker and compares each response with those that the model allows |
+//! | `recording` | records client traffic through a proxy, and validates it against the model |
+//! | `audit` | finds missing markers, fenced writes and duplicates in a partition's log |
+//! | [`answers`] | responses recorded from Apache Kafka 4.4.0 |
+//!
+//! The first three need the `broker` feature. [`fencepost_lockstep`] compares the model with the state machines in process.
 
 pub mod answers;
 

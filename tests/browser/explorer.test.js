@@ -260,7 +260,7 @@ test('the keys go to either end, and are told', async () => {
     assert.ok(!await page.locator('#keys').isVisible());
     await page.keyboard.press('?');
     assert.match(await text('#keys'), /Home End/);
-    assert.match(await text('#keys'), /1\/0\s+producer id 1 at epoch 0/);
+    assert.match(await text('#keys'), /1\/0\s+producer ID 1 at epoch 0/);
     await page.keyboard.press('Escape');
     assert.ok(!await page.locator('#keys').isVisible());
 });
@@ -342,7 +342,7 @@ test('a lasso shows where it repeats', async () => {
     await open('/trace/counterexample/L4_m08_timer_tv2_lasso.trace');
     const [, at, last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(at, last);
-    const again = (await text('.again')).match(/again that after step (\d+): steps (\d+) to (\d+) repeat for ever$/);
+    const again = (await text('.again')).match(/back to the state after step (\d+): steps (\d+) to (\d+) repeat forever$/);
     assert.ok(again, await text('.again'));
     const [from, first, end] = again.slice(1).map(Number);
     assert.deepEqual([first, end], [from + 1, Number(last)]);
@@ -379,7 +379,7 @@ test('a lasso shows where it repeats', async () => {
 test('a lasso that stays where it is says so', async () => {
     await open('/trace/counterexample/L1_m02_smoke_tv2_lasso.trace');
     const [, , last] = (await step()).match(/^Step (\d+) of (\d+)$/);
-    assert.equal(await text('.again'), `↻ It stays as after step ${last}, for ever`);
+    assert.equal(await text('.again'), `↻ Stutters forever after step ${last}`);
     assert.equal(await count('nav.steps .repeats'), 0);
 });
 

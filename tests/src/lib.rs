@@ -1,5 +1,4 @@
-//! What the end-to-end tests share with people: the program, real clients on any broker, and on one
-//! that crashes.
+//! Support for the end-to-end tests: builds the binary, runs real clients against a broker, and crashes it.
 
 pub mod clients;
 pub mod crashes;

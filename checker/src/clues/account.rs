@@ -257,7 +257,7 @@ fn end(it: &Transaction) -> Option<i64> {
 /// When it ends by itself.
 fn times_out(it: &Transaction) -> String {
     if it.state != "Ongoing" {
-        return "It is decided, and stays so until its coordinator has written a marker to each partition.".to_owned();
+        return "It is prepared, and completes when its coordinator has written a marker to each partition.".to_owned();
     }
     if it.timeout_ms == Some(TWO_PHASE_TIMEOUT_MS) {
         return "It has no timeout: an external transaction manager decides it (KIP-939)."

@@ -31,7 +31,8 @@ pub use question::Clues;
 /// How many ranges of skipped lines are printed.
 const RANGES_SHOWN: usize = 10;
 
-const RECORDED_WELL: &str = "it shows nothing of a transaction that is open or was rejected; `fencepost validate` checks the responses";
+const RECORDED_WELL: &str =
+    "it shows no open or rejected transaction; `fencepost validate` checks the responses";
 const WRAPPED: &str = "a table's lines are wrapped and cannot all be rejoined; redirect the output: `kafka-transactions.sh ... > FILE`";
 const MISMATCH: &str =
     "a table's rows do not match its header; expected both as `kafka-transactions.sh` prints them";

@@ -76,17 +76,17 @@ fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
         .filter_map(|word| Some((word, meant(word, &known)?)))
         .next();
     match slip {
-        Some((word, meant)) => format!("no answer has `{word}`; did you mean `{meant}`?"),
+        Some((word, meant)) => format!("no response matches `{word}`; did you mean `{meant}`?"),
         None => format!(
-            "no answer has all of `{}`; `fencepost answers` lists the areas",
+            "no response matches all of `{}`; `fencepost answers` lists the areas",
             words.join(" ")
         ),
     }
 }
 
 /// What the signs in the states are.
-const LEGEND: &str = "(P,1) is a producer id and its epoch; [d1 C1] a log with data and a commit marker, each at epoch 1 \
-                      (A aborts, n has no transaction); hw the high watermark, lso the last stable offset.\n";
+const LEGEND: &str = "(P,1) is a producer ID and epoch; [d1 C1] a log with data and a commit marker at epoch 1 (A: abort marker, n: \
+ non-transactional); hw the high watermark, lso the last stable offset.\n";
 
 /// A word that a line must have, in small letters.
 struct Word {
@@ -158,18 +158,17 @@ fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
     }
     let sum: usize = areas.values().sum();
     let head =
-        format!("Apache Kafka 4.4.0 at transaction.version {transaction_version}: {sum} answers");
+        format!("Apache Kafka 4.4.0 at transaction.version {transaction_version}: {sum} responses");
     let mut text = format!("{}\n\n", bold(&head));
     for (area, count) in areas {
         let _ = writeln!(text, "  {area:<10} {count:>4}");
     }
     text.push_str(
-        "\nAsk with words that a line must have, of its area, state, request and answer:\n  \
-         fencepost answers EndTxn v5 CompleteAbort\n  \
-         fencepost answers --differing    where Kafka does not do what its documents promise\n\n\
-         Each block is a transactional id of its own. (P,1) is a producer id and its epoch; P, Q and R are ids in\n\
-         order of appearance. In a log, d3 is data, n without a transaction, C4 and A4 are markers, each with its\n\
-         epoch; hw is the high watermark, lso the last stable offset.\n",
+        "\nFilter by words of the area, state, request or response:\n  fencepost answers EndTxn v5 CompleteAbort\n  \
+         fencepost answers --differing    where Kafka differs from its documentation\n\nEach block uses its own \
+         transactional ID. (P,1) is a producer ID and epoch; P, Q and R are IDs in order\nof appearance. In a log, d3 is \
+         data, n is non-transactional, and C4 and A4 are markers, each with its\nepoch; hw is the high watermark, lso \
+         the last stable offset.\n",
     );
     text
 }
@@ -196,7 +195,7 @@ fn told(cluster: &Cluster, story: &[Answer]) -> String {
         let _ = writeln!(text, "{}", line.trim_end());
         match answer.standing() {
             Standing::Differs => {
-                let _ = writeln!(text, "  {:<request$}  promised: {}", "", answer.promised);
+                let _ = writeln!(text, "  {:<request$}  documented: {}", "", answer.promised);
             }
             Standing::AsPromised | Standing::Settled | Standing::NotServed => {}
         }

@@ -62,12 +62,12 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return conform_broker::judge_serve(args, json);
     }
     if args.walk.is_some() {
-        let message = "--walk goes with --bootstrap HOST:PORT, --serve or --kafka CONFIGURATION";
+        let message = "--walk requires --bootstrap HOST:PORT, --serve or --kafka CONFIGURATION";
         return Err(Failure::Usage(message.to_owned()));
     }
     let of_cases = args.level.is_some() || args.known_failures.is_some();
     if of_cases || args.parallel.is_some() || !args.report.is_empty() {
-        let message = "--level, --parallel, --known-failures and --report go with --bootstrap HOST:PORT, --serve or --kafka";
+        let message = "--level, --parallel, --known-failures and --report require --bootstrap HOST:PORT, --serve or --kafka";
         return Err(Failure::Usage(message.to_owned()));
     }
     let told = Mutex::new(Ok(()));
@@ -130,7 +130,7 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         if let Some(cases) = &cases {
             let bad: String = cases.bad.iter().map(CaseResult::story).collect();
             say(&format!(
-                "our cores behind a port: {} cases and walks passed, {} skipped, {} exchanges judged\n{bad}",
+                "in-process broker over TCP: {} cases and walks passed, {} skipped, {} responses checked\n{bad}",
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
@@ -231,7 +231,7 @@ fn of_a_broker(failure: Failure) -> Failure {
             name,
             ..
         } if name.contains(['/', '*', '?']) || names_cases(&name) => Failure::Usage(format!(
-            "no scenario `{name}`; cases are asked of a broker: add --bootstrap HOST:PORT, --serve or --kafka one-node"
+            "no scenario `{name}`; to run a case against a broker, add --bootstrap HOST:PORT, --serve or --kafka one-node"
         )),
         other => other,
     }
@@ -251,8 +251,8 @@ fn of_one_producer(strike: Strike) -> bool {
 
 fn text(run: &Run) -> String {
     let mut text = format!(
-        "{} under {}: {}. {} model states, {} steps compared, {} refusals as predicted, {} production states, \
-         {} model states with more than one, {:.1} s\n",
+        "{} under {}: {}. {} model states, {} steps compared, {} rejections as predicted, {} implementation states, {} \
+         model states with more than one, {:.1} s\n",
         bold(&run.scenario),
         run.rules,
         match (&run.divergence, run.complete) {
@@ -270,13 +270,13 @@ fn text(run: &Run) -> String {
     let crashes: u64 = run.crash_points.iter().map(|row| row.count).sum();
     let _ = writeln!(
         text,
-        "  {crashes} crash points recovered as the model recovers{}",
+        "  {crashes} crash points recovered as in the model{}",
         of_kinds(run)
     );
     let properties = &run.properties;
     let _ = writeln!(
         text,
-        "  properties judged on {} states and {} steps of production: {} violated{}",
+        "  properties checked on {} states and {} steps of the implementation: {} violated{}",
         properties.states,
         properties.steps,
         list(&properties.violated),
@@ -289,14 +289,14 @@ fn text(run: &Run) -> String {
     for row in &run.hidden_reasons {
         let _ = writeln!(
             text,
-            "  production states of one model state differ {} times: {}",
+            "  implementation states of one model state differ {} times: {}",
             row.count, row.what
         );
     }
     for row in &run.exclusions {
         let _ = writeln!(
             text,
-            "  left out {} times: {} ({})",
+            "  excluded {} times: {} ({})",
             row.count, row.what, row.reason
         );
     }
@@ -338,7 +338,7 @@ fn case(run: &Run) -> junit::Case {
     let failure = match (&run.divergence, run.complete) {
         (Some(divergence), _) => Some(divergence.to_string()),
         (None, true) => None,
-        (None, false) => Some("not every pair was explored".to_owned()),
+        (None, false) => Some("not every state pair was explored".to_owned()),
     };
     junit::Case {
         name: format!("{} {}", run.scenario, run.rules),

@@ -133,16 +133,20 @@ fn text(report: &Report) -> String {
     let mut text = format!(
         "{}\n",
         bold(&format!(
-            "{} cells reached in {} runs of {states} states",
+            "{} decision-table cells reached in {} runs with {states} states",
             report.cells.len(),
             report.runs.len()
         ))
     );
     for cell in &report.cells {
-        let mark = if cell.printed { "" } else { "  (in no table)" };
+        let mark = if cell.printed {
+            ""
+        } else {
+            "  (not listed by `fencepost table`)"
+        };
         text.push_str(&format!("  {:>12} {}{mark}\n", cell.count, cell.cell));
     }
-    text.push_str(&format!("{}\n", bold("Printed and never reached")));
+    text.push_str(&format!("{}\n", bold("Unreached cells")));
     if report.never.is_empty() {
         text.push_str("  none\n");
     }
@@ -150,7 +154,7 @@ fn text(report: &Report) -> String {
     for run in &report.runs {
         if let Some(reason) = &run.incomplete {
             text.push_str(&format!(
-                "Not everything was seen of {} under {}: {reason}.\n",
+                "The search of {} under {} is incomplete: {reason}.\n",
                 run.scenario, run.rules
             ));
         }

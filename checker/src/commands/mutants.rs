@@ -147,7 +147,7 @@ fn summary(report: &Report) -> String {
         .collect();
     let of_kind = |kind| report.mutants.iter().filter(|row| row.kind == kind).count();
     let total = format!(
-        "{} in {:.0} s; {} of safety, {} of liveness",
+        "{} in {:.0} s; {} safety, {} liveness",
         parts.join(", "),
         report.seconds,
         of_kind("safety"),
@@ -167,7 +167,7 @@ fn guards_text(guards: &[GuardRow]) -> String {
                 (true, broken) => format!("VIOLATES {}", broken.join(", ")),
             };
             text += &format!(
-                "{:<36} {:<8} cannot: {} ({} in {} under {} {verdict}, {} states, {:.2} s)\n",
+                "{:<36} {:<8} no mutant: {} ({} in {} under {} {verdict}, {} states, {:.2} s)\n",
                 guard.rule,
                 shown.kind,
                 shown.why,
@@ -185,7 +185,7 @@ fn guards_text(guards: &[GuardRow]) -> String {
             .filter(|guard| guard.cannot.is_empty())
             .count();
         text += &format!(
-            "{} guards: {both} with a mutant on either side, {} with a reason for one side and the run above that shows it within its bounds\n",
+            "{} guards: {both} with both a safety and a liveness mutant, {} with one kind ruled out by a bounded search above\n",
             guards.len(),
             guards.len() - both
         );

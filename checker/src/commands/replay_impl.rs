@@ -78,25 +78,27 @@ fn agreed(file: &TraceFile, happened: &Happened) -> usize {
 
 fn sentence(file: &TraceFile, happened: &Happened) -> String {
     if let (Happened::Agreed, Some(why)) = (happened, lockstep::out_of_sight(file)) {
-        return format!("Production takes every step: {why}.");
+        return format!("The implementation takes every step: {why}.");
     }
     match (happened, file.mutant) {
-        (Happened::Agreed, None) => "Production takes every step as the model does.".to_owned(),
+        (Happened::Agreed, None) => {
+            "The implementation matches the model at every step.".to_owned()
+        }
         (Happened::Agreed, Some(mutant)) => {
             format!(
-                "Production takes every step, so it has the fault of {}.",
+                "The implementation takes every step, so it has the bug of {}.",
                 mutant.id
             )
         }
-        (Happened::Diverged(_), None) => "Model and production differ.".to_owned(),
+        (Happened::Diverged(_), None) => "The model and the implementation diverge.".to_owned(),
         (Happened::Diverged(_), Some(mutant)) => {
             format!(
-                "Production differs here because it does not have mutant {}.",
+                "The implementation diverges here because it does not have mutant {}.",
                 mutant.id
             )
         }
         (Happened::LeftOut { step, why }, _) => {
-            format!("Step {step} has no production counterpart: {why}.")
+            format!("Step {step} has no counterpart in the implementation: {why}.")
         }
         (Happened::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
     }
@@ -125,7 +127,7 @@ fn text(file: &TraceFile, happened: &Happened, ok: bool) -> String {
         .mutant
         .map_or_else(String::new, |m| format!(" with {}", m.id));
     let mut text = format!(
-        "{}\n  {} under {}{mutant}, on the production state machines\n",
+        "{}\n  {} under {}{mutant}, on the implementation's state machines\n",
         bold(&file.story),
         file.scenario.name,
         file.rules.name(),

@@ -57,5 +57,5 @@ fn text(report: &Report) -> String {
         format!("{mark} {:<width$}  {}\n", row.trace, row.story)
     });
     let lines: String = lines.collect();
-    format!("{lines}* can be driven over the wire too: --bootstrap HOST:PORT\n")
+    format!("{lines}* also runs against a broker: --bootstrap HOST:PORT\n")
 }

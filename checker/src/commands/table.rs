@@ -22,9 +22,44 @@ struct OneTable {
     rows: Vec<Row>,
 }
 
-/// What the identities in the effects are.
+/// Scripts select `--json` rows by their labels, so only the text output uses these replacements.
+const TERMS: [(&str, &str); 17] = [
+    ("the stored identity", "the current epoch"),
+    ("the identity before it", "the previous epoch"),
+    ("expected identity", "expected producer ID and epoch"),
+    (
+        "an id that it may not use",
+        "an unauthorized transactional ID",
+    ),
+    ("a partition that is there", "a partition already added"),
+    ("a remembered sequence", "a duplicate sequence"),
+    (
+        "a member whose instance id was taken over",
+        "a fenced static member",
+    ),
+    ("a coordinator that was replaced", "a stale coordinator"),
+    ("the coordinator says", "verification returns"),
+    (
+        "the coordinator does not answer",
+        "verification gets no response",
+    ),
+    ("asks the coordinator", "verifies"),
+    ("an offset is staged", "a pending transactional offset"),
+    ("nothing is staged", "no pending offset"),
+    ("nothing of the producer", "no producer state"),
+    ("its open transaction", "an open transaction"),
+    ("nothing", "none"),
+    ("producer id", "producer ID"),
+];
+
+fn label(text: &str) -> String {
+    TERMS
+        .iter()
+        .fold(text.to_owned(), |text, (key, term)| text.replace(key, term))
+}
+
 const LEGEND: &str =
-    "5/3 is producer id 5 at epoch 3, the stored identity; 5/4 is the same id at the next epoch.\n";
+    "5/3 is the current producer ID and epoch; 5/4 is the same ID after an epoch bump.\n";
 
 /// Runs it.
 pub fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
@@ -93,7 +128,7 @@ fn text(report: &Report) -> String {
         let title = format!("# {} under {}", report.request, rules.join(" and "));
         text.push_str(&format!("{}\n", bold(&title)));
         for rows in tables[0].rows.chunk_by(|a, b| a.request == b.request) {
-            text.push_str(&format!("\n## {}\n\n", rows[0].request));
+            text.push_str(&format!("\n## {}\n\n", label(&rows[0].request)));
             text.push_str(&markdown(rows));
         }
         text.push('\n');
@@ -104,9 +139,9 @@ fn text(report: &Report) -> String {
 fn markdown(rows: &[Row]) -> String {
     let head = [
         "state",
-        "the request names",
-        "the partition has",
-        "answer",
+        "condition",
+        "partition state",
+        "response",
         "effect",
     ];
     let body = rows.iter().map(|row| {
@@ -118,7 +153,10 @@ fn markdown(rows: &[Row]) -> String {
             row.effect.as_str(),
         ]
     });
-    let lines: Vec<[&str; 5]> = std::iter::once(head).chain(body).collect();
+    let lines: Vec<_> = std::iter::once(head)
+        .chain(body)
+        .map(|it| it.map(label))
+        .collect();
     let has_partition = rows.iter().any(|row| !row.partition.is_empty());
     let columns = (0..head.len()).filter(|column| *column != 2 || has_partition);
     let widest = |column: usize| lines.iter().map(|line| line[column].len()).max();

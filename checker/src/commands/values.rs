@@ -52,28 +52,24 @@ fn line(tried: &Tried) -> String {
         (Some(it), None) => {
             let (scenario, rules, steps) = (it.scenario, it.rules, it.steps);
             format!(
-                "breaks {} in {steps} steps of {scenario} {rules}",
+                "violates {} in {steps} steps of {scenario} {rules}",
                 it.property
             )
         }
-        (Some(it), Some(_)) => format!("BREAKS {} in {} {}", it.property, it.scenario, it.rules),
+        (Some(it), Some(_)) => format!("VIOLATES {} in {} {}", it.property, it.scenario, it.rules),
         (None, why) => {
             let what = if tried.changes {
-                "breaks nothing"
+                "no violation"
             } else {
-                "changes no state of any run"
+                "no effect on any run"
             };
             match why {
                 Some(why) => format!("{what}: {why}"),
-                None => format!("{what}, AND NO REASON IS KNOWN"),
+                None => format!("{what}; UNEXPLAINED"),
             }
         }
     };
-    let unfinished = if tried.complete {
-        ""
-    } else {
-        ", NOT SEEN TO THE END"
-    };
+    let unfinished = if tried.complete { "" } else { ", INCOMPLETE" };
     let searched = format!(
         "{} of {} states",
         several(tried.runs, "run"),
@@ -89,7 +85,7 @@ fn summary(report: &Report) -> String {
         .filter(|it| it.killed.is_some())
         .count();
     let total = format!(
-        "{} in {:.0} s: {killed} break something, {} survive with a reason, {} against what is expected",
+        "{} in {:.0} s: {killed} killed, {} survived for a known reason, {} unexpected",
         several(report.values.len(), "value"),
         report.seconds,
         report

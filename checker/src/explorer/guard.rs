@@ -22,14 +22,14 @@ pub async fn guard(request: Request, next: Next) -> Response {
         (Some(host), None) if is_loopback(host) && is_from_elsewhere(request.headers()) => {
             Problem::new(
                 StatusCode::FORBIDDEN,
-                "Another page may lead here, but not use what is here.",
+                "Cross-site requests are allowed only for navigation.",
             )
             .into_response()
         }
         (Some(host), None) if is_loopback(host) => next.run(request).await,
         (Some(_), None) => Problem::new(
             StatusCode::FORBIDDEN,
-            "The Explorer answers only where it is called localhost or by a loopback address.",
+            "The Host header must be localhost or a loopback address.",
         )
         .into_response(),
         (None, _) | (Some(_), Some(_)) => {

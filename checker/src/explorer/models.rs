@@ -61,7 +61,7 @@ impl Models {
     /// [`Failure::Internal`] where the program cannot say where it lies.
     pub fn new(most: usize, idle: Duration) -> Result<Self, Failure> {
         let program = std::env::current_exe()
-            .map_err(|error| internal("cannot find its own program", &error))?;
+            .map_err(|error| internal("cannot locate the fencepost executable", &error))?;
         Ok(Self {
             program,
             most,
@@ -143,15 +143,16 @@ impl Process {
             .spawn();
         let mut child = spawned.map_err(|error| internal("cannot start a process", &error))?;
         let (Some(lifeline), Some(says)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(Failure::Internal("a process without pipes".to_owned()));
+            return Err(Failure::Internal(
+                "the child process has no pipes".to_owned(),
+            ));
         };
         let mut lines = BufReader::new(says).lines();
         let said = timeout(STARTED_WITHIN, lines.next_line()).await;
         let address = said.ok().and_then(Result::ok).flatten();
         let address = address.and_then(|line| line.parse().ok());
-        let address = address.ok_or_else(|| {
-            Failure::Internal("stateright's server did not start in its process".to_owned())
-        })?;
+        let address = address
+            .ok_or_else(|| Failure::Internal("stateright's server did not start".to_owned()))?;
         Ok(Self {
             address,
             _child: child,
@@ -178,7 +179,7 @@ impl Process {
             })
         };
         let answer = timeout(ANSWERED_WITHIN, answered).await;
-        answer.unwrap_or_else(|_| Err(no_answer(&"took too long to answer")))
+        answer.unwrap_or_else(|_| Err(no_answer(&"timed out")))
     }
 }
 

@@ -24,19 +24,19 @@ pub const STOPS: [Stop; 8] = [
     },
     Stop {
         title: "An abort",
-        says: "Nothing is deleted: the records stay in the log, and the marker says that they are aborted. A \
-               read_committed consumer gets them together with a list of what to skip.",
+        says: "Nothing is deleted: the records stay in the log, followed by an abort marker. A read_committed consumer fetches \
+         them with the list of aborted transactions, and skips them.",
         trace: "tour/2_abort.trace",
     },
     Stop {
         title: "A late EndTxn",
-        says: "Under transaction.version 1 two transactions of a producer look alike. So a copy of EndTxn that was held \
-               up commits the next transaction, half of it written (KAFKA-17754).",
+        says: "Under transaction.version 1, consecutive transactions share a producer epoch. A delayed duplicate of EndTxn can \
+         therefore commit the next transaction when it is half written (KAFKA-17754).",
         trace: "tour/3_late_end_txn_tv1.trace",
     },
     Stop {
         title: "The same under version 2",
-        says: "Each decision bumps the producer's epoch. The late copy carries the old epoch and is rejected.",
+        says: "Each EndTxn bumps the producer epoch. The delayed duplicate carries the old epoch and is rejected.",
         trace: "tour/4_late_end_txn_tv2.trace",
     },
     Stop {
@@ -53,14 +53,14 @@ pub const STOPS: [Stop; 8] = [
     },
     Stop {
         title: "What Kafka 4.4.0 still gets wrong",
-        says: "A partition has no leader when its marker is due, and the marker is dropped (KAFKA-20734). The application \
-               was told that it committed, and one of its records never becomes visible.",
+        says: "A partition has no leader when its marker is due, and the marker is dropped (KAFKA-20734). The commit was \
+         acknowledged, but one of its records never becomes visible.",
         trace: "kafka/S1_leaderless_tv2.trace",
     },
     Stop {
-        title: "The last epoch",
-        says: "An epoch has 15 bits, and the last one is reserved for fencing. At 32766 the coordinator gives the producer \
-               a new id, and its epochs begin again at 0.",
+        title: "Epoch exhaustion",
+        says: "An epoch has 15 bits, and the last value is reserved for fencing. At 32766 the coordinator assigns a new \
+         producer ID at epoch 0.",
         trace: "tour/8_last_epoch.trace",
     },
 ];

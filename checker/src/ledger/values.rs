@@ -20,7 +20,7 @@ use serde::Serialize;
 const FIRST: u64 = 20_000;
 
 /// Why an order of guards survives that no run can tell from Kafka's.
-const NOT_HEARD: &str = "no request that the searched runs meet gets another answer";
+const NOT_HEARD: &str = "no response changes in the searched runs";
 
 /// A value that was tried.
 #[derive(Clone, Debug, Serialize)]

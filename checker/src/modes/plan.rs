@@ -79,7 +79,7 @@ impl Plan {
             && !names.iter().any(|name| store.folder(name).is_dir())
         {
             return Err(Failure::Usage(format!(
-                "{} has no checkpoint of these runs; expected a folder that --checkpoint has filled",
+                "{} has no checkpoint of these runs; expected a directory written by --checkpoint",
                 store.directory.display()
             )));
         }
@@ -103,7 +103,7 @@ impl Plan {
 fn fit_together(args: &Check) -> Result<(), Failure> {
     let wrong = |flag: &str, needs: Mode| {
         Err(Failure::Usage(format!(
-            "{flag} does not go with --mode {}; expected --mode {}",
+            "{flag} cannot be used with --mode {}; expected --mode {}",
             args.mode().name(),
             needs.name()
         )))
@@ -130,7 +130,7 @@ fn fit_together(args: &Check) -> Result<(), Failure> {
             return wrong("--visited-memory", Mode::Bfs);
         }
         if args.limits.threads.is_some_and(|threads| threads > 1) {
-            return wrong("--threads of more than 1", Mode::Bfs);
+            return wrong("--threads above 1", Mode::Bfs);
         }
     }
     Ok(())

@@ -7,7 +7,7 @@ use fencepost_spec::properties::Id;
 
 /// The legend for the names in a run.
 pub const NAMES: &str =
-    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer id 1 at epoch 0.\n";
+    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer ID 1 at epoch 0.\n";
 
 const KEY_STEPS: usize = 5;
 const CHANGES_PER_KEY_STEP: usize = 2;

@@ -46,5 +46,5 @@ fn run() -> Result<bool, String> {
         .status();
     status
         .map(|it| it.success())
-        .map_err(|error| format!("cargo does not start: {error}"))
+        .map_err(|error| format!("cannot start cargo: {error}"))
 }

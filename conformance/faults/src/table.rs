@@ -83,7 +83,7 @@ pub fn read(text: &str, below: &str) -> Result<Vec<Fault>, String> {
         if let Some(heading) = line.strip_prefix("# ") {
             kind = heading;
         } else if !line.is_empty() && !take(&mut faults, (kind, below), line) {
-            return Err(format!("faults, line {number}: no place for `{line}`"));
+            return Err(format!("faults, line {number}: unexpected `{line}`"));
         }
     }
     Ok(faults)
@@ -161,7 +161,7 @@ mod tests {
         let lonely = read("# Kind\n\n    - x\n", CORES);
         assert_eq!(
             lonely,
-            Err("faults, line 3: no place for `    - x`".to_owned())
+            Err("faults, line 3: unexpected `    - x`".to_owned())
         );
     }
 }

@@ -27,7 +27,7 @@ pub enum SegmentError {
         error: io::Error,
     },
     /// It has no segments.
-    #[error("{}: no .log files; a partition's folder is expected, such as /var/lib/kafka/orders-0", .0.display())]
+    #[error("{}: no .log files; expected a partition directory, such as /var/lib/kafka/orders-0", .0.display())]
     NoSegments(PathBuf),
     /// A segment holds something else than batches.
     #[error("{}, byte {at}: not a record batch: {error}", path.display())]

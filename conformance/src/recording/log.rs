@@ -43,7 +43,7 @@ impl Log {
                 Ok(Vec::new())
             } else {
                 Err(format!(
-                    "offset {} holds {} and held {}",
+                    "offset {} holds {}, but earlier held {}",
                     batch.offset,
                     text(batch),
                     text(known)
@@ -170,7 +170,7 @@ impl Log {
         for pair in answer.batches.windows(2) {
             if pair[1].offset != pair[0].last + 1 {
                 return Err(format!(
-                    "offsets {} to {} are left out",
+                    "offsets {} to {} are missing",
                     pair[0].last + 1,
                     pair[1].offset - 1
                 ));

@@ -113,7 +113,7 @@ impl std::fmt::Display for Need {
                 let kafka = configuration.name();
                 write!(
                     f,
-                    "somebody who may halt or kill it (--serve, --kafka {kafka})"
+                    "a broker that the suite can pause and kill (--serve, --kafka {kafka})"
                 )
             }
         }

@@ -20,7 +20,7 @@ pub struct UnreadableLine {
 
 impl fmt::Display for UnreadableLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: no case id: {:?}", self.line, self.text)
+        write!(f, "line {}: invalid case ID: {:?}", self.line, self.text)
     }
 }
 

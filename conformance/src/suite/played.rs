@@ -27,7 +27,7 @@ impl Played {
     fn out_of_sight(setting: &Setting, case: &Case, why: String) -> Self {
         Self {
             left: vec![format!(
-                "whatever {} has created: {why}",
+                "resources created by {}: {why}",
                 setting.name(case.id)
             )],
             ..Self::not(Stop::Unclear(why))
@@ -68,7 +68,7 @@ pub(super) fn played(case: Case, setting: &Setting, time: Duration) -> Played {
             });
         });
     if let Err(error) = thread {
-        return Played::not(Stop::Unclear(format!("no thread: {error}")));
+        return Played::not(Stop::Unclear(format!("cannot start a thread: {error}")));
     }
     match receiver.recv_timeout(grace) {
         Ok(played) => played,
@@ -77,7 +77,7 @@ pub(super) fn played(case: Case, setting: &Setting, time: Duration) -> Played {
             Played::out_of_sight(setting, &case, why)
         }
         Err(mpsc::RecvTimeoutError::Disconnected) => {
-            let why = "the suite's own error: the case's thread ended without a verdict";
+            let why = "internal error: the case's thread ended without a verdict";
             Played::out_of_sight(setting, &case, why.to_owned())
         }
     }

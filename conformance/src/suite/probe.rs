@@ -94,7 +94,7 @@ pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, Suite
     let no_two_phase = match lacks_request(&answer, 22, 6) {
         true => None,
         false => asked_for_two_phase(&mut route, &mut left).unwrap_or(Some(
-            "the broker lacks an answer to InitProducerId v6 with enable2Pc",
+            "the broker lacks support for InitProducerId v6 with enable2Pc",
         )),
     };
     let found = Found {
@@ -140,7 +140,7 @@ fn asked_for_two_phase(
         route.forget();
     };
     if error == ErrorCode::NONE {
-        left.push(format!("transactional id {id}"));
+        left.push(format!("transactional ID {id}"));
     }
     Ok(lacks_two_phase(error, false))
 }
@@ -217,7 +217,7 @@ pub fn no_transactions(answer: &ApiVersionsAnswer) -> Option<String> {
     let missing: Vec<&str> = missing.map(|(_, name)| *name).collect();
     (!missing.is_empty()).then(|| {
         let missing = missing.join(", ");
-        format!("NO WHOLE TRANSACTIONS: the broker does not speak {missing}, which clients need for them")
+        format!("INCOMPLETE TRANSACTION SUPPORT: the broker does not support {missing}, which transactional clients need")
     })
 }
 

@@ -37,7 +37,7 @@ pub fn judge_program(
             held => Judge::beside_serve(held, transaction_version),
         };
         let judge = judge.map_err(|error| {
-            SuiteError::NoBroker(format!("{} does not serve: {error}", program.display()))
+            SuiteError::NoBroker(format!("{} failed to start: {error}", program.display()))
         })?;
         let walks = match configuration {
             Configuration::OneNode => options.walks,

@@ -213,6 +213,6 @@ impl Route {
 pub fn waited(what: &str) -> WireError {
     WireError::Io(std::io::Error::new(
         std::io::ErrorKind::TimedOut,
-        format!("waited in vain for {what}"),
+        format!("timed out waiting for {what}"),
     ))
 }

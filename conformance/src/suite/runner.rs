@@ -226,7 +226,7 @@ fn one(
     let played = if let Some(need) = lacks(&case, answer, configuration) {
         Played::not(Stop::Skip(format!("the broker lacks {need}")))
     } else if time.is_zero() {
-        Played::not(Stop::Skip("the run's time is over".to_owned()))
+        Played::not(Stop::Skip("the run reached its time limit".to_owned()))
     } else if silence.is_over() {
         Played::not(Stop::Skip(GIVEN_UP.to_owned()))
     } else {
@@ -282,14 +282,17 @@ fn judged(case: &Case, stop: Option<Stop>, known: Option<&str>) -> (Verdict, Str
         (None, None) => (Verdict::Pass, String::new()),
         (None, Some(reason)) => (
             Verdict::UnexpectedPass,
-            format!("on the list of known failures: {reason}"),
+            format!("listed as a known failure: {reason}"),
         ),
         (Some(Stop::Skip(reason)), _) => (Verdict::Skip, reason),
         (Some(Stop::Unclear(reason)), _) => (Verdict::Inconclusive, reason),
         (Some(Stop::Wrong(found)), Some(reason)) => (Verdict::Known, format!("{found} ({reason})")),
         (Some(Stop::Wrong(found)), None) => match case.requirement {
             Requirement::Must | Requirement::Should => (Verdict::Fail, found),
-            Requirement::May => (Verdict::Inconclusive, format!("a MAY, differs: {found}")),
+            Requirement::May => (
+                Verdict::Inconclusive,
+                format!("optional behaviour (MAY) differs: {found}"),
+            ),
         },
         (Some(Stop::Unread(unread)), known) => judged(case, Some(unread.judged()), known),
     }

@@ -111,7 +111,7 @@ impl Serve {
         let status = self.process.wait()?;
         match status.success() {
             true => Ok(()),
-            false => Err(io::Error::other(format!("told to end, it says {status}"))),
+            false => Err(io::Error::other(format!("shutdown failed: {status}"))),
         }
     }
 
@@ -159,7 +159,7 @@ impl Serve {
         let sent = Command::new("kill").args([signal, &pid]).status()?;
         match sent.success() {
             true => Ok(()),
-            false => Err(io::Error::other(format!("kill {signal} says {sent}"))),
+            false => Err(io::Error::other(format!("kill {signal} failed: {sent}"))),
         }
     }
 
@@ -167,7 +167,7 @@ impl Serve {
         match self.process.try_wait()? {
             None => Ok(()),
             Some(status) => Err(io::Error::other(format!(
-                "it has ended by itself: {status}"
+                "the broker exited unexpectedly: {status}"
             ))),
         }
     }
@@ -198,7 +198,8 @@ fn spawn(
         .stdout(Stdio::piped())
         .spawn()?;
     let ends = process.stdin.take().zip(process.stdout.take());
-    let (to, from) = ends.ok_or_else(|| io::Error::other("no input, or no output"))?;
+    let (to, from) =
+        ends.ok_or_else(|| io::Error::other("the broker process has no stdin or stdout"))?;
     let from = BufReader::new(from);
     let mut talk = Talk { to, from };
     let line = talk.line()?;
@@ -209,7 +210,9 @@ fn spawn(
             // Nobody would end it later.
             let _ = process.kill();
             let _ = process.wait();
-            Err(io::Error::other(format!("it did not get ready: {line:?}")))
+            Err(io::Error::other(format!(
+                "the broker did not become ready: {line:?}"
+            )))
         }
     }
 }

@@ -8,7 +8,7 @@ use super::stage::Stop;
 const ENOUGH: usize = 3;
 
 /// Why the rest is skipped.
-pub(super) const GIVEN_UP: &str = "given up: too many cases in a row had no answer";
+pub(super) const GIVEN_UP: &str = "abandoned: too many consecutive cases got no response";
 
 /// Cases in a row that ended for want of an answer.
 #[derive(Debug)]

@@ -19,7 +19,7 @@ use super::wire::Endpoint;
 
 /// Why a trace cannot be driven.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not drivable at step {step}: {why}")]
+#[error("step {step} cannot run against a broker: {why}")]
 pub struct NotDrivable {
     /// The step, from 1; 0 for the start.
     pub step: usize,
@@ -38,7 +38,7 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
     };
     let world = file.world();
     if world.scenario.seed != Seed::Fresh {
-        return Err(refuse(0, "it starts from a state that was prepared"));
+        return Err(refuse(0, "it starts from a seeded state"));
     }
     if world.scenario.partitions > 2 {
         return Err(refuse(0, "it has more than two partitions"));
@@ -59,7 +59,7 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
         commands.push(command);
     }
     if commands.is_empty() {
-        return Err(refuse(0, "it has no request of a client"));
+        return Err(refuse(0, "it has no client request"));
     }
     Ok(commands)
 }
@@ -89,43 +89,45 @@ fn command(action: &Action) -> Result<Option<Asked>, &'static str> {
         | Action::TakeBound(_)
         | Action::TakeData(_)
         | Action::TakeAborted(_) => Ok(None),
-        Action::Stranger { .. } => Err("the request of a stranger is judged without its answer"),
+        Action::Stranger { .. } => {
+            Err("the model does not record the response to an arbitrary client's request")
+        }
         Action::FailAppend(_) => Err("an append to the transaction-state log fails"),
-        Action::FailVerification(_) => Err("an answer between two brokers is lost"),
+        Action::FailVerification(_) => Err("a response between two brokers is lost"),
         Action::LoseMarker(_) | Action::LoseMarkerAnswer(_) | Action::ResendMarker(..) => {
-            Err("a marker between two brokers is lost or sent again")
+            Err("a marker is lost or duplicated between brokers")
         }
         Action::FindNoLeader(_) => Err("a partition has no leader"),
         Action::SkipTest(_) => Err("a fault inside the coordinator"),
-        Action::Timeout(..) => Err("the timer runs at that moment"),
-        Action::ExpireId(..) => Err("a transactional id expires, after a week"),
+        Action::Timeout(..) => Err("a transaction timeout fires at that step"),
+        Action::ExpireId(..) => Err("a transactional ID expires, after a week"),
         Action::Elect(_) | Action::LearnElected(_) | Action::Load(_) | Action::Resign(_) => {
-            Err("the coordinator moves")
+            Err("the coordinator fails over")
         }
         Action::CrashCoordinator(_) | Action::Restart(_) | Action::Recover(_) => {
-            Err("a broker stops and starts again")
+            Err("a broker restarts")
         }
         Action::StepClockBack(_) => Err("a broker's clock steps back"),
         Action::FailOver(_) | Action::FollowerFetch(_) | Action::Promote(_) => {
             Err("a partition's leader changes")
         }
         Action::TakeSnapshot(_) | Action::Compact(_) | Action::Evict(..) => {
-            Err("a broker's housekeeping runs at that moment")
+            Err("a broker's periodic task runs at that step")
         }
         Action::PrepareRebalance
         | Action::CompleteRebalance(_)
         | Action::ExpireMember
         | Action::ReplaceStaticMember(_)
-        | Action::ExpireOffsets => Err("the group changes at that moment"),
+        | Action::ExpireOffsets => Err("the group rebalances at that step"),
         Action::Upgrade => Err("the cluster is upgraded"),
-        Action::OperatorMarker(_) => Err("an operator writes a marker past the coordinator"),
+        Action::OperatorMarker(_) => Err("an operator writes a marker, bypassing the coordinator"),
     }
 }
 
 fn request(message: &Message) -> Result<Option<Asked>, &'static str> {
     Ok(Some(match message {
         Message::InitProducerId(m) if m.enable_2pc => {
-            return Err("two-phase commit, which 4.4.0 does not serve");
+            return Err("two-phase commit, which 4.4.0 does not support");
         }
         Message::InitProducerId(m) => match m.transactional_id {
             Some(id) => (Some(id), Command::Init(m.expected)),

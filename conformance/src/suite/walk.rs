@@ -80,7 +80,7 @@ pub fn case(seed: u64) -> Case {
         level: Level::Full,
         needs: NEEDS,
         source: "the model",
-        title: "Whatever is asked next, the answer is one that the model allows.",
+        title: "Every response to a random request sequence is one that the model allows.",
         body: Body::Seeded(play, seed),
     }
 }

@@ -41,7 +41,7 @@ fn all_pass(bootstrap: SocketAddr, level: Level) -> Report {
 
 /// Why a broker that is alone, and that nobody halts, skips what it does.
 const ALONE: &str = "the cluster has one broker";
-const NOBODY_HALTS: &str = "somebody who may halt or kill it";
+const NOBODY_HALTS: &str = "a broker that the suite can pause and kill";
 
 fn skips_only_for(report: &Report, reasons: &[&str]) {
     let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);

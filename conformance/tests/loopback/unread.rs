@@ -56,7 +56,7 @@ fn an_answer_that_is_cut_short_is_told_with_its_request() {
     );
     let junit = report.render(Format::Junit);
     assert!(junit.contains("&gt; EndTxn v4 commit (X,2)"), "{junit}");
-    assert!(junit.contains("(P,2) is a producer id"), "{junit}");
+    assert!(junit.contains("(P,2) is a producer ID"), "{junit}");
 }
 
 /// Everything else is answered long before that.
@@ -67,7 +67,7 @@ fn an_answer_that_does_not_come_is_told_with_its_request() {
     let report = judged(|key, _| key != END_TXN, &["end/04"], PATIENCE);
     let case = &report.cases[0];
     assert_eq!(case.verdict, Verdict::Inconclusive);
-    ends_with(case, "EndTxn v4 commit (X,2)", "no answer within 5 s");
+    ends_with(case, "EndTxn v4 commit (X,2)", "no response within 5 s");
     let junit = report.render(Format::Junit);
     assert!(junit.contains("&gt; EndTxn v4 commit (X,2)"), "{junit}");
 }
@@ -91,7 +91,7 @@ fn a_run_without_answers_is_given_up() {
     assert!(!report.ok);
     let last = report.told();
     let last = last.lines().last().expect("a line");
-    assert!(last.contains("given up"), "{last}");
+    assert!(last.contains("abandoned"), "{last}");
 }
 
 /// Cases that need a request are skipped where it is missing: the sums alone would look like a broker that is right.
@@ -109,7 +109,7 @@ fn a_broker_without_a_request_of_transactions_is_told_so() {
     let lacks = lacks_transactions(between::start(broker.address(), without), timeout);
     let lacks = lacks.expect("a broker").expect("it lacks EndTxn");
     assert!(
-        lacks.starts_with("NO WHOLE TRANSACTIONS: the broker does not speak EndTxn,"),
+        lacks.starts_with("INCOMPLETE TRANSACTION SUPPORT: the broker does not support EndTxn,"),
         "{lacks}"
     );
 }

@@ -324,7 +324,7 @@ const CORRUPTIONS: [Corruption; 13] = [
             fetch.batches.remove(marker.expect("a marker"));
             at + 1
         },
-        "left out",
+        "are missing",
     ),
     (
         "a commit turned into an abort",

@@ -264,7 +264,7 @@ impl Neighbour {
                     .iter()
                     .filter(|it| {
                         !it.starts_with(&format!("group {prefix}"))
-                            || !it.ends_with("the broker does not speak DeleteGroups")
+                            || !it.ends_with("the broker does not support DeleteGroups")
                     })
                     .collect();
                 assert!(unnamed.is_empty(), "{unnamed:?}");

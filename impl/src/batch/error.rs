@@ -33,13 +33,13 @@ pub enum BatchError {
     #[error("the offset range is not valid")]
     OffsetRange,
     /// A producer id without an epoch.
-    #[error("a producer id without a producer epoch")]
+    #[error("a producer ID without a producer epoch")]
     ProducerEpoch,
     /// A compression codec that format v2 does not have.
     #[error("compression codec {0} does not exist")]
     Compression(u8),
     /// The record count is negative, or does not fit the offsets or the bytes.
-    #[error("{0} records announced")]
+    #[error("invalid record count {0}")]
     RecordCount(i32),
     /// The records are compressed, so they cannot be read here.
     #[error("the records are compressed")]

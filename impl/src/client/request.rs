@@ -181,7 +181,7 @@ pub struct ProduceBatch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Error)]
 pub enum Cause {
     /// A request was answered with this error.
-    #[error("{api:?} was answered with {code:?}")]
+    #[error("{api:?} failed with {code:?}")]
     Answered {
         /// Which request.
         api: Api,
@@ -195,7 +195,7 @@ pub enum Cause {
     #[error("the transaction was aborted")]
     Aborted,
     /// A state followed another that it must not follow: a mistake in this code, not the application's.
-    #[error("the producer's state is not one that it can go on from")]
+    #[error("the producer is in an unrecoverable state")]
     Poisoned,
 }
 
@@ -219,7 +219,7 @@ pub enum CallError {
     #[error("not possible in state {0:?}")]
     State(super::State),
     /// Another operation has no answer yet: it must be waited for first.
-    #[error("{0:?} has no answer yet")]
+    #[error("{0:?} is still in progress")]
     Pending(Operation),
     /// The transaction can only be aborted.
     #[error("the transaction must be aborted: {0}")]

@@ -28,13 +28,13 @@ pub struct Snapshot {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum SnapshotError {
     /// Another length than the count of producers gives.
-    #[error("{0} bytes do not fit the announced producers")]
+    #[error("a size of {0} bytes does not match the producer count")]
     Length(usize),
     /// A version that this code does not know.
     #[error("version {0}")]
     Version(i16),
     /// The checksum does not fit.
-    #[error("the checksum does not fit")]
+    #[error("checksum mismatch")]
     Crc,
     /// An entry without a producer's id or epoch, or with offsets that do not exist.
     #[error("producer {0} of the snapshot is not valid")]

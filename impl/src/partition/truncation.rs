@@ -25,7 +25,7 @@ pub struct Stored {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecoveryError {
     /// A batch begins below the end of the one before it, or is a control batch with a malformed record.
-    #[error("the batch at offset {0} cannot be followed")]
+    #[error("the batch at offset {0} cannot be replayed")]
     Batch(Offset),
 }
 

@@ -28,18 +28,18 @@ pub enum RecordError {
     #[error("{0} bytes follow the last field")]
     TrailingBytes(usize),
     /// A length or a count is negative where it must not be, or larger than the bytes that are left.
-    #[error("a length or count does not fit the record")]
+    #[error("a length or count exceeds the record")]
     InvalidLength,
     /// A text is not UTF-8.
-    #[error("a text is not UTF-8")]
+    #[error("a string is not valid UTF-8")]
     InvalidText,
     /// A field that must have a value has none, or a value outside its range.
-    #[error("the field {0} has no valid value")]
+    #[error("invalid value in field {0}")]
     InvalidField(&'static str),
     /// The record begins with a version that this crate does not know. Kafka skips such records with a warning.
     #[error("unknown record version {0}")]
     UnknownVersion(i16),
     /// A text or an array is too long for the field that should hold it.
-    #[error("a text or array is too long for its field")]
+    #[error("a string or array is too long for its field")]
     TooLong,
 }

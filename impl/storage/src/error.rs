@@ -60,9 +60,9 @@ pub enum OpenError {
     },
     /// Bytes that were once known to be durable cannot be read.
     #[error(
-        "{path} is damaged at byte {offset}: fsynced data is unreadable. \
-         Restore the data directory from a backup. To discard this write and all later ones, run \
-         `truncate -s {offset} {path}` and delete the files after it in the same directory"
+        "{path} is corrupt at byte {offset}: fsynced data is unreadable. Restore the data directory from a backup. To \
+         discard this write and all later ones, run `truncate -s {offset} {path}` and delete the files after it in the \
+         same directory"
     )]
     Damaged {
         /// The file.
@@ -71,7 +71,7 @@ pub enum OpenError {
         offset: u64,
     },
     /// A small file that is needed as a whole cannot be read.
-    #[error("{path} is damaged. Restore the data directory from a backup")]
+    #[error("{path} is corrupt. Restore the data directory from a backup")]
     DamagedWhole {
         /// The file.
         path: String,

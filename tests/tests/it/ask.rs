@@ -112,7 +112,7 @@ fn a_scenario_given_as_something_else_is_named() {
     for command in ["check", "explain", "replay", "explore", "coverage"] {
         refused(
             &[command, path(&file)],
-            "is a scenario: `fencepost check --scenario ",
+            "is a scenario: run `fencepost check --scenario ",
         );
     }
 }

@@ -87,7 +87,7 @@ fn a_failure_is_told_with_a_line_that_fails_again() {
     assert_eq!(code(&output), 1, "{told}");
     let lines = told
         .lines()
-        .filter_map(|it| it.trim().strip_prefix("again: fencepost "));
+        .filter_map(|it| it.trim().strip_prefix("reproduce: fencepost "));
     let line = lines
         .into_iter()
         .find(|line| line.ends_with(FAILS))
@@ -235,6 +235,6 @@ fn a_trace_that_differs_is_told_with_its_own_line() {
     let output = fencepost(&["replay", &trace, "--bootstrap", &address]);
     let told = stdout(&output);
     assert_eq!(code(&output), 1, "{told}");
-    let line = format!("again: fencepost replay {trace} --bootstrap {address}");
+    let line = format!("reproduce: fencepost replay {trace} --bootstrap {address}");
     assert!(told.contains(&line), "{told}");
 }

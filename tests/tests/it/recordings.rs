@@ -401,7 +401,7 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     let output = fencepost(&["explain", path]);
     assert_eq!(code(&output), 2, "{}", stdout(&output));
     assert!(
-        stderr(&output).contains("nothing of a transaction"),
+        stderr(&output).contains("no open or rejected transaction"),
         "{}",
         stderr(&output)
     );

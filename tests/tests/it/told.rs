@@ -96,7 +96,7 @@ fn of_several_ways_the_one_counts_on_which_the_least_goes_wrong() {
 }
 
 const NAMES: &str =
-    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer id 1 at epoch 0.";
+    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer ID 1 at epoch 0.";
 
 #[test]
 fn the_steps_that_make_a_condition_true_are_told() {
@@ -127,7 +127,7 @@ fn signs_are_explained_below_what_uses_them() {
     };
     let table = last(&["table", "EndTxn"]).unwrap_or_default();
     assert!(
-        table.starts_with("5/3 is producer id 5 at epoch 3"),
+        table.starts_with("5/3 is the current producer ID and epoch"),
         "{table}"
     );
     let answers = last(&["answers", "EndTxn", "v5"]).unwrap_or_default();

@@ -76,9 +76,9 @@ window.Fencepost = (() => {
         const last = steps().length - 1;
         const uri = window.app.farthestStep().computeUriWithOffset(last - after);
         return after === last
-            ? { text: `↻ It stays as after step ${after}, for ever`, uri }
-            : { text: `↻ The state is again that after step ${after}: `
-                + `steps ${after + 1} to ${last} repeat for ever`, uri };
+            ? { text: `↻ Stutters forever after step ${after}`, uri }
+            : { text: `↻ Loops back to the state after step ${after}: `
+                + `steps ${after + 1} to ${last} repeat forever`, uri };
     }
 
     function path() {

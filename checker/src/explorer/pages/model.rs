@@ -48,14 +48,14 @@ fn page_of(model: Target, about: &Markup, lasso: Option<(usize, String)>) -> Htm
 fn help() -> Markup {
     html! {
         dt { "← → or k j" } dd { "previous step, next step" }
-        dt { "Home End" } dd { "the first state, the last" }
+        dt { "Home End" } dd { "first state, last state" }
         dt { "?" } dd { "this help" }
         dt.names { "P, P0, P1" } dd.names { "a producer, its first transaction, its second" }
         dt { "p0" } dd { "a partition" }
-        dt { "1/0" } dd { "producer id 1 at epoch 0" }
-        dt { "id 0" } dd { "a transactional id" }
+        dt { "1/0" } dd { "producer ID 1 at epoch 0" }
+        dt { "id 0" } dd { "a transactional ID" }
         dt { "coordinator/0" } dd { "the transaction coordinator on broker 0" }
-        dt { "log" } dd { "the transaction-state log, where coordinators write" }
+        dt { "log" } dd { "the transaction log (__transaction_state)" }
     }
 }
 
@@ -69,7 +69,7 @@ fn head(model: Target, about: &Markup) -> Markup {
                 @for change in model.changed_rules() { " " span.broken { (change) } } }
             (about)
             p.ways { @for id in model.expected_violations() { (property(model, id)) } }
-            button #help type="button" title="Keys and names (?)" aria-label="Keys and names" { "?" }
+            button #help type="button" title="Shortcuts and legend (?)" aria-label="Shortcuts and legend" { "?" }
         }
     }
 }

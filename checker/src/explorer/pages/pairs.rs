@@ -43,7 +43,7 @@ pub fn pairs() -> Html<String> {
                     @for row in APART { p {
                         b { (row.one.name()) }
                         @for other in row.others { ", " (other.name()) }
-                        @for other in row.except { " but for " (other.name()) }
+                        @for other in row.except { " except " (other.name()) }
                         ": " (row.why)
                     } }
                 }

@@ -212,10 +212,10 @@ fn traces(saved: &[Listed]) -> Markup {
         section #traces {
             h2 { "Saved traces" }
             @if saved.is_empty() {
-                p.hint { "There is none under this folder. " code { "fencepost check --traces DIR" }
+                p.hint { "No traces in this directory. " code { "fencepost check --traces DIR" }
                     " saves counterexamples, and " code { "fencepost explore --traces DIR" } " lists them." }
             } @else {
-                p.hint { "Each opens at its last step; ⇤ leads to its first." }
+                p.hint { "Each opens at its last step; ⇤ goes to the first." }
                 table {
                     thead { tr { th { "Trace" } th { "Description" } th { "Where" } th { "Shows" } } }
                     tbody { @for trace in saved { (trace_row(trace)) } }
@@ -259,7 +259,7 @@ fn shows(expect: &trace::Expect) -> Markup {
             trace::Expect::Witness(id) => span.dim { "reaches " (id.name()) },
             trace::Expect::Lasso(id, _) => {
                 span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
-                span.dim { " for ever" }
+                span.dim { " forever" }
             }
         }
     }

@@ -39,7 +39,7 @@ impl fmt::Display for UnknownFormat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "no report format {:?}: text, junit, json, csv or html",
+            "unknown report format {:?}; expected text, junit, json, csv or html",
             self.0
         )
     }

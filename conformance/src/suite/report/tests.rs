@@ -92,7 +92,7 @@ fn a_failure_is_told_with_what_was_allowed_and_how_to_see_it_again() {
         "{text}"
     );
     assert!(
-        text.contains("again: fencepost conform --bootstrap 127.0.0.1:1 end/02"),
+        text.contains("reproduce: fencepost conform --bootstrap 127.0.0.1:1 end/02"),
         "{text}"
     );
     assert_eq!(
@@ -110,7 +110,7 @@ fn what_was_allowed_stands_under_a_wrong_answer_alone() {
     }
     let text = report.render(Format::Text);
     assert!(!text.contains("allowed:"), "{text}");
-    assert_eq!(text.matches("(P,2) is a producer id").count(), 1, "{text}");
+    assert_eq!(text.matches("(P,2) is a producer ID").count(), 1, "{text}");
 }
 
 #[test]

@@ -37,7 +37,7 @@ impl CaseResult {
             }
         }
         let _ = writeln!(text, "  {}", self.reason);
-        let _ = writeln!(text, "  again: {}", self.reproduce);
+        let _ = writeln!(text, "  reproduce: {}", self.reproduce);
         text
     }
 
@@ -52,8 +52,7 @@ impl CaseResult {
 }
 
 /// What the identities in the stories are.
-pub(super) const LEGEND: &str = "(P,2) is a producer id and its epoch: P, Q and R are ids in the order in which the \
-                                 case was given them, X is one that nobody was given.\n";
+pub(super) const LEGEND: &str = "(P,2) is a producer ID and epoch. P, Q and R are IDs in order of assignment; X was never assigned.\n";
 
 /// One line a case, then what [`Report::told`] has.
 pub(super) fn render(report: &Report) -> String {
@@ -80,7 +79,7 @@ impl Report {
             let _ = writeln!(text, "The run was {GIVEN_UP}.");
         }
         if !self.cases.is_empty() && self.cases.iter().all(|it| it.verdict == Verdict::Skip) {
-            text.push_str("Nothing was judged: every case was skipped.\n");
+            text.push_str("Nothing was checked: every case was skipped.\n");
         }
         text
     }
@@ -93,7 +92,7 @@ impl Report {
         }
         let prefix = &self.prefix;
         let mut text =
-            format!("left behind until they expire: transactional ids that begin with {prefix}\n");
+            format!("left behind until they expire: transactional IDs that begin with {prefix}\n");
         for what in &self.left {
             let _ = writeln!(text, "left behind: {what}");
         }

@@ -71,7 +71,7 @@ impl Stage {
         if error != ErrorCode::NONE {
             return Ok(Err(error));
         }
-        let assigned = assigned.map_or("what cannot be read".to_owned(), |it| {
+        let assigned = assigned.map_or("an undecodable assignment".to_owned(), |it| {
             let all: Vec<String> = it.iter().map(i32::to_string).collect();
             if all.is_empty() {
                 "nothing".to_owned()

@@ -53,10 +53,7 @@ impl Stage {
                 true => coordinator
                     .describe_transaction(id)
                     .map(|it| (it.error, it.state))?,
-                false => (
-                    ErrorCode::NONE,
-                    "a state that cannot be asked for".to_owned(),
-                ),
+                false => (ErrorCode::NONE, "a state that cannot be queried".to_owned()),
             };
             let (error, state) = found;
             let is_decided = state.starts_with("Prepare");
@@ -65,7 +62,7 @@ impl Stage {
                 return Ok(());
             }
             if is_decided && self.outbid {
-                let why = "the case has sent a marker that outbids the coordinator's";
+                let why = "the case wrote a marker that fences the coordinator's";
                 return Err(Stop::Unclear(format!("{state}: {why}")));
             }
             if is_transient {

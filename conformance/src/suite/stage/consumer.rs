@@ -226,7 +226,7 @@ impl Stage {
         of.epoch = answer.epoch;
         let mut found = format!("epoch {}", answer.epoch);
         if let Some(assignment) = answer.assignment {
-            found = format!("{found}, told {}", self.named(&assignment)?);
+            found = format!("{found}, assigned {}", self.named(&assignment)?);
             of.held = assignment;
         }
         Ok(found)

@@ -173,7 +173,7 @@ impl Stage {
                 return Ok(());
             }
             if !self.route.pause(AGAIN) {
-                return Err(waited("the coordinator to know the topics").into());
+                return Err(waited("the coordinator's topic metadata").into());
             }
         }
     }

@@ -72,7 +72,7 @@ impl Stage {
             transactional_id: None,
             ..wire::InitProducerId::plain("")
         };
-        let request = "InitProducerId v2 without transactional id";
+        let request = "InitProducerId v2 without transactional ID";
         let real = self.ask(
             request,
             &message,
@@ -282,7 +282,7 @@ impl Stage {
         let version = self.require(26, "EndTxn", version)?;
         if version >= 5 && self.transaction_version < 1 {
             return Err(Stop::Skip(
-                "EndTxn v5 is refused at transaction.version 0".to_owned(),
+                "EndTxn v5 is rejected at transaction.version 0".to_owned(),
             ));
         }
         let table = if version >= 5 {
@@ -359,5 +359,5 @@ fn first_error(errors: &[(wire::TopicPartition, ErrorCode)]) -> Result<ErrorCode
     errors
         .first()
         .map(|(_, error)| *error)
-        .ok_or_else(|| wire::WireError::Malformed("no partition in the answer".to_owned()))
+        .ok_or_else(|| wire::WireError::Malformed("no partition in the response".to_owned()))
 }

@@ -87,7 +87,7 @@ impl Stage {
         let done = self.judge.as_ref().map(|judge| judge.operate(order));
         match done.transpose().map_err(unclear)? {
             Some(true) => Ok(()),
-            Some(false) | None => Err(Stop::Skip(format!("{order:?} takes our own broker"))),
+            Some(false) | None => Err(Stop::Skip(format!("{order:?} requires Fencepost's broker"))),
         }
     }
 
@@ -205,7 +205,7 @@ impl Stage {
             }
             match found {
                 Some(id) => self.ids[index] = id,
-                None => return Err(waited("an id that broker 1 coordinates").into()),
+                None => return Err(waited("a transactional ID that broker 1 coordinates").into()),
             }
         }
         Ok(())
@@ -231,7 +231,7 @@ impl Stage {
         match &self.judge {
             Some(judge) if judge.configuration() == configuration => Ok(judge.clone()),
             Some(_) | None => Err(Stop::Skip(format!(
-                "needs the judge in the configuration {}",
+                "needs Apache Kafka in the configuration {}",
                 configuration.name()
             ))),
         }
@@ -239,5 +239,5 @@ impl Stage {
 }
 
 pub(super) fn unclear(error: impl std::fmt::Display) -> Stop {
-    Stop::Unclear(format!("the judge: {error}"))
+    Stop::Unclear(format!("broker control: {error}"))
 }

@@ -5,7 +5,7 @@ use super::{Outcome, Stage};
 use crate::suite::wire::{Batch, IsolationLevel};
 
 const UNCLEAN: &str =
-    "unclean.leader.election.enable: producers are what the log that is left says";
+    "unclean.leader.election.enable: producer state is rebuilt from the remaining log";
 
 impl Stage {
     /// Produce v11 of the client, and the offset or the refusal.

@@ -292,11 +292,11 @@ impl Stage {
     /// The version to send; stops the case where the broker speaks none with the same rules.
     fn require(&self, key: i16, name: &str, version: i16) -> Result<i16, Stop> {
         let Some(range) = self.apis.get(&key) else {
-            return Err(Stop::Skip(format!("the broker does not speak {name}")));
+            return Err(Stop::Skip(format!("the broker does not support {name}")));
         };
         negotiate(key, version, *range).ok_or_else(|| {
             Stop::Skip(format!(
-                "{name} v{version} is needed, the broker speaks {} to {}",
+                "{name} v{version} is required, but the broker supports {} to {}",
                 range.min, range.max
             ))
         })
@@ -332,7 +332,7 @@ impl Stage {
             };
             if allowed.is_empty() {
                 return Err(Stop::Unclear(format!(
-                    "the model does not answer {request}"
+                    "the model has no response to {request}"
                 )));
             }
             let real = match send(&mut self.route) {
@@ -367,11 +367,11 @@ impl Stage {
                 }
                 if !self.route.pause(AGAIN) {
                     if TRANSIENT.contains(&real.error.0) {
-                        let error = waited(&format!("an answer other than {}", real.error));
+                        let error = waited(&format!("a response other than {}", real.error));
                         return Err(self.unread(request, error, &allowed, &seen));
                     }
                     let answer = self.shown(&real);
-                    let why = format!("{request}: {answer} until the case's time was over");
+                    let why = format!("{request}: {answer} until the case timed out");
                     self.exchanges
                         .push(exchange(request, answer, &allowed, &seen));
                     return Err(Stop::Unclear(why));
@@ -401,7 +401,7 @@ impl Stage {
             Err(error) => return Err(self.unread(request, error, &[], &|it| it)),
             Ok(real) => {
                 let answer = self.shown(&real);
-                return Err(Stop::Unclear(format!("{request} is answered: {answer}")));
+                return Err(Stop::Unclear(format!("{request} returned {answer}")));
             }
         }
         self.unanswered.push(aside);
@@ -410,7 +410,7 @@ impl Stage {
             request: request.to_owned(),
             answer: "none yet".to_owned(),
             allowed: vec!["none yet".to_owned()],
-            rule: "the log is held".to_owned(),
+            rule: "replication of the log is paused".to_owned(),
         });
         Ok(Real::error(ErrorCode::NONE))
     }

@@ -120,7 +120,7 @@ impl Stage {
             &request,
             &error,
             &["KAFKA_STORAGE_ERROR"],
-            "what is not written is not there",
+            "a failed append has no effect",
         )
     }
 
@@ -143,7 +143,7 @@ impl Stage {
             &request,
             &error,
             &[allowed],
-            "what is not written is not there",
+            "a failed append has no effect",
         )
     }
 
@@ -226,7 +226,7 @@ impl Stage {
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
         let error =
             coordinator.offset_commit_beside(&group, &nobody, (&at, offset.into()), &words)?;
-        let request = format!("OffsetCommit v7 with {letters} letters");
+        let request = format!("OffsetCommit v7 with {letters} bytes of metadata");
         self.expect(&request, &error.to_string(), &[allowed], CLASSIC)?;
         if error == ErrorCode::NONE {
             self.oracle.commit_plainly(offset);
@@ -329,12 +329,12 @@ impl Stage {
             gaps += usize::from(last.is_some_and(|last: i64| found != last + 1));
             last = Some(found);
         }
-        let request = format!("InitProducerId v2 without transactional id, {count} times");
+        let request = format!("InitProducerId v2 without transactional ID, {count} times");
         self.expect(
             &request,
             &format!("{gaps} gaps"),
             &["0 gaps"],
-            "KIP-98: producer ids come in blocks",
+            "KIP-98: producer IDs come in blocks",
         )
     }
 
@@ -371,12 +371,12 @@ impl Stage {
             }
             last = Some(answer.producer.id);
         }
-        let request = "InitProducerId v2 without transactional id, to the end of the block";
+        let request = "InitProducerId v2 without transactional ID, to the end of the block";
         self.expect(
             request,
             &error.to_string(),
             &[allowed],
-            "KIP-98: producer ids come in blocks",
+            "KIP-98: producer IDs come in blocks",
         )?;
         Ok(last)
     }
@@ -439,7 +439,7 @@ impl Stage {
             })
             .collect();
         let stable = if require_stable { " requireStable" } else { "" };
-        let request = format!("OffsetFetch v7{stable} of everything");
+        let request = format!("OffsetFetch v7{stable} of all partitions");
         self.expect(&request, &lines.join("; "), &[allowed], CLASSIC)
     }
 
@@ -477,12 +477,12 @@ impl Stage {
         let id = "x".repeat(letters);
         let request = crate::suite::wire::InitProducerId::plain(&id);
         let answer = self.route.any()?.init_producer_id(4, request)?;
-        let words = format!("InitProducerId v4 of {letters} letters");
+        let words = format!("InitProducerId v4 with an ID of {letters} bytes");
         self.expect(
             &words,
             &answer.error.to_string(),
             &[allowed],
-            "a record's key",
+            "the size limit of a record key",
         )
     }
 }

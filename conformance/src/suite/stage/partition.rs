@@ -182,7 +182,7 @@ impl Stage {
                 break;
             }
             if !self.route.pause(std::time::Duration::from_millis(5)) {
-                return Err(waited(&format!("the topic's end: {found}")).into());
+                return Err(waited(&format!("topic deletion: {found}")).into());
             }
         }
         self.oracle.delete_topic();

@@ -47,7 +47,7 @@ impl Stage {
         let found = answer.error.to_string();
         seat.member.member_id = answer.member_id;
         self.know(seat);
-        let request = format!("JoinGroup v5 of {} without an id", seat.name);
+        let request = format!("JoinGroup v5 of {} without a member ID", seat.name);
         self.expect(&request, &found, &["MEMBER_ID_REQUIRED"], "KIP-394")
     }
 
@@ -108,7 +108,7 @@ impl Stage {
             "its member id",
             &differs.to_string(),
             &["true"],
-            "KIP-345: each start has an id",
+            "KIP-345: each restart gets a new member ID",
         )
     }
 
@@ -156,7 +156,9 @@ impl Stage {
     /// So many requests have arrived and wait.
     pub fn waiting(&mut self, expected: usize) -> Outcome {
         let Some(judge) = self.judge.clone() else {
-            return Err(Stop::Skip("needs a broker that we started".to_owned()));
+            return Err(Stop::Skip(
+                "needs a broker that the suite started".to_owned(),
+            ));
         };
         loop {
             let Some(found) = judge.unanswered().map_err(unclear)? else {
@@ -168,7 +170,7 @@ impl Stage {
                 return self.expect("requests that wait", &found, &[&found], CLASSIC);
             }
             if !self.route.pause(std::time::Duration::from_millis(1)) {
-                return Err(waited(&format!("{expected} requests: {found} wait")).into());
+                return Err(waited(&format!("{expected} requests: {found} pending")).into());
             }
         }
     }
@@ -176,7 +178,9 @@ impl Stage {
     /// So many requests wait, now that all have arrived.
     pub fn still_waiting(&mut self, expected: usize) -> Outcome {
         let Some(judge) = self.judge.clone() else {
-            return Err(Stop::Skip("needs a broker that we started".to_owned()));
+            return Err(Stop::Skip(
+                "needs a broker that the suite started".to_owned(),
+            ));
         };
         match judge.unanswered().map_err(unclear)? {
             None => Ok(()),

@@ -156,7 +156,7 @@ impl Stage {
             .map(|it| it.state.as_str())
             .collect();
         let words = format!(
-            "ListTransactions v1 states {states:?}, {} producer id, open for {min_duration_ms} ms",
+            "ListTransactions v1 states {states:?}, {} producer ID, open for {min_duration_ms} ms",
             if own_producer_id { "own" } else { "another" }
         );
         let answer = format!("{error} [{}]", mine.join(" "));
@@ -208,7 +208,9 @@ fn fetch_all(
             });
         }
     }
-    Err(WireError::Malformed("Fetch never ends".to_owned()))
+    Err(WireError::Malformed(
+        "Fetch never reaches the log end".to_owned(),
+    ))
 }
 
 fn log_text(batches: &[BatchView], name: impl Fn(i64) -> String) -> String {

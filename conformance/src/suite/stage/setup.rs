@@ -210,7 +210,7 @@ impl Stage {
                 break;
             }
             if !self.route.pause(Duration::from_millis(50)) {
-                return Err(waited("the sweep").into());
+                return Err(waited("the transaction timeout check").into());
             }
         }
         self.oracle.time_out(self.model_id());

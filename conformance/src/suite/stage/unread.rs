@@ -59,7 +59,7 @@ impl From<WireError> for Unread {
                 if error.kind() == WouldBlock
                     || error.kind() == TimedOut && error.raw_os_error().is_some() =>
             {
-                (Kind::Silence, "no answer in time".to_owned())
+                (Kind::Silence, "no response in time".to_owned())
             }
             WireError::Io(error)
                 if matches!(
@@ -67,10 +67,10 @@ impl From<WireError> for Unread {
                     TimedOut | ConnectionRefused | PermissionDenied
                 ) =>
             {
-                (Kind::InVain, format!("no answer: {error}"))
+                (Kind::InVain, format!("no response: {error}"))
             }
-            WireError::Io(error) => (Kind::Garbage, format!("the connection ended: {error}")),
-            WireError::Malformed(what) => (Kind::Garbage, format!("malformed answer: {what}")),
+            WireError::Io(error) => (Kind::Garbage, format!("the connection was closed: {error}")),
+            WireError::Malformed(what) => (Kind::Garbage, format!("malformed response: {what}")),
             WireError::Unencodable(what) => (Kind::Unsent, format!("cannot be sent: {what}")),
         };
         Self { kind, text }
@@ -106,7 +106,7 @@ impl Stage {
         };
         if unread.kind == Kind::Silence {
             let seconds = self.route.timeout().as_secs_f64();
-            unread.text = format!("no answer within {seconds} s");
+            unread.text = format!("no response within {seconds} s");
         }
         let exchange = match (self.unread.take(), self.route.asked()) {
             // On the way to whoever is responsible somebody else may have been asked, and be to blame.

@@ -14,7 +14,7 @@ pub(super) const CASES: &[Case] = &[
         "describe-along-a-transaction",
         &[INIT_4, ADD_3, PRODUCE_11, END_4, DESCRIBE_0],
         KIP_664,
-        "DescribeTransactions shows state, producer and partitions at every stage.",
+        "DescribeTransactions reports the state, producer and partitions in every phase.",
         |s| {
             s.describe()?;
             s.empty(0)?;
@@ -53,7 +53,7 @@ pub(super) const CASES: &[Case] = &[
         "list-filter-state",
         &[INIT_4, ADD_3, PRODUCE_11, LIST],
         KIP_664,
-        "ListTransactions filters by state; a state that it does not know matches nothing.",
+        "ListTransactions filters by state; an unknown state matches nothing.",
         |s| {
             s.ongoing(0)?;
             s.list(&[], true, -1, "NONE [Ongoing]")?;
@@ -68,7 +68,7 @@ pub(super) const CASES: &[Case] = &[
         "list-filter-producer-id",
         &[INIT_4, ADD_3, PRODUCE_11, LIST],
         KIP_664,
-        "ListTransactions filters by producer id.",
+        "ListTransactions filters by producer ID.",
         |s| {
             s.ongoing(0)?;
             s.list(&[], true, -1, "NONE [Ongoing]")?;

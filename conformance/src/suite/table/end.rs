@@ -75,7 +75,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-no-mapping",
         &[END_4],
         KIP_98,
-        "An id that was never initialised is INVALID_PRODUCER_ID_MAPPING.",
+        "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| s.end(4, s.stranger(), Commit),
     ),
     core(
@@ -83,7 +83,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-empty-commit",
         &[INIT_4, END_4],
         KIP_98,
-        "Committing where nothing was begun is INVALID_TXN_STATE.",
+        "A commit in state Empty returns INVALID_TXN_STATE.",
         |s| {
             s.empty(2)?;
             every_epoch(s, 4, Commit)
@@ -94,7 +94,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-empty-abort",
         &[INIT_4, END_4],
         KIP_98,
-        "Aborting where nothing was begun is INVALID_TXN_STATE.",
+        "An abort in state Empty returns INVALID_TXN_STATE.",
         |s| {
             s.empty(2)?;
             every_epoch(s, 4, Abort)
@@ -105,7 +105,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-ongoing-commit",
         ONE_TRANSACTION,
         KIP_98,
-        "Only the current pair commits; the epoch stays.",
+        "Only the current producer ID and epoch can commit; the epoch is not bumped.",
         |s| {
             s.ongoing(2)?;
             every_epoch(s, 4, Commit)?;
@@ -117,7 +117,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-ongoing-abort",
         ONE_TRANSACTION,
         KIP_98,
-        "Only the current pair aborts; the epoch stays.",
+        "Only the current producer ID and epoch can abort; the epoch is not bumped.",
         |s| {
             s.ongoing(2)?;
             every_epoch(s, 4, Abort)?;
@@ -129,7 +129,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-retry-same-result-ok",
         ONE_TRANSACTION,
         KIP_98,
-        "Commit again after a commit is NONE; abort is INVALID_TXN_STATE; the decision stands.",
+        "After a commit, a retry returns NONE and an abort INVALID_TXN_STATE.",
         |s| again(s, 4, Commit),
     ),
     core(
@@ -137,7 +137,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-retry-opposite-result-invalid-state",
         ONE_TRANSACTION,
         KIP_98,
-        "Abort again after an abort is NONE; commit is INVALID_TXN_STATE; the decision stands.",
+        "After an abort, a retry returns NONE and a commit INVALID_TXN_STATE.",
         |s| again(s, 4, Abort),
     ),
     core(
@@ -145,7 +145,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-committed-then-commit",
         ONE_TRANSACTION,
         KIP_98,
-        "CompleteCommit, commit: NONE for the current pair only.",
+        "CompleteCommit, commit: NONE for the current epoch only.",
         |s| complete(s, 4, Commit, Commit),
     ),
     core(
@@ -153,7 +153,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-committed-then-abort",
         ONE_TRANSACTION,
         KIP_98,
-        "CompleteCommit, abort: INVALID_TXN_STATE for the current pair.",
+        "CompleteCommit, abort: INVALID_TXN_STATE for the current epoch.",
         |s| complete(s, 4, Commit, Abort),
     ),
     core(
@@ -161,7 +161,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-aborted-then-abort",
         ONE_TRANSACTION,
         KIP_98,
-        "CompleteAbort, abort: NONE for the current pair only.",
+        "CompleteAbort, abort: NONE for the current epoch only.",
         |s| complete(s, 4, Abort, Abort),
     ),
     core(
@@ -169,7 +169,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-aborted-then-commit",
         ONE_TRANSACTION,
         KIP_98,
-        "CompleteAbort, commit: INVALID_TXN_STATE for the current pair.",
+        "CompleteAbort, commit: INVALID_TXN_STATE for the current epoch.",
         |s| complete(s, 4, Abort, Commit),
     ),
     core(
@@ -177,7 +177,7 @@ pub(super) const CASES: &[Case] = &[
         "old-versions-know-no-fenced",
         &[INIT_4, ADD_3, PRODUCE_11, api(26, "EndTxn", 1), END_4],
         "KIP-588: PRODUCER_FENCED since v2",
-        "Below v2 a fenced producer is told INVALID_PRODUCER_EPOCH; later versions say PRODUCER_FENCED.",
+        "A fenced producer gets INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED from v2.",
         |s| {
             s.ongoing(1)?;
             for version in 0..=4 {
@@ -191,7 +191,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-no-mapping",
         &[END_5, TV1],
         KIP_890,
-        "An id that was never initialised is INVALID_PRODUCER_ID_MAPPING.",
+        "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| s.end(5, s.stranger(), Abort),
     ),
     core(
@@ -199,7 +199,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-empty-commit",
         &[INIT_4, END_5, TV1],
         KIP_890,
-        "Committing where nothing was begun is INVALID_TXN_STATE.",
+        "A commit in state Empty returns INVALID_TXN_STATE.",
         |s| {
             s.empty(2)?;
             every_epoch(s, 5, Commit)
@@ -210,7 +210,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-empty-abort",
         &[INIT_4, END_5, TV1],
         KIP_890,
-        "Aborting where nothing was begun raises the epoch: the client cannot know.",
+        "An abort in state Empty bumps the epoch, because the client cannot know whether a transaction began.",
         |s| {
             s.empty(2)?;
             every_epoch(s, 5, Abort)?;
@@ -222,7 +222,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-ongoing-commit",
         ONE_V5,
         KIP_890,
-        "Only the current pair commits; answer and marker carry the raised epoch.",
+        "Only the current epoch commits; response and marker carry the bumped epoch.",
         |s| {
             s.ongoing(2)?;
             every_epoch(s, 5, Commit)?;
@@ -234,7 +234,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-ongoing-abort",
         ONE_V5,
         KIP_890,
-        "Only the current pair aborts; answer and marker carry the raised epoch.",
+        "Only the current epoch aborts; response and marker carry the bumped epoch.",
         |s| {
             s.ongoing(2)?;
             every_epoch(s, 5, Abort)?;
@@ -246,8 +246,8 @@ pub(super) const CASES: &[Case] = &[
         "v5-committed-then-commit",
         ONE_V5,
         KIP_890,
-        "CompleteCommit, commit: the pair before the bump is a retry and NONE, the stored one is \
-         INVALID_TXN_STATE, others PRODUCER_FENCED.",
+        "CompleteCommit, commit: NONE for the previous epoch (a retry), INVALID_TXN_STATE for the current one, otherwise \
+         PRODUCER_FENCED.",
         |s| complete(s, 5, Commit, Commit),
     ),
     core(
@@ -255,8 +255,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-committed-then-abort",
         ONE_V5,
         KIP_890,
-        "CompleteCommit, abort: the pair before the bump is INVALID_TXN_STATE, the stored one an \
-         empty abort.",
+        "CompleteCommit, abort: INVALID_TXN_STATE for the previous epoch; the current one aborts an empty transaction.",
         |s| complete(s, 5, Commit, Abort),
     ),
     core(
@@ -264,8 +263,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-aborted-then-abort",
         ONE_V5,
         KIP_890,
-        "CompleteAbort, abort: the pair before the bump is a retry and NONE, the stored one an empty \
-         abort.",
+        "CompleteAbort, abort: NONE for the previous epoch (a retry); the current one aborts an empty transaction.",
         |s| complete(s, 5, Abort, Abort),
     ),
     core(
@@ -273,7 +271,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-aborted-then-commit",
         ONE_V5,
         "KIP-890 part 2; KAFKA-20785 is not in 4.4.0",
-        "CompleteAbort, commit: INVALID_TXN_STATE for the pair before the bump and for the stored one.",
+        "CompleteAbort, commit: INVALID_TXN_STATE for both the previous and the current epoch.",
         |s| complete(s, 5, Abort, Commit),
     ),
     core(
@@ -281,7 +279,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-retry-of-a-commit",
         ONE_V5,
         KIP_890,
-        "A commit whose answer was lost is NONE again with the same pair; the other verb is refused.",
+        "A retried commit returns NONE with the same producer ID and epoch; an abort is rejected.",
         |s| again(s, 5, Commit),
     ),
     core(
@@ -289,7 +287,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-retry-of-an-abort",
         ONE_V5,
         KIP_890,
-        "An abort whose answer was lost is NONE again with the same pair; the other verb is refused.",
+        "A retried abort returns NONE with the same producer ID and epoch; a commit is rejected.",
         |s| again(s, 5, Abort),
     ),
     core(
@@ -297,7 +295,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-retry-of-an-empty-abort",
         &[INIT_4, END_5, TV1],
         KIP_890,
-        "An empty abort whose answer was lost is NONE again, without another bump.",
+        "A retried abort of an empty transaction returns NONE without another epoch bump.",
         |s| {
             s.empty(1)?;
             let before = s.me();
@@ -312,7 +310,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-pending-commit",
         HELD,
         KIP_98,
-        "While a commit is pending: identity first, then CONCURRENT_TRANSACTIONS for both verbs.",
+        "While a commit is pending, EndTxn checks the producer ID and epoch, then returns CONCURRENT_TRANSACTIONS.",
         |s| pending(s, 4, Commit),
     )
     .at(Level::Fault),
@@ -321,7 +319,7 @@ pub(super) const CASES: &[Case] = &[
         "v4-pending-abort",
         HELD,
         KIP_98,
-        "While an abort is pending: identity first, then CONCURRENT_TRANSACTIONS for both verbs.",
+        "While an abort is pending, EndTxn checks the producer ID and epoch, then returns CONCURRENT_TRANSACTIONS.",
         |s| pending(s, 4, Abort),
     )
     .at(Level::Fault),
@@ -329,8 +327,8 @@ pub(super) const CASES: &[Case] = &[
         "end/27",
         "v5-pending-commit",
         HELD_V5,
-        "KAFKA-18464, KAFKA-18660: pending before identity",
-        "While a commit is pending every EndTxn v5 is CONCURRENT_TRANSACTIONS.",
+        "KAFKA-18464, KAFKA-18660: a pending transition is checked first",
+        "While a commit is pending every EndTxn v5 returns CONCURRENT_TRANSACTIONS.",
         |s| pending(s, 5, Commit),
     )
     .at(Level::Fault),
@@ -338,8 +336,8 @@ pub(super) const CASES: &[Case] = &[
         "end/28",
         "v5-pending-abort",
         HELD_V5,
-        "KAFKA-18464, KAFKA-18660: pending before identity",
-        "While an abort is pending every EndTxn v5 is CONCURRENT_TRANSACTIONS.",
+        "KAFKA-18464, KAFKA-18660: a pending transition is checked first",
+        "While an abort is pending every EndTxn v5 returns CONCURRENT_TRANSACTIONS.",
         |s| pending(s, 5, Abort),
     )
     .at(Level::Fault),
@@ -347,8 +345,8 @@ pub(super) const CASES: &[Case] = &[
         "end/29",
         "v4-after-the-timer",
         &[INIT_4, ADD_3, PRODUCE_11, END_4, DESCRIBE_0],
-        "KAFKA-6119: the timer fences",
-        "After the timer's abort the owner's EndTxn v4 is PRODUCER_FENCED.",
+        "KAFKA-6119: a timeout fences the producer",
+        "After a transaction timeout, EndTxn v4 returns PRODUCER_FENCED.",
         |s| {
             s.init_with_timeout(300)?;
             s.begin()?;
@@ -363,8 +361,8 @@ pub(super) const CASES: &[Case] = &[
         "end/30",
         "v5-after-the-timer",
         &[INIT_4, ADD_3, PRODUCE_11, END_5, TV1, DESCRIBE_0],
-        "KAFKA-19367: one bump of the timer's abort",
-        "After the timer's abort the owner's abort by EndTxn v5 is a retry, its commit is not.",
+        "KAFKA-19367: a timeout bumps the epoch once",
+        "After a transaction timeout, EndTxn v5 treats an abort as a retry and rejects a commit.",
         |s| {
             s.init_with_timeout(300)?;
             s.begin()?;
@@ -381,7 +379,7 @@ pub(super) const CASES: &[Case] = &[
         "another-ids-identity",
         ONE_TRANSACTION,
         KIP_98,
-        "EndTxn under one id with the identity of another is INVALID_PRODUCER_ID_MAPPING and ends nothing.",
+        "EndTxn with another transactional ID's producer ID returns INVALID_PRODUCER_ID_MAPPING and has no effect.",
         |s| {
             s.ongoing(0)?;
             let other = s.me();

@@ -4,18 +4,17 @@ use super::*;
 use crate::suite::stage::{Abort, Commit};
 
 const EXHAUSTED: i16 = i16::MAX - 1;
-const KIP_98: &str = "KIP-98: producer ids rotate before their epochs run out";
+const KIP_98: &str = "KIP-98: producer IDs rotate before their epochs run out";
 
 pub(super) const CASES: &[Case] = &[
     core("epoch/01", "new-producer-id-after-32766", &[INIT_4], KIP_98,
-        "Epochs 0 to 32766 are handed out once each in order; then comes a fresh producer id at 0.",
+        "Epochs 0 to 32766 are assigned once each, in order, followed by a new producer ID at epoch 0.",
         |s| {
             s.empty(EXHAUSTED)?;
             s.init().map(drop)
         }).at(Level::Slow),
-    core("epoch/02", "end-v5-at-32766-rotates", ONE_V5, "KAFKA-18660: the answer names the fresh id",
-        "EndTxn v5 at 32766 writes its markers at 32767 and answers a fresh producer id at 0; a retry \
-         is given the same.",
+    core("epoch/02", "end-v5-at-32766-rotates", ONE_V5, "KAFKA-18660: the response carries the new producer ID",
+        "EndTxn v5 at epoch 32766 writes markers at 32767 and returns a new producer ID at epoch 0, as does a retry.",
         |s| {
             s.ongoing(EXHAUSTED)?;
             let before = s.me();
@@ -28,8 +27,8 @@ pub(super) const CASES: &[Case] = &[
             s.settle()?;
             s.read()
         }).at(Level::Slow),
-    core("epoch/03", "fence-at-32766", ONE_TRANSACTION, "KAFKA-20090: a fence at the end rotates",
-        "InitProducerId over a transaction that is open at 32766 aborts it and gives a fresh producer id.",
+    core("epoch/03", "fence-at-32766", ONE_TRANSACTION, "KAFKA-20090: fencing at the last epoch rotates the producer ID",
+        "InitProducerId aborts a transaction that is open at epoch 32766 and returns a new producer ID.",
         |s| {
             s.ongoing(EXHAUSTED)?;
             s.init()?;

@@ -27,7 +27,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-add",
         ONE_TRANSACTION,
         KIP_98,
-        "A zombie's AddPartitionsToTxn is PRODUCER_FENCED.",
+        "A zombie's AddPartitionsToTxn returns PRODUCER_FENCED.",
         |s| {
             let zombie = replaced(s)?;
             s.add(3, zombie)?;
@@ -39,7 +39,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-produce",
         ONE_TRANSACTION,
         KIP_98,
-        "A zombie's Produce v11 is INVALID_PRODUCER_EPOCH and appends nothing.",
+        "A zombie's Produce v11 returns INVALID_PRODUCER_EPOCH and appends nothing.",
         |s| {
             let zombie = replaced(s)?;
             s.produce(11, zombie, 1)?;
@@ -51,7 +51,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-commit",
         ONE_TRANSACTION,
         KIP_98,
-        "A zombie's commit is PRODUCER_FENCED; its transaction stays aborted.",
+        "A zombie's commit returns PRODUCER_FENCED; its transaction stays aborted.",
         |s| {
             let zombie = replaced(s)?;
             s.end(4, zombie, Commit)?;
@@ -63,7 +63,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-abort",
         ONE_TRANSACTION,
         KIP_98,
-        "A zombie's abort is PRODUCER_FENCED.",
+        "A zombie's abort returns PRODUCER_FENCED.",
         |s| {
             let zombie = replaced(s)?;
             s.end(4, zombie, Abort)?;
@@ -75,7 +75,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-commit-v5",
         ONE_V5,
         KIP_98,
-        "A zombie's EndTxn v5 is refused after the newer instance began.",
+        "A zombie's EndTxn v5 is rejected after the newer instance began.",
         |s| {
             let zombie = replaced(s)?;
             s.end(5, zombie, Commit)?;
@@ -120,7 +120,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-init-with-its-pair",
         ONE_TRANSACTION,
         "KIP-360",
-        "A zombie cannot come back with the pair that it held.",
+        "A zombie cannot reinitialise with its old producer ID and epoch.",
         |s| {
             let zombie = replaced(s)?;
             s.init_expecting(zombie)?;
@@ -132,7 +132,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-produce-v12",
         &[INIT_4, ADD_3, PRODUCE_11, PRODUCE_12, TV1],
         KIP_98,
-        "A zombie's Produce v12 neither appends nor adds.",
+        "A zombie's Produce v12 neither appends nor adds the partition.",
         |s| {
             let zombie = replaced(s)?;
             s.produce(12, zombie, 1)?;
@@ -144,7 +144,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-on-a-partition-it-never-wrote",
         ONE_TRANSACTION,
         "KIP-890 part 1: verification",
-        "A zombie's Produce to a partition that has never seen its id is refused too.",
+        "A zombie's Produce is also rejected by a partition without state for its producer ID.",
         |s| {
             let zombie = replaced(s)?;
             s.partition = 1;
@@ -157,7 +157,7 @@ pub(super) const CASES: &[Case] = &[
         "never-given-epoch",
         ONE_TRANSACTION,
         KIP_98,
-        "An epoch that was never given can neither add nor end nor produce.",
+        "AddPartitionsToTxn, EndTxn and Produce reject an epoch that was never assigned.",
         |s| {
             s.ongoing(1)?;
             s.add(3, s.at(7))?;
@@ -172,7 +172,7 @@ pub(super) const CASES: &[Case] = &[
         "other-id-is-not-fenced",
         ONE_TRANSACTION,
         KIP_98,
-        "Fencing one transactional id leaves another one's transaction alone.",
+        "Fencing one transactional ID leaves another one's transaction alone.",
         |s| {
             s.switch();
             s.ongoing(0)?;
@@ -188,7 +188,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-v5-after-v4",
         &[INIT_4, ADD_3, PRODUCE_11, END_4, END_5, TV1],
         "KIP-890 part 2: EndTxn v5",
-        "EndTxn v4 ends a transaction and raises no epoch: an abort by v5 from the instance before is taken for its retry.",
+        "EndTxn v4 does not bump the epoch, so a v5 abort from the previous instance is treated as a retry.",
         |s| {
             s.complete(1, Abort, 4)?;
             s.end(5, s.at(0), Abort)?;

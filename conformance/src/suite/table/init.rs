@@ -4,7 +4,7 @@ use super::*;
 use crate::suite::stage::{Abort, Commit};
 use crate::suite::wire::{InitProducerId, Producer};
 
-const KIP_360: &str = "KIP-360: expected producer id and epoch";
+const KIP_360: &str = "KIP-360: expected producer ID and epoch";
 
 pub(super) const CASES: &[Case] = &[
     core(
@@ -12,7 +12,7 @@ pub(super) const CASES: &[Case] = &[
         "new-id-epoch-0",
         &[INIT_4],
         "KIP-98: InitProducerId",
-        "A new transactional id is given a producer id at epoch 0.",
+        "A new transactional ID gets a producer ID at epoch 0.",
         |s| s.init().map(drop),
     ),
     core(
@@ -20,7 +20,7 @@ pub(super) const CASES: &[Case] = &[
         "again-bumps-epoch",
         &[INIT_4],
         "KIP-98: InitProducerId",
-        "Each InitProducerId of an idle id raises the epoch by one.",
+        "Each InitProducerId for an idle transactional ID bumps the epoch by one.",
         |s| s.empty(3),
     ),
     core(
@@ -28,7 +28,7 @@ pub(super) const CASES: &[Case] = &[
         "idempotent-producer",
         &[INIT_4],
         "KIP-98: InitProducerId",
-        "Without a transactional id every request is given a fresh producer id at epoch 0.",
+        "Without a transactional ID every request gets a new producer ID at epoch 0.",
         |s| {
             s.init_idempotent()?;
             s.init_idempotent().map(drop)
@@ -39,7 +39,7 @@ pub(super) const CASES: &[Case] = &[
         "two-ids-two-producer-ids",
         &[INIT_4],
         "KIP-98: InitProducerId",
-        "Two transactional ids never share a producer id.",
+        "Two transactional IDs never share a producer ID.",
         |s| {
             s.init()?;
             s.switch();
@@ -51,7 +51,7 @@ pub(super) const CASES: &[Case] = &[
         "expected-current-bumps",
         &[INIT_4],
         KIP_360,
-        "The current pair is accepted and the epoch raised.",
+        "The current producer ID and epoch are accepted, and the epoch is bumped.",
         |s| {
             s.empty(1)?;
             s.init_expecting(s.me()).map(drop)
@@ -62,7 +62,7 @@ pub(super) const CASES: &[Case] = &[
         "expected-retry-does-not-bump",
         &[INIT_4],
         KIP_360,
-        "The same request again, its answer lost, is given the same epoch again.",
+        "A retry after a lost response returns the same epoch.",
         |s| {
             s.empty(1)?;
             let before = s.me();
@@ -76,7 +76,7 @@ pub(super) const CASES: &[Case] = &[
         "expected-older-is-fenced",
         &[INIT_4],
         KIP_360,
-        "An older epoch is PRODUCER_FENCED.",
+        "An older epoch returns PRODUCER_FENCED.",
         |s| {
             s.empty(1)?;
             s.init_expecting(s.at(0)).map(drop)
@@ -87,7 +87,7 @@ pub(super) const CASES: &[Case] = &[
         "expected-newer-is-fenced",
         &[INIT_4],
         KIP_360,
-        "An epoch that was never given is PRODUCER_FENCED.",
+        "An epoch that was never assigned returns PRODUCER_FENCED.",
         |s| {
             s.empty(1)?;
             s.init_expecting(s.at(2)).map(drop)
@@ -98,7 +98,7 @@ pub(super) const CASES: &[Case] = &[
         "expected-other-producer-id-is-fenced",
         &[INIT_4],
         KIP_360,
-        "Another producer id is PRODUCER_FENCED.",
+        "Another producer ID returns PRODUCER_FENCED.",
         |s| {
             s.empty(1)?;
             s.init_expecting(s.stranger()).map(drop)
@@ -109,7 +109,7 @@ pub(super) const CASES: &[Case] = &[
         "plain-init-ends-retries",
         &[INIT_4],
         KIP_360,
-        "After an InitProducerId without a pair, a retry with the older pair is PRODUCER_FENCED.",
+        "After an InitProducerId without an expected epoch, a retry with the older epoch returns PRODUCER_FENCED.",
         |s| {
             s.empty(1)?;
             let before = s.me();
@@ -123,7 +123,7 @@ pub(super) const CASES: &[Case] = &[
         "version-3-knows-no-fenced",
         &[INIT_4, api(22, "InitProducerId", 3)],
         "KIP-588: PRODUCER_FENCED since v4",
-        "Below v4 a fenced producer is told INVALID_PRODUCER_EPOCH.",
+        "Below v4 a fenced producer gets INVALID_PRODUCER_EPOCH.",
         |s| {
             s.empty(1)?;
             s.init_version(3, Some(s.at(0))).map(drop)
@@ -134,8 +134,8 @@ pub(super) const CASES: &[Case] = &[
         "open-transaction-is-aborted",
         ONE_TRANSACTION,
         "KIP-98, KIP-890: fence and abort",
-        "InitProducerId of an id with an open transaction aborts it with a raised epoch, answers \
-         CONCURRENT_TRANSACTIONS until it is aborted, then the next epoch.",
+        "InitProducerId aborts an open transaction with a bumped epoch, returns CONCURRENT_TRANSACTIONS until the abort \
+         completes, and then the next epoch.",
         |s| {
             s.ongoing(1)?;
             s.init()?;
@@ -150,7 +150,7 @@ pub(super) const CASES: &[Case] = &[
         "open-transaction-other-producer-id",
         ONE_TRANSACTION,
         KIP_360,
-        "Another producer id does not abort an open transaction.",
+        "Another producer ID does not abort an open transaction.",
         |s| {
             s.ongoing(1)?;
             s.init_expecting(s.stranger())?;
@@ -164,7 +164,7 @@ pub(super) const CASES: &[Case] = &[
         "open-transaction-expected-current",
         ONE_TRANSACTION,
         "KIP-360, KAFKA-19367",
-        "With the current pair the open transaction is aborted, and the same request then goes on.",
+        "With the current producer ID and epoch, the open transaction is aborted and a retry succeeds.",
         |s| {
             s.ongoing(1)?;
             let before = s.me();
@@ -178,7 +178,7 @@ pub(super) const CASES: &[Case] = &[
         "after-commit",
         ONE_TRANSACTION,
         "KIP-98: InitProducerId",
-        "After a commit the epoch goes up; older and newer pairs are fenced.",
+        "After a commit the epoch is bumped; older and newer epochs are fenced.",
         |s| {
             s.complete(1, Commit, 4)?;
             s.init_expecting(s.at(0))?;
@@ -192,7 +192,7 @@ pub(super) const CASES: &[Case] = &[
         "after-abort",
         ONE_TRANSACTION,
         "KIP-98: InitProducerId",
-        "After an abort the epoch goes up; older and newer pairs are fenced.",
+        "After an abort the epoch is bumped; older and newer epochs are fenced.",
         |s| {
             s.complete(1, Abort, 4)?;
             s.init_expecting(s.at(0))?;
@@ -206,7 +206,7 @@ pub(super) const CASES: &[Case] = &[
         "after-v5-end-the-older-pair-is-a-retry",
         ONE_V5,
         "KIP-890: the bump at EndTxn; KIP-360",
-        "After EndTxn v5 the pair from before the bump is taken for a retry and not bumped again.",
+        "After EndTxn v5, the previous epoch is treated as a retry and is not bumped again.",
         |s| {
             s.ongoing(1)?;
             let before = s.me();
@@ -221,7 +221,7 @@ pub(super) const CASES: &[Case] = &[
         "empty-id-is-invalid",
         &[INIT_4],
         "KIP-98: InitProducerId",
-        "The empty string is no transactional id.",
+        "An empty transactional ID is invalid.",
         |s| s.init_refused(InitProducerId::plain(""), &["INVALID_REQUEST"], "KIP-98"),
     ),
     core(
@@ -229,7 +229,7 @@ pub(super) const CASES: &[Case] = &[
         "timeout-above-the-broker-limit",
         &[INIT_4],
         "KIP-98: transaction.max.timeout.ms",
-        "A timeout of 0, below 0 or above the broker's limit is INVALID_TRANSACTION_TIMEOUT.",
+        "A timeout of 0, below 0 or above the broker's limit returns INVALID_TRANSACTION_TIMEOUT.",
         |s| {
             for timeout_ms in [0, -1, i32::MAX] {
                 s.init_with_timeout(timeout_ms)?;
@@ -242,7 +242,7 @@ pub(super) const CASES: &[Case] = &[
         "half-a-pair-is-invalid",
         &[INIT_4],
         KIP_360,
-        "A producer id without an epoch, or an epoch without a producer id, is INVALID_REQUEST.",
+        "A producer ID without an epoch, or an epoch without a producer ID, returns INVALID_REQUEST.",
         |s| {
             for expected in [Producer { id: 5, epoch: -1 }, Producer { id: -1, epoch: 5 }] {
                 let request = InitProducerId::plain("fencepost-refused").expecting(expected);
@@ -256,8 +256,7 @@ pub(super) const CASES: &[Case] = &[
         "pending-decision-comes-first",
         &[INIT_4, ADD_3, MARKERS_1, END_4],
         "KIP-98; observed on Kafka 4.4.0",
-        "While a decision is pending every InitProducerId is CONCURRENT_TRANSACTIONS, whatever pair \
-         it expects.",
+        "While a commit or abort is pending, every InitProducerId returns CONCURRENT_TRANSACTIONS.",
         |s| {
             s.ongoing(1)?;
             s.hold_markers()?;
@@ -273,7 +272,7 @@ pub(super) const CASES: &[Case] = &[
         "expected-of-another-id-is-fenced",
         &[INIT_4],
         KIP_360,
-        "An expected pair that is another id's is PRODUCER_FENCED, and that id's owner goes on.",
+        "Expecting another transactional ID's producer ID returns PRODUCER_FENCED and does not affect that producer.",
         |s| {
             s.empty(1)?;
             let other = s.me();

@@ -76,9 +76,8 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "end/32",
         "v4-commit-while-the-leader-is-halted",
         HALTED,
-        "KIP-98: the answer does not wait for the markers",
-        "A commit is answered while a participant's leader is halted; until its marker is written \
-         everything else is refused; then the transaction completes.",
+        "KIP-98: the response does not wait for the markers",
+        "A commit is acknowledged while a partition leader is paused; other requests are rejected until its marker is written.",
         |s| over_halted(s, 4, Commit),
     )
     .at(Level::Fault),
@@ -86,8 +85,8 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "end/33",
         "v4-abort-while-the-leader-is-halted",
         HALTED,
-        "KIP-98: the answer does not wait for the markers",
-        "The same for an abort.",
+        "KIP-98: the response does not wait for the markers",
+        "An abort is acknowledged while a partition leader is paused, and completes when its marker is written.",
         |s| over_halted(s, 4, Abort),
     )
     .at(Level::Fault),
@@ -96,7 +95,7 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "v5-commit-while-the-leader-is-halted",
         HALTED_V5,
         "KIP-890 part 2; KAFKA-18464, KAFKA-18660",
-        "The same for EndTxn v5, where pending comes before identity.",
+        "While a commit awaits its marker, EndTxn v5 checks the pending transition before the producer ID and epoch.",
         |s| over_halted(s, 5, Commit),
     )
     .at(Level::Fault),
@@ -105,7 +104,7 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "v5-abort-while-the-leader-is-halted",
         HALTED_V5,
         "KIP-890 part 2; KAFKA-18464, KAFKA-18660",
-        "The same for an abort by EndTxn v5.",
+        "While an abort awaits its marker, EndTxn v5 checks the pending transition before the producer ID and epoch.",
         |s| over_halted(s, 5, Abort),
     )
     .at(Level::Fault),
@@ -114,7 +113,7 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "transaction-survives-a-reload",
         RESTARTED,
         "KIP-98: the coordinator loads its log",
-        "A transaction that is open when the broker is killed goes on after its restart, and commits.",
+        "An open transaction survives a broker crash and commits.",
         |s| {
             s.ongoing(1)?;
             s.restart_broker(false)?;
@@ -132,8 +131,8 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "end/36",
         "v5-retry-after-a-reload",
         RESTARTED_V5,
-        "KIP-890 part 2: the epoch alone tells a retry",
-        "A commit whose answer was lost with the broker is NONE again after its restart.",
+        "KIP-890 part 2: the epoch identifies a retry",
+        "A commit that is retried after a broker crash returns NONE.",
         |s| {
             s.ongoing(1)?;
             let before = s.me();
@@ -151,8 +150,7 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "reload-forgets-the-epoch-before",
         RESTARTED,
         "observed on Kafka 4.4.0; KAFKA-20357 is later",
-        "The retry of InitProducerId with the epoch before is recognised, and fenced after a reload: \
-         the record does not keep that epoch.",
+        "An InitProducerId retry with the previous epoch is recognised, but fenced after a reload: the log does not store that epoch.",
         |s| {
             s.empty(1)?;
             let before = s.me();
@@ -169,8 +167,7 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "logs-read-the-same-after-a-kill",
         RESTARTED,
         "KIP-98: producer state and aborted index are rebuilt",
-        "Committed, aborted and open records, the last stable offset and the aborted list are the \
-         same after the broker was killed and started again.",
+        "Records, the last stable offset and the aborted transactions are unchanged after a broker crash.",
         |s| {
             s.complete(1, Commit, 4)?;
             s.add(3, s.me())?;
@@ -191,7 +188,7 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "the-last-batch-is-remembered-after-a-kill",
         RESTARTED,
         "KIP-98: producer state is rebuilt from the log",
-        "The last batch sent again after the broker was killed is recognised, and the next one follows.",
+        "After a broker crash, a retry of the last batch is deduplicated and the next batch is accepted.",
         |s| {
             s.ongoing(1)?;
             s.produce(11, s.me(), 1)?;

@@ -11,7 +11,7 @@ pub(super) const CASES: &[Case] = &[
         "empty-partition",
         &[INIT_4],
         KIP_98,
-        "Of an empty partition both bounds are 0.",
+        "An empty partition has high watermark 0 and last stable offset 0.",
         |s| s.read(),
     ),
     core(
@@ -46,7 +46,7 @@ pub(super) const CASES: &[Case] = &[
         "oldest-open-transaction-holds",
         ONE_TRANSACTION,
         KIP_98,
-        "Of two open transactions the older one holds; then the younger one.",
+        "The older of two open transactions holds the last stable offset, then the newer one.",
         |s| {
             s.ongoing(0)?;
             s.switch();
@@ -78,7 +78,7 @@ pub(super) const CASES: &[Case] = &[
         "refused-batch-holds-nothing",
         &[INIT_4, PRODUCE_11],
         "KIP-890 part 1: verification",
-        "A batch that was refused for want of a transaction leaves nothing open.",
+        "A batch that fails transaction verification leaves no open transaction.",
         |s| {
             let plain = s.init_idempotent()?;
             s.empty(0)?;
@@ -109,7 +109,7 @@ pub(super) const CASES: &[Case] = &[
         "fence-releases",
         ONE_TRANSACTION,
         KIP_98,
-        "A newer instance's InitProducerId releases what the older one held.",
+        "InitProducerId from a new instance releases the last stable offset that the old one held.",
         |s| {
             s.ongoing(0)?;
             s.read()?;

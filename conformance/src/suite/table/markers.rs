@@ -48,7 +48,7 @@ pub(super) const CASES: &[Case] = &[
         "v1-lower-epoch-is-refused",
         V1,
         KIP_98,
-        "A marker below the partition's epoch is INVALID_PRODUCER_EPOCH and appends nothing.",
+        "A marker below the partition's epoch returns INVALID_PRODUCER_EPOCH and appends nothing.",
         |s| over_open(s, MarkerForm::V1, 2),
     ),
     core(
@@ -64,7 +64,7 @@ pub(super) const CASES: &[Case] = &[
         "v1-higher-epoch-ends-and-raises",
         V1,
         KIP_98,
-        "A marker above the partition's epoch ends the transaction and raises the epoch.",
+        "A marker above the partition's epoch ends the transaction and bumps the epoch.",
         |s| over_open(s, MarkerForm::V1, 4),
     ),
     core(
@@ -72,7 +72,7 @@ pub(super) const CASES: &[Case] = &[
         "v2-lower-epoch-is-refused",
         V2,
         KIP_1228,
-        "A marker below the partition's epoch is INVALID_PRODUCER_EPOCH and appends nothing.",
+        "A marker below the partition's epoch returns INVALID_PRODUCER_EPOCH and appends nothing.",
         |s| over_open(s, MarkerForm::V2, 2),
     ),
     core(
@@ -88,7 +88,7 @@ pub(super) const CASES: &[Case] = &[
         "v2-higher-epoch-ends-and-raises",
         V2,
         KIP_1228,
-        "A TV2 marker one above ends the transaction and raises the epoch.",
+        "A TV2 marker with the next epoch ends the transaction and bumps the epoch.",
         |s| over_open(s, MarkerForm::V2, 4),
     ),
     core(
@@ -96,7 +96,7 @@ pub(super) const CASES: &[Case] = &[
         "v1-repeats",
         V1,
         "KIP-98; KAFKA-19999",
-        "With nothing open a marker at the same or a higher epoch is appended again; below, refused.",
+        "Without an open transaction, a marker with the same or a higher epoch is appended; a lower one is rejected.",
         |s| over_closed(s, MarkerForm::V1),
     ),
     core(
@@ -104,7 +104,7 @@ pub(super) const CASES: &[Case] = &[
         "v2-repeats",
         V2,
         "KAFKA-19999: a retry is idempotent",
-        "With nothing open a TV2 marker at the same epoch is accepted as a retry.",
+        "Without an open transaction, a TV2 marker with the same epoch is accepted as a retry.",
         |s| over_closed(s, MarkerForm::V2),
     ),
     core(
@@ -112,8 +112,7 @@ pub(super) const CASES: &[Case] = &[
         "v1-older-coordinator-is-fenced",
         V1,
         KIP_98,
-        "A marker of an older coordinator epoch is TRANSACTION_COORDINATOR_FENCED; the producer \
-         epoch is judged first.",
+        "A marker of an older coordinator epoch returns TRANSACTION_COORDINATOR_FENCED; the producer epoch is checked first.",
         |s| older_coordinator(s, MarkerForm::V1),
     )
     .at(Level::Fault),
@@ -122,7 +121,7 @@ pub(super) const CASES: &[Case] = &[
         "v2-older-coordinator-is-fenced",
         V2,
         KIP_98,
-        "The same for v2.",
+        "WriteTxnMarkers v2 also fences an older coordinator epoch.",
         |s| older_coordinator(s, MarkerForm::V2),
     )
     .at(Level::Fault),
@@ -131,7 +130,7 @@ pub(super) const CASES: &[Case] = &[
         "unknown-producer-is-accepted",
         &[INIT_4, MARKERS_1],
         OBSERVED,
-        "A marker for a producer id that the partition does not know is appended.",
+        "A marker for a producer ID that the partition does not know is appended.",
         |s| {
             s.empty(0)?;
             s.marker(MarkerForm::V1, s.me(), Commit, 0)?;
@@ -145,7 +144,7 @@ pub(super) const CASES: &[Case] = &[
         "marker-fences-late-produce",
         V1,
         "KIP-98, KIP-890",
-        "After a marker at a higher epoch the older epoch's Produce is INVALID_PRODUCER_EPOCH.",
+        "After a marker at a higher epoch the older epoch's Produce returns INVALID_PRODUCER_EPOCH.",
         |s| {
             s.ongoing(3)?;
             s.marker(MarkerForm::V1, s.at(4), Abort, 0)?;
@@ -169,8 +168,8 @@ pub(super) const CASES: &[Case] = &[
         "markers/14",
         "last-epoch",
         V1,
-        "KIP-98: 32767 is for fences and markers",
-        "A marker at 32767 is accepted and repeated; below it everything is refused.",
+        "KIP-98: epoch 32767 is reserved for fencing and markers",
+        "A marker at epoch 32767 is accepted, also when retried; lower epochs are then rejected.",
         |s| {
             s.ongoing(3)?;
             s.marker(MarkerForm::V1, s.at(i16::MAX), Abort, 0)?;
@@ -185,7 +184,7 @@ pub(super) const CASES: &[Case] = &[
         "one-partition-at-a-time",
         V1,
         KIP_98,
-        "A marker decides only the partition that it names.",
+        "A marker affects only its own partition.",
         |s| {
             s.ongoing(3)?;
             s.partition = 1;

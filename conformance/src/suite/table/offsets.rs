@@ -67,7 +67,7 @@ pub(super) const CASES: &[Case] = &[
         "commit-publishes",
         CLASSIC,
         "KIP-98: TxnOffsetCommit",
-        "A staged offset is invisible until the commit, and then the committed one.",
+        "A transactional offset is invisible until its transaction commits.",
         |s| staged_then(s, Commit),
     ),
     core(
@@ -75,7 +75,7 @@ pub(super) const CASES: &[Case] = &[
         "abort-drops",
         CLASSIC,
         "KIP-98: TxnOffsetCommit",
-        "A staged offset of an aborted transaction is never seen.",
+        "An offset of an aborted transaction never becomes visible.",
         |s| staged_then(s, Abort),
     ),
     core(
@@ -83,7 +83,7 @@ pub(super) const CASES: &[Case] = &[
         "not-added-v3",
         &[INIT_4, STAGE_3],
         "KIP-890 part 1: verification",
-        "Without AddOffsetsToTxn a TxnOffsetCommit below v4 is INVALID_TXN_STATE and stages nothing.",
+        "Without AddOffsetsToTxn a TxnOffsetCommit below v4 returns INVALID_TXN_STATE and stores no offset.",
         |s| {
             s.empty(1)?;
             s.commit_plainly(3)?;
@@ -96,7 +96,7 @@ pub(super) const CASES: &[Case] = &[
         "not-added-v4",
         &[INIT_4, api(28, "TxnOffsetCommit", 4)],
         "KIP-890 part 1: verification",
-        "Without AddOffsetsToTxn a TxnOffsetCommit v4 is TRANSACTION_ABORTABLE and stages nothing.",
+        "Without AddOffsetsToTxn a TxnOffsetCommit v4 returns TRANSACTION_ABORTABLE and stores no offset.",
         |s| {
             s.empty(1)?;
             s.commit_plainly(3)?;
@@ -109,7 +109,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-adds-by-itself",
         V5,
         "KIP-890 part 2: implicit add",
-        "TxnOffsetCommit v5 begins the transaction and stages.",
+        "TxnOffsetCommit v5 begins the transaction and stores a pending offset.",
         |s| {
             s.empty(1)?;
             s.commit_plainly(3)?;
@@ -126,7 +126,7 @@ pub(super) const CASES: &[Case] = &[
         "v3-identities",
         CLASSIC,
         "KIP-98, KIP-890",
-        "Other epochs are INVALID_PRODUCER_EPOCH, another producer id INVALID_PRODUCER_ID_MAPPING.",
+        "Other epochs return INVALID_PRODUCER_EPOCH, and another producer ID INVALID_PRODUCER_ID_MAPPING.",
         |s| identities(s, 3),
     ),
     core(
@@ -134,7 +134,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-identities",
         V5,
         "KIP-98, KIP-890",
-        "The same for v5.",
+        "TxnOffsetCommit v5 also rejects other epochs and producer IDs.",
         |s| identities(s, 5),
     ),
     core(
@@ -142,7 +142,7 @@ pub(super) const CASES: &[Case] = &[
         "v3-generations",
         CLASSIC,
         KIP_447,
-        "The member's own generation is accepted, the one before and after are ILLEGAL_GENERATION.",
+        "The current generation is accepted; the previous and the next return ILLEGAL_GENERATION.",
         |s| generations(s, 3),
     ),
     core(
@@ -150,7 +150,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-generations",
         V5,
         KIP_447,
-        "The same for v5.",
+        "TxnOffsetCommit v5 also rejects other epochs and producer IDs.",
         |s| generations(s, 5),
     ),
     core(
@@ -174,7 +174,7 @@ pub(super) const CASES: &[Case] = &[
         "unknown-member",
         CLASSIC,
         KIP_447,
-        "A member that the group does not know is UNKNOWN_MEMBER_ID, with or without a name.",
+        "An unknown or empty member ID returns UNKNOWN_MEMBER_ID.",
         |s| {
             s.empty(1)?;
             s.add_offsets(3, s.me())?;
@@ -199,7 +199,7 @@ pub(super) const CASES: &[Case] = &[
         "unknown-instance",
         CLASSIC,
         "KIP-345, KIP-447",
-        "A static member that the group does not know is UNKNOWN_MEMBER_ID.",
+        "A static member that the group does not know returns UNKNOWN_MEMBER_ID.",
         |s| {
             s.empty(1)?;
             s.add_offsets(3, s.me())?;
@@ -213,7 +213,7 @@ pub(super) const CASES: &[Case] = &[
         "missing-group-with-generation",
         CLASSIC,
         KIP_447,
-        "A generation of a group that does not exist is ILLEGAL_GENERATION.",
+        "A generation of a group that does not exist returns ILLEGAL_GENERATION.",
         |s| {
             s.empty(1)?;
             s.add_offsets(3, s.me())?;
@@ -231,7 +231,7 @@ pub(super) const CASES: &[Case] = &[
         "member-that-left",
         CLASSIC,
         KIP_447,
-        "After the only member left, the empty group takes commits without group metadata.",
+        "After its last member leaves, a group accepts commits without group metadata.",
         |s| {
             s.empty(1)?;
             s.add_offsets(3, s.me())?;
@@ -247,8 +247,8 @@ pub(super) const CASES: &[Case] = &[
         "offsets/15",
         "with-data-one-verdict",
         &[INIT_4, ADD_3, PRODUCE_11, OFFSETS_3, STAGE_3, END_4],
-        "KIP-98: offsets and records share the verdict",
-        "Records and offsets of one transaction are decided together.",
+        "KIP-98: offsets and records are atomic",
+        "A transaction's records and offsets commit or abort together.",
         |s| {
             s.ongoing(0)?;
             s.commit_plainly(3)?;
@@ -265,7 +265,7 @@ pub(super) const CASES: &[Case] = &[
         "fenced-member-stages-nothing",
         CLASSIC,
         "KIP-98: zombie fencing",
-        "After InitProducerId of a newer instance the older one stages nothing.",
+        "After InitProducerId from a new instance, the old one cannot commit offsets.",
         |s| {
             s.empty(1)?;
             s.add_offsets(3, s.me())?;

@@ -70,24 +70,23 @@ fn pending(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
 
 pub(super) const CASES: &[Case] = &[
     core("parts/01", "no-mapping", &[ADD_3], KIP_98,
-        "An id that was never initialised is INVALID_PRODUCER_ID_MAPPING.",
+        "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| s.add(3, s.stranger())),
     core("parts/02", "client-form-identities", &[INIT_4, ADD_3], KIP_98,
-        "Another producer id is INVALID_PRODUCER_ID_MAPPING, any other epoch PRODUCER_FENCED, the \
-         right pair NONE and NONE again.",
+        "Another producer ID returns INVALID_PRODUCER_ID_MAPPING, another epoch PRODUCER_FENCED, and a valid request or its retry NONE.",
         |s| identities(s, client)),
     core("parts/03", "client-form-after-completion", ONE_TRANSACTION, KIP_98,
-        "A completed id begins its next transaction; an older epoch does not.",
+        "After completion, the current epoch begins the next transaction; an older epoch does not.",
         |s| after(s, client)),
     core("parts/04", "verify-only-does-not-add", &[INIT_4, ADD_4], KIP_890,
-        "verifyOnly of a partition that is not there is TRANSACTION_ABORTABLE and adds nothing.",
+        "verifyOnly for a partition outside the transaction returns TRANSACTION_ABORTABLE and adds nothing.",
         |s| {
             s.empty(1)?;
             s.verify(4, s.me())?;
             s.describe()
         }),
     core("parts/05", "verify-only-in-transaction", &[INIT_4, ADD_3, ADD_4, PRODUCE_11], KIP_890,
-        "verifyOnly is NONE for a partition of the transaction, TRANSACTION_ABORTABLE for another.",
+        "verifyOnly returns NONE for a partition of the transaction, TRANSACTION_ABORTABLE for another.",
         |s| {
             s.ongoing(1)?;
             s.verify(4, s.me())?;
@@ -96,7 +95,7 @@ pub(super) const CASES: &[Case] = &[
             s.describe()
         }),
     core("parts/06", "verify-only-identities", &[INIT_4, ADD_3, ADD_4, PRODUCE_11], KIP_890,
-        "verifyOnly refuses another producer id and any other epoch.",
+        "verifyOnly rejects another producer ID and any other epoch.",
         |s| {
             s.ongoing(1)?;
             for epoch in [STRANGER, 0, 2] {
@@ -105,34 +104,34 @@ pub(super) const CASES: &[Case] = &[
             Ok(())
         }),
     core("parts/07", "verify-only-after-completion", &[INIT_4, ADD_3, ADD_4, PRODUCE_11, END_4], KIP_890,
-        "After the end nothing is in the transaction any more.",
+        "A completed transaction has no partitions.",
         |s| after(s, verify)),
     core("parts/08", "verify-only-no-mapping", &[ADD_4], KIP_890,
-        "verifyOnly of an id that was never initialised is INVALID_PRODUCER_ID_MAPPING.",
+        "verifyOnly for an uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| s.verify(4, s.stranger())),
     core("parts/09", "broker-form-adds", &[INIT_4, ADD_4, TV1], "KIP-890 part 2: implicit add",
-        "The broker's form without verifyOnly adds, under the same rules as the client's.",
+        "A broker's request without verifyOnly adds partitions under the same rules as a client's.",
         |s| identities(s, broker)),
     core("parts/10", "broker-form-after-completion", &[INIT_4, ADD_3, ADD_4, PRODUCE_11, END_4, TV1],
         "KIP-890 part 2: implicit add",
-        "The broker's form begins the next transaction of a completed id.",
+        "After completion, a broker's request begins the next transaction.",
         |s| after(s, broker)),
     core("parts/11", "broker-form-no-mapping", &[ADD_4, TV1], "KIP-890 part 2: implicit add",
-        "The broker's form for an id that was never initialised is INVALID_PRODUCER_ID_MAPPING.",
+        "A broker's request for an uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| s.add_by_broker(4, s.stranger())),
     core("parts/12", "offsets-identities", &[INIT_4, OFFSETS_3], "KIP-98: AddOffsetsToTxn",
-        "AddOffsetsToTxn judges identities as AddPartitionsToTxn does.",
+        "AddOffsetsToTxn validates the producer ID and epoch as AddPartitionsToTxn does.",
         |s| identities(s, offsets)),
     core("parts/13", "offsets-after-completion", &[INIT_4, ADD_3, PRODUCE_11, END_4, OFFSETS_3],
         "KIP-98: AddOffsetsToTxn",
-        "AddOffsetsToTxn begins the next transaction of a completed id.",
+        "After completion, AddOffsetsToTxn begins the next transaction.",
         |s| after(s, offsets)),
     core("parts/14", "offsets-no-mapping", &[OFFSETS_3], "KIP-98: AddOffsetsToTxn",
-        "An id that was never initialised is INVALID_PRODUCER_ID_MAPPING.",
+        "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
         |s| s.add_offsets(3, s.stranger())),
     core("parts/15", "old-versions-know-no-fenced", &[INIT_4, api(24, "AddPartitionsToTxn", 0), api(24, "AddPartitionsToTxn", 1)],
         "KIP-588: PRODUCER_FENCED since v2",
-        "Below v2 a fenced producer is told INVALID_PRODUCER_EPOCH; v2 and v3 say PRODUCER_FENCED.",
+        "A fenced producer gets INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED in v2 and v3.",
         |s| {
             s.empty(1)?;
             for version in 0..=3 {
@@ -142,7 +141,7 @@ pub(super) const CASES: &[Case] = &[
         }),
     core("parts/16", "old-offsets-versions-know-no-fenced", &[INIT_4, api(25, "AddOffsetsToTxn", 0), api(25, "AddOffsetsToTxn", 1)],
         "KIP-588: PRODUCER_FENCED since v2",
-        "AddOffsetsToTxn below v2 says INVALID_PRODUCER_EPOCH, later versions PRODUCER_FENCED.",
+        "AddOffsetsToTxn returns INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED from v2.",
         |s| {
             s.empty(1)?;
             for version in 0..=3 {
@@ -165,7 +164,7 @@ pub(super) const CASES: &[Case] = &[
         }),
     core("parts/18", "oldest-version-works", &[INIT_4, api(24, "AddPartitionsToTxn", 0), PRODUCE_11, api(26, "EndTxn", 0)],
         "KIP-98; librdkafka sends v0 only",
-        "A client that speaks v0 only can run a transaction.",
+        "A client that supports only v0 can run a transaction.",
         |s| {
             s.empty(0)?;
             s.add(0, s.me())?;
@@ -175,24 +174,23 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("parts/19", "pending-client-form", &[INIT_4, ADD_3, PRODUCE_11, END_4, MARKERS_1],
-        "KAFKA-18660: pending before identity",
-        "While a decision is pending the answer is CONCURRENT_TRANSACTIONS before any identity check.",
+        "KAFKA-18660: a pending transition is checked first",
+        "A pending commit or abort returns CONCURRENT_TRANSACTIONS before the producer ID and epoch are checked.",
         |s| pending(s, client)).at(Level::Fault),
     core("parts/20", "pending-broker-form", &[INIT_4, ADD_3, ADD_4, PRODUCE_11, END_4, MARKERS_1, TV1],
-        "KAFKA-18660: pending before identity",
-        "The same for the broker's form.",
+        "KAFKA-18660: a pending transition is checked first",
+        "A broker's request also checks the pending transition first.",
         |s| pending(s, broker)).at(Level::Fault),
     core("parts/21", "pending-verify-only", &[INIT_4, ADD_3, ADD_4, PRODUCE_11, END_4, MARKERS_1],
         "KIP-890: verifyOnly; observed on Kafka 4.4.0",
-        "verifyOnly looks at identity before the pending decision.",
+        "verifyOnly checks the producer ID and epoch before the pending transition.",
         |s| pending(s, verify)).at(Level::Fault),
     core("parts/22", "pending-offsets", &[INIT_4, ADD_3, PRODUCE_11, END_4, MARKERS_1, OFFSETS_3],
-        "KAFKA-18660: pending before identity",
-        "The same for AddOffsetsToTxn.",
+        "KAFKA-18660: a pending transition is checked first",
+        "AddOffsetsToTxn checks the pending transition first.",
         |s| pending(s, offsets)).at(Level::Fault),
     core("parts/23", "another-ids-identity", &[INIT_4, ADD_3], KIP_98,
-        "Under one id the identity of another is INVALID_PRODUCER_ID_MAPPING, and neither is in a \
-         transaction.",
+        "Another transactional ID's producer ID returns INVALID_PRODUCER_ID_MAPPING and begins no transaction.",
         |s| {
             s.empty(1)?;
             let other = s.me();

@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = &[
         "gap-is-refused",
         ONE_TRANSACTION,
         KIP_98,
-        "A batch past the next sequence is OUT_OF_ORDER_SEQUENCE_NUMBER and appends nothing.",
+        "A batch past the next sequence returns OUT_OF_ORDER_SEQUENCE_NUMBER and appends nothing.",
         |s| {
             s.ongoing(0)?;
             s.produce(11, s.me(), 2)?;
@@ -38,7 +38,7 @@ pub(super) const CASES: &[Case] = &[
         "retry-returns-original-offset",
         ONE_TRANSACTION,
         KIP_98,
-        "A batch sent again is NONE with its first offset and is not appended again.",
+        "A retried batch returns NONE with its original offset and is not appended again.",
         |s| {
             s.ongoing(0)?;
             s.produce(11, s.me(), 1)?;
@@ -68,7 +68,7 @@ pub(super) const CASES: &[Case] = &[
         "sequences-are-per-partition",
         ONE_TRANSACTION,
         KIP_98,
-        "Each partition counts for itself.",
+        "Sequence numbers are per partition.",
         |s| {
             s.ongoing(0)?;
             s.produce(11, s.me(), 1)?;
@@ -85,7 +85,7 @@ pub(super) const CASES: &[Case] = &[
         "new-epoch-starts-at-zero",
         ONE_TRANSACTION,
         "KIP-98, KIP-360",
-        "After InitProducerId raises the epoch, sequences start again at 0 and nowhere else.",
+        "After InitProducerId bumps the epoch, sequences must restart at 0.",
         |s| {
             s.complete(0, Commit, 4)?;
             s.init()?;
@@ -99,8 +99,8 @@ pub(super) const CASES: &[Case] = &[
         "seq/07",
         "same-epoch-goes-on-after-commit",
         ONE_TRANSACTION,
-        "KIP-98: epochs move on InitProducerId only",
-        "After EndTxn v4 the next transaction goes on in sequence.",
+        "KIP-98: only InitProducerId bumps the epoch",
+        "After EndTxn v4, sequences continue into the next transaction.",
         |s| {
             s.complete(0, Commit, 4)?;
             s.add(3, s.me())?;
@@ -114,7 +114,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-end-starts-at-zero",
         ONE_V5,
         "KIP-890: epoch bump at EndTxn",
-        "After EndTxn v5 sequences start again at 0 and nowhere else.",
+        "After EndTxn v5, sequences must restart at 0.",
         |s| {
             s.complete(0, Abort, 5)?;
             s.add(3, s.me())?;
@@ -155,7 +155,7 @@ pub(super) const CASES: &[Case] = &[
         "idempotent-producer-without-transaction",
         &[INIT_4, PRODUCE_11],
         KIP_98,
-        "Sequences, duplicates and gaps hold without a transactional id too.",
+        "Sequence and duplicate checks also apply without a transactional ID.",
         |s| {
             let me = s.init_idempotent()?;
             s.produce_plain(11, me, 0)?;
@@ -170,8 +170,8 @@ pub(super) const CASES: &[Case] = &[
         "retry-after-commit-returns-original-offset",
         ONE_TRANSACTION,
         OBSERVED,
-        "A late retry of a committed batch at the same epoch, inside the next transaction, is NONE \
-         with its first offset and appends nothing.",
+        "A late retry of a committed batch at the same epoch, inside the next transaction, returns NONE with its first \
+         offset and appends nothing.",
         |s| {
             s.complete(0, Commit, 4)?;
             s.add(3, s.me())?;

@@ -8,14 +8,14 @@ const PART_2: &str = "KIP-890 part 2: transaction.version 2";
 
 pub(super) const CASES: &[Case] = &[
     core("tv2/01", "unadded-partition-v11", &[INIT_4, PRODUCE_11], PART_1,
-        "Produce v11 to a partition outside the transaction is TRANSACTION_ABORTABLE, appends nothing.",
+        "Produce v11 to a partition outside the transaction returns TRANSACTION_ABORTABLE, appends nothing.",
         |s| {
             s.empty(1)?;
             s.produce(11, s.me(), 0)?;
             s.read()
         }),
     core("tv2/02", "unadded-partition-v10", &[INIT_4, api(0, "Produce", 10)], PART_1,
-        "Produce v10 to a partition outside the transaction is INVALID_TXN_STATE.",
+        "Produce v10 to a partition outside the transaction returns INVALID_TXN_STATE.",
         |s| {
             s.empty(1)?;
             s.produce(10, s.me(), 0)?;
@@ -30,7 +30,7 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("tv2/04", "epoch-bump-on-every-end", ONE_TV2, PART_2,
-        "Under TV2 every EndTxn raises the epoch, and the next transaction begins at sequence 0.",
+        "Under TV2 every EndTxn bumps the epoch, and the next transaction begins at sequence 0.",
         |s| {
             s.empty(0)?;
             for result in [Commit, Abort, Commit] {
@@ -53,7 +53,7 @@ pub(super) const CASES: &[Case] = &[
             s.describe()
         }),
     core("tv2/06", "late-produce-does-not-join-the-next", ONE_TV2, "KIP-890: hanging transactions",
-        "A late batch of an ended transaction is refused, and nothing of it is in the next one.",
+        "A late batch of an ended transaction is rejected, and nothing of it is in the next one.",
         |s| {
             s.empty(0)?;
             s.produce(12, s.me(), 0)?;
@@ -91,7 +91,7 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("tv2/09", "v12-wrong-identities", &[INIT_4, PRODUCE_12, TV1], PART_2,
-        "Produce v12 with another epoch or producer id neither adds nor appends.",
+        "Produce v12 with another epoch or producer ID neither adds nor appends.",
         |s| {
             s.empty(1)?;
             s.produce(12, s.at(0), 0)?;
@@ -100,14 +100,14 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("tv2/10", "end-v4-does-not-bump", ONE_TRANSACTION, OBSERVED,
-        "The request's version chooses the table, not the cluster's level: EndTxn v4 keeps the epoch.",
+        "The request version selects the protocol, not the feature level: EndTxn v4 keeps the epoch.",
         |s| {
             s.complete(1, Commit, 4)?;
             s.describe()?;
             s.read()
         }).should().at(Level::Full),
     core("tv2/11", "end-v5-bumps", ONE_V5, OBSERVED,
-        "The request's version chooses the table, not the cluster's level: EndTxn v5 raises the epoch.",
+        "The request version selects the protocol, not the feature level: EndTxn v5 bumps the epoch.",
         |s| {
             s.complete(1, Commit, 5)?;
             s.describe()?;
@@ -122,7 +122,7 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("tv2/13", "next-add-at-once", ONE_TRANSACTION, "KIP-98: CONCURRENT_TRANSACTIONS",
-        "AddPartitionsToTxn right after EndTxn is CONCURRENT_TRANSACTIONS or NONE, and NONE in the end.",
+        "AddPartitionsToTxn right after EndTxn may return CONCURRENT_TRANSACTIONS, and eventually succeeds.",
         |s| {
             s.empty(0)?;
             for sequence in 0..5 {
@@ -134,14 +134,14 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("tv2/14", "plain-batch-inside-a-transaction", &[INIT_4, ADD_3, PRODUCE_11], "KAFKA-14916",
-        "A batch without the transactional flag is refused while its producer has a transaction open.",
+        "A batch without the transactional flag is rejected while its producer has a transaction open.",
         |s| {
             s.ongoing(1)?;
             s.produce_plain(11, s.me(), 1)?;
             s.read()
         }),
     core("tv2/15", "v12-newer-epoch", ONE_TV2, "KIP-890 part 2: implicit add",
-        "Produce v12 at an epoch that nobody was given is refused and opens nothing; the owner goes on.",
+        "Produce v12 with an unassigned epoch is rejected, begins no transaction and does not affect the producer.",
         |s| {
             s.empty(1)?;
             s.produce(12, s.at(7), 0)?;
@@ -152,7 +152,7 @@ pub(super) const CASES: &[Case] = &[
             s.read()
         }),
     core("tv2/16", "v12-older-epoch", ONE_TV2, "KIP-890 part 2: implicit add",
-        "Produce v12 at an older epoch is refused and opens nothing; the owner goes on.",
+        "Produce v12 with an older epoch is rejected, begins no transaction and does not affect the producer.",
         |s| {
             s.empty(1)?;
             s.produce(12, s.at(0), 0)?;

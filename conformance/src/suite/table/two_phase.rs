@@ -12,7 +12,7 @@ pub(super) const CASES: &[Case] = &[
         "enable-gives-an-identity",
         &[INIT_6],
         KIP_939,
-        "InitProducerId with enable2Pc gives an identity like any other.",
+        "InitProducerId with enable2Pc returns an ordinary producer ID and epoch.",
         |s| s.init_two_phase(false).map(drop),
     )
     .at(Level::TwoPhase),
@@ -36,7 +36,7 @@ pub(super) const CASES: &[Case] = &[
         "keep-then-commit",
         &[INIT_6, ADD_3, PRODUCE_11, END_5, TV2],
         KIP_939,
-        "keepPreparedTxn keeps the transaction and gives the next identity, which commits it.",
+        "keepPreparedTxn keeps the transaction and returns a new epoch, which can commit it.",
         |s| {
             s.init_two_phase(false)?;
             s.begin()?;
@@ -52,7 +52,7 @@ pub(super) const CASES: &[Case] = &[
         "keep-then-abort",
         &[INIT_6, ADD_3, PRODUCE_11, END_5, TV2],
         KIP_939,
-        "keepPreparedTxn keeps the transaction and gives the next identity, which aborts it.",
+        "keepPreparedTxn keeps the transaction and returns a new epoch, which can abort it.",
         |s| {
             s.init_two_phase(false)?;
             s.begin()?;

@@ -104,7 +104,7 @@ pub(super) const CASES: &[Case] = &[
         "abort-then-commit-of-one-id",
         ONE_TRANSACTION,
         KIP_98,
-        "An abort hides only its own records, not those that the id commits later.",
+        "An abort hides only its own records, not those that the producer commits later.",
         |s| in_a_row(s, [Abort, Commit, Abort]),
     ),
     core(
@@ -112,7 +112,7 @@ pub(super) const CASES: &[Case] = &[
         "commit-then-abort-of-one-id",
         ONE_TRANSACTION,
         KIP_98,
-        "An abort does not reach back over a commit.",
+        "An abort does not affect an earlier commit.",
         |s| in_a_row(s, [Commit, Abort, Commit]),
     ),
     core(
@@ -120,7 +120,7 @@ pub(super) const CASES: &[Case] = &[
         "two-partitions-one-verdict",
         ONE_TRANSACTION,
         KIP_98,
-        "Both partitions of a transaction show the same verdict.",
+        "Both partitions of a transaction show the same outcome.",
         |s| {
             s.ongoing(0)?;
             s.partition = 1;

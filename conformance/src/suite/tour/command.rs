@@ -116,7 +116,7 @@ impl fmt::Display for Place {
 
 /// A line that is no step.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no step of a tour: {0:?}")]
+#[error("invalid tour step: {0:?}")]
 pub struct UnreadableCommand(pub String);
 
 impl FromStr for Command {

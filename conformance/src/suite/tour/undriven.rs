@@ -36,63 +36,56 @@ pub const UNDRIVEN: &[Undriven] = &[
             CellState::Settled(TransactionState::PrepareAbort),
         ],
         answers: &[],
-        reason: "no run of the model comes there: the completion is pending from the moment a \
-                 decision is replicated or loaded until Complete* replaces it",
+        reason: "unreachable in the model: completion is pending from when Prepare* is replicated or loaded until Complete* replaces it",
     },
     Undriven {
         requests: &[],
         states: &[CellState::Loading],
         answers: &[],
-        reason: "the load of a small log takes a millisecond, and nothing that a client can do holds \
-                 it; a request that meets it is asked again, in every case that restarts the broker",
+        reason: "a small log loads in a millisecond and a client cannot delay that; cases that restart the broker retry such requests",
     },
     Undriven {
         requests: &[CellRequest::InitProducerIdKeepPrepared],
         states: &[],
         answers: &[],
-        reason: "keepPreparedTxn is UNSUPPORTED_VERSION on 4.4.0 before any other check: not judged; \
-                 the cases 2pc/ ask a broker that serves it",
+        reason: "Kafka 4.4.0 rejects keepPreparedTxn with UNSUPPORTED_VERSION before any other check; the 2pc/ cases cover \
+         brokers that support it",
     },
     Undriven {
         requests: &[],
         states: &[],
         answers: &[ErrorCode::TransactionalIdAuthorizationFailed],
-        reason: "it takes an authorizer that refuses the client, and the suite connects as one \
-                 principal that may do everything",
+        reason: "it needs an authorizer that denies the client, and the suite connects as one fully authorized principal",
     },
     Undriven {
         requests: &[CellRequest::Produce],
         states: &[CellState::NoProducerState, CellState::Closed],
         answers: &[ErrorCode::InvalidTxnState],
-        reason: "either the verification guard is wiped between the coordinator's answer and the \
-                 append, a race inside the broker, or the coordinator refuses the client's identity \
-                 after a take-over (KIP-939), which 4.4.0 does not serve",
+        reason: "it needs a race inside the broker that clears the verification guard before the append, or a resumed prepared \
+         transaction (KIP-939), which 4.4.0 does not support",
     },
     Undriven {
         requests: &[CellRequest::TxnOffsetCommit],
         states: &[],
         answers: &[ErrorCode::InvalidTxnState],
-        reason: "the same: a wiped guard or a take-over",
+        reason: "it needs a cleared verification guard or a resumed prepared transaction",
     },
     Undriven {
         requests: &[CellRequest::TxnOffsetCommit],
         states: &[],
         answers: &[ErrorCode::CoordinatorLoadInProgress],
-        reason: "the answer to the leader's own question is lost between two brokers: on 4.4.0 the \
-                 group coordinator and the transaction coordinator of a small cluster are one process",
+        reason: "it needs a verification response to be lost between brokers, and in a small cluster both coordinators share a process",
     },
     Undriven {
         requests: &[CellRequest::TxnOffsetCommit],
         states: &[],
         answers: &[ErrorCode::UnknownMemberId, ErrorCode::FencedInstanceId],
-        reason: "the tour speaks for one dynamic member; the cases offsets/ ask as a stranger and as \
-                 a static member that was replaced",
+        reason: "the tour uses one dynamic member; the offsets/ cases cover unknown and replaced static members",
     },
     Undriven {
         requests: &[CellRequest::Produce],
         states: &[CellState::Open],
         answers: &[ErrorCode::TransactionAbortable],
-        reason: "it takes a partition that still has a transaction open which its coordinator has \
-                 completed: the hanging transaction that verification is there to prevent",
+        reason: "it needs a hanging transaction, which verification prevents",
     },
 ];

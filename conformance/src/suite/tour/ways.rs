@@ -71,7 +71,7 @@ impl Script for Tour {
         let way = self.way(version);
         let Some((last, before)) = way.split_last() else {
             return Err(Stop::Skip(
-                "the model does not come there at the cluster's transaction.version".to_owned(),
+                "unreachable in the model at the cluster's transaction.version".to_owned(),
             ));
         };
         for command in before {
@@ -82,9 +82,7 @@ impl Script for Tour {
         stage.drive(*last)?;
         let met = stage.cells().iter().any(|cell| cell_id(cell) == self.id);
         if *last != Command::FetchOffset && !met {
-            return Err(Stop::Unclear(
-                "the way does not come to the cell".to_owned(),
-            ));
+            return Err(Stop::Unclear("the path does not reach the cell".to_owned()));
         }
         stage.put(Manner::Insisting);
         stage.let_go()?;

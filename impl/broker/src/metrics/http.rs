@@ -51,7 +51,7 @@ where
             let text = Arc::clone(&text);
             tokio::spawn(async move {
                 if timeout(PATIENCE, connection(stream, &*text)).await.is_err() {
-                    debug!("whoever asked for metrics has not taken them in time");
+                    debug!("a metrics request timed out");
                 }
                 drop(place);
             });
@@ -78,7 +78,7 @@ where
         .serve_connection(TokioIo::new(stream), service)
         .await;
     if let Err(error) = served {
-        debug!(%error, "a question for metrics was broken off");
+        debug!(%error, "a metrics request failed");
     }
 }
 

@@ -69,7 +69,7 @@ impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Io(error) => write!(f, "connection: {error}"),
-            Self::Malformed(what) => write!(f, "malformed answer: {what}"),
+            Self::Malformed(what) => write!(f, "malformed response: {what}"),
             Self::Unencodable(what) => write!(f, "request cannot be encoded: {what}"),
         }
     }

@@ -171,7 +171,7 @@ impl Producer {
                 } => {
                     if backoff != Backoff::None {
                         if Instant::now() > last_try {
-                            let why = format!("no answer that lets it go on: {request:?}");
+                            let why = format!("timed out retrying {request:?}");
                             return Err(io::Error::new(io::ErrorKind::TimedOut, why).into());
                         }
                         sleep(BACKOFF);

@@ -15,25 +15,25 @@ pub enum ConsumerGroupError {
     #[error("{0}")]
     InvalidRequest(&'static str),
     /// There is no such group.
-    #[error("there is no consumer group of this name")]
+    #[error("the consumer group does not exist")]
     NotFound,
     /// The group speaks the classic protocol, and does not change to this one.
-    #[error("the group speaks the classic protocol: {0}")]
+    #[error("the group uses the classic protocol: {0}")]
     SpeaksClassic(&'static str),
     /// The group has as many members as it may.
-    #[error("the group has as many members as it may have")]
+    #[error("the group has reached its maximum size")]
     GroupMaxSizeReached,
     /// The member has to give everything up and join again.
-    #[error("this is not the member's epoch: it gives up its partitions and joins again")]
+    #[error("the member epoch is fenced: the member must revoke its partitions and rejoin")]
     FencedMemberEpoch,
     /// Another member has the static id, and has not left.
-    #[error("another member has this instance id")]
+    #[error("the instance ID is in use by another member")]
     UnreleasedInstanceId,
     /// There is no such assignor here.
-    #[error("there is no such assignor here")]
+    #[error("the assignor is not supported")]
     UnsupportedAssignor,
     /// The member is at another epoch by now, and comes again with that.
-    #[error("the member is at another epoch by now")]
+    #[error("the member epoch is stale")]
     StaleMemberEpoch,
 }
 

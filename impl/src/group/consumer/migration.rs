@@ -92,9 +92,11 @@ impl GroupCoordinator {
         match classic {
             None if joins => Ok(ConsumerGroup::new()),
             None => Err(NotFound),
-            Some(_) if !joins => Err(SpeaksClassic("who changes it joins by epoch 0")),
+            Some(_) if !joins => Err(SpeaksClassic(
+                "only a member that joins with epoch 0 can upgrade it",
+            )),
             Some(_) if !self.consumer_config.migration.upgrades() => Err(SpeaksClassic(
-                "group.consumer.migration.policy keeps it so while it has members",
+                "group.consumer.migration.policy does not allow upgrading a non-empty group",
             )),
             Some(group) if group.members.len() > self.consumer_config.max_size => Err(
                 SpeaksClassic("it has more members than group.consumer.max.size"),

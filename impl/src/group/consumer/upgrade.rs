@@ -15,7 +15,7 @@ use crate::records::consumer_group::{
 use crate::records::subscription::Subscription;
 use crate::types::{GenerationId, Timestamp};
 
-const UNREADABLE: &str = "what its members read or have cannot be told";
+const UNREADABLE: &str = "its members' subscriptions or assignments cannot be parsed";
 
 impl ConsumerGroup {
     /// The same members with the same partitions, at an epoch that is the generation.
@@ -28,7 +28,7 @@ impl ConsumerGroup {
         now: Timestamp,
     ) -> Result<Self, &'static str> {
         if !classic.is_of_consumers() {
-            return Err("its members are no consumers");
+            return Err("its protocol type is not consumer");
         }
         let epoch = classic.generation.map_or(0, GenerationId::get);
         let mut group = Self {
@@ -70,7 +70,7 @@ fn translated(
     let subscription = Subscription::decode(&subscription).map_err(|_| UNREADABLE)?;
     let assignment = Assignment::decode(&member.assignment).map_err(|_| UNREADABLE)?;
     if assignment.has_user_data {
-        return Err("its assignor keeps data of its own with the assignment, which would be lost");
+        return Err("its assignments have user data, which an upgrade would lose");
     }
     let target = by_id(&assignment.partitions, topics);
     let since = |(topic, partitions): (&TopicId, &BTreeSet<i32>)| {

@@ -17,7 +17,7 @@ pub(super) const LOOK_BYTES: usize = 16 << 10;
 
 /// A part of a segment that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("{path} is damaged at byte {position}: {why}")]
+#[error("{path} is corrupt at byte {position}: {why}")]
 pub(super) struct Damage {
     path: String,
     position: u64,
@@ -49,9 +49,9 @@ impl LogFiles<'_> {
         let first = self.offset_at(segment, position);
         let last = next_offset.get() - 1;
         let says = format!(
-            "{damage}. The records from offset {first} to {last} cannot be read; all others can. Restore \
-             the data directory from a backup, or let consumers go on at offset {next_offset}: reset their group \
-             offsets to it, or delete the records below it"
+            "{damage}. The records from offset {first} to {last} cannot be read; all others can. Restore the data \
+             directory from a backup, or let consumers resume at offset {next_offset}: reset their group offsets to it, \
+             or delete the records below it"
         );
         self.found(Finding::new(self.at, says).below(next_offset));
         damage

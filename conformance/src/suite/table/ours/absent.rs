@@ -10,7 +10,7 @@ pub(super) const CASES: &[Case] = &[
         "party/13",
         "an-id-that-nobody-has-joined-with",
         "GroupMetadataManager: an initial rebalance waits for no pending member, which stays pending; KIP-394",
-        "A new group begins without those who were only given an id; the id is good afterwards, and who led goes on leading.",
+        "An initial rebalance completes without pending members; their member IDs stay valid, and the leader is unchanged.",
         |s| {
             let (mut a, mut b) = (s.seat("a", PLAIN), s.seat("b", PLAIN));
             s.ask_for_id(&mut a)?;
@@ -37,7 +37,7 @@ pub(super) const CASES: &[Case] = &[
         "party/14",
         "a-static-member-that-is-away",
         "GroupMetadataManager.completeClassicGroupJoin removes only dynamic members, expirePendingSync all; KIP-345, KAFKA-12890",
-        "A static member that does not join in time is a member of the next generation, until it has not asked for its assignment in time either.",
+        "A static member that misses the join stays in the next generation until it also misses the SyncGroup deadline.",
         |s| {
             // Long enough for a slow machine to get from one step to the next.
             const REBALANCE_MS: i32 = 3_000;
@@ -68,7 +68,7 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "party/15",
         "a-marker-in-a-rebalance",
-        "OffsetMetadataManager.replayEndTransactionMarker asks nothing of the group's state",
+        "OffsetMetadataManager.replayEndTransactionMarker ignores the group's state",
         "Offsets of a transaction that ends while the group rebalances are committed.",
         |s| {
             s.empty(1)?;

@@ -7,9 +7,9 @@ use crate::oracle::Elapsed;
 use crate::suite::loopback::Order;
 use crate::suite::stage::{Abort, Commit, Refused};
 
-const DISK: &str = "what is not written is not there";
+const DISK: &str = "a failed append has no effect";
 
-const LOG: &str = "TransactionStateManager: what a client is told when the log refuses";
+const LOG: &str = "TransactionStateManager: error mapping for failed appends";
 
 /// What the log says, and what a client is told.
 const REFUSALS: [(ErrorCode, &str); 9] = [
@@ -35,7 +35,7 @@ pub(super) const CASES: &[Case] = &[
         "disk/01",
         "a-failed-batch",
         DISK,
-        "A batch that the disk does not take is refused and leaves no trace; the same batch follows later.",
+        "A batch whose append fails is rejected without effect, and its retry succeeds.",
         |s| {
             s.ongoing(1)?;
             s.produce_to_a_failing_disk(1)?;
@@ -68,7 +68,7 @@ pub(super) const CASES: &[Case] = &[
         "disk/03",
         "a-failed-offset",
         DISK,
-        "An offset that the disk does not take is refused and not staged.",
+        "A transactional offset whose append fails is rejected and is not pending.",
         |s| {
             s.empty(1)?;
             s.commit_plainly(3)?;
@@ -85,7 +85,7 @@ pub(super) const CASES: &[Case] = &[
         "disk/04",
         "a-failed-write-brings-nobody-back",
         DISK,
-        "A batch that the disk does not take leaves the others as they were: who was forgotten stays forgotten.",
+        "A failed append does not restore expired producer state.",
         |s| {
             s.complete(1, Commit, 4)?;
             s.pass(Elapsed::Day)?;
@@ -106,7 +106,7 @@ pub(super) const CASES: &[Case] = &[
         "disk/05",
         "a-failed-record",
         LOG,
-        "What cannot be logged is refused in words that clients know, and leaves everything as it was.",
+        "A failed transaction log append returns an error that clients handle, and changes no state.",
         |s| {
             s.empty(1)?;
             for (error, allowed) in REFUSALS {
@@ -130,8 +130,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "disk/06",
         "a-failed-fence",
-        "KAFKA-9666: a fence that cannot be logged uses up no further epoch",
-        "A new session whose abort cannot be logged comes again, and the next one raises the epoch again.",
+        "KAFKA-9666: a failed fencing append consumes no further epoch",
+        "InitProducerId can be retried after its abort fails to append, and the next one bumps the epoch again.",
         |s| {
             s.ongoing(1)?;
             for _ in 0..2 {
@@ -153,8 +153,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "disk/07",
         "a-failed-abort-of-the-timer",
-        "KAFKA-9666, KAFKA-19367: the timer comes again",
-        "A transaction whose abort cannot be logged is aborted by the next sweep, and the next time-out raises the epoch.",
+        "KAFKA-9666, KAFKA-19367: the timeout is retried",
+        "A timeout abort that fails to append is retried by the next check, and the next timeout bumps the epoch.",
         |s| {
             s.ongoing(1)?;
             for _ in 0..2 {
@@ -177,8 +177,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "disk/08",
         "a-failed-completion",
-        "KAFKA-10080: the completion is tried again where that can help",
-        "A decision whose completion cannot be logged is completed later, at the latest by the next coordinator.",
+        "KAFKA-10080: completion is retried after a retriable error",
+        "A transaction whose completion fails to append completes later, at the latest after failover.",
         |s| {
             s.ongoing(1)?;
             s.operate(Order::FailLog(1, ErrorCode::RequestTimedOut))?;

@@ -4,14 +4,14 @@ use super::{Case, ours};
 use crate::suite::stage::{Abort, Commit, Manner};
 
 const LAST: i16 = i16::MAX - 1;
-const END: &str = "KIP-98, KIP-360: producer ids rotate before their epochs run out";
+const END: &str = "KIP-98, KIP-360: producer IDs rotate before their epochs run out";
 
 pub(super) const CASES: &[Case] = &[
     ours(
         "epochs/01",
         "a-session-after-the-last",
         END,
-        "After 32766 comes a fresh producer id at 0, for who names the epoch in use or none; any other one is in error.",
+        "At epoch 32766, a request with the current epoch or none gets a new producer ID; other epochs are rejected.",
         |s| {
             for expected in [None, Some(LAST), Some(LAST - 1), Some(0)] {
                 s.init()?;
@@ -33,7 +33,7 @@ pub(super) const CASES: &[Case] = &[
         "epochs/02",
         "the-last-session",
         END,
-        "From 32765 to 32766 nothing is special, and the request may be repeated.",
+        "The bump from 32765 to 32766 is ordinary and can be retried.",
         |s| {
             s.init()?;
             s.raise_epochs(LAST - 1)?;
@@ -53,8 +53,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "epochs/03",
         "a-decision-at-the-end",
-        "KAFKA-18660, KAFKA-20090: the answer names the fresh producer id",
-        "EndTxn v5 at 32766 writes its markers at 32767 and answers a fresh producer id at 0; a retry is given the same.",
+        "KAFKA-18660, KAFKA-20090: the response carries the new producer ID",
+        "EndTxn v5 at epoch 32766 writes markers at 32767 and returns a new producer ID at epoch 0, as does a retry.",
         |s| {
             if !s.takes_tv2() {
                 return Ok(());
@@ -83,8 +83,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "epochs/04",
         "a-fence-at-the-end",
-        "KAFKA-20090: a fence at the end rotates, or leaves 32767 to the coordinator",
-        "A new session over a transaction that is open at 32766 aborts it and gives a fresh producer id.",
+        "KAFKA-20090: fencing at the last epoch rotates the producer ID, or reserves 32767 for the coordinator",
+        "A new instance aborts a transaction that is open at epoch 32766 and gets a new producer ID.",
         |s| {
             s.init()?;
             s.raise_epochs(LAST)?;
@@ -104,7 +104,7 @@ pub(super) const CASES: &[Case] = &[
         "epochs/05",
         "past-the-end",
         "KAFKA-20090: at 32767 a transaction can be aborted and not be committed",
-        "A transaction that a fence has left at 32767 is ended at that epoch, by an abort alone.",
+        "A transaction that was fenced to epoch 32767 can only be aborted, at that epoch.",
         |s| {
             for result in [Commit, Abort] {
                 s.init()?;
@@ -127,7 +127,7 @@ pub(super) const CASES: &[Case] = &[
         "epochs/06",
         "the-timer-at-the-end",
         "KAFKA-20090: the coordinator's own abort at the last epoch",
-        "A transaction that is open at 32766 for too long is aborted, and the next session has a fresh producer id.",
+        "A transaction at epoch 32766 times out, and the next instance gets a new producer ID.",
         |s| {
             s.init()?;
             s.raise_epochs(LAST)?;
@@ -145,8 +145,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "epochs/07",
         "a-fence-forgets-the-epoch-before",
-        "KIP-360: a session that was fenced is not the one that repeats its request",
-        "Once a fence has raised the epoch a retry of the request before it is refused.",
+        "KIP-360: a fenced instance's request is not a retry",
+        "After fencing has bumped the epoch, a retry of the earlier request is rejected.",
         |s| {
             s.init()?;
             let first = s.me();

@@ -10,7 +10,7 @@ pub(super) const CASES: &[Case] = &[
         "group/01",
         "who-may-join",
         "the classic group protocol",
-        "Sessions have a range, members share a protocol, and ids are given by the coordinator.",
+        "JoinGroup validates the session timeout, the protocols and the member ID.",
         |s| {
             const RANGE: (&str, i32) = ("range", 30_000);
             s.ask_to_join("stranger", None, RANGE, "UNKNOWN_MEMBER_ID")?;
@@ -50,7 +50,7 @@ pub(super) const CASES: &[Case] = &[
         "group/02",
         "a-silent-second-member",
         "the classic group protocol",
-        "A rebalance waits for the members that there are; who says nothing is dropped in time.",
+        "A rebalance waits for existing members, and removes unresponsive ones after the timeout.",
         |s| {
             s.operate(Order::StopClock)?;
             let member = s.join_as(None)?;
@@ -75,7 +75,7 @@ pub(super) const CASES: &[Case] = &[
         "group/03",
         "staging-in-a-group-that-has-offsets",
         "KIP-447: group metadata in TxnOffsetCommit",
-        "A generation that the group does not have is refused whether it has members, offsets or nothing.",
+        "An unknown generation is rejected whether the group has members, only offsets, or neither.",
         |s| {
             let named = GroupMember {
                 generation_id: 3,

@@ -9,8 +9,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "lead/01",
         "notices-of-an-election",
-        "KAFKA-9307, KAFKA-15468: a notice of the same epoch reloads nothing, one of an older epoch is late",
-        "A coordinator goes on whatever it hears of its own or of an older epoch, and stops at a newer one.",
+        "KAFKA-9307, KAFKA-15468: an election at the same epoch reloads nothing, and an older one is stale",
+        "A coordinator ignores leadership changes at its own or an older epoch, and resigns at a newer one.",
         |s| {
             s.commit_plainly(3)?;
             s.ongoing(1)?;
@@ -40,8 +40,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "lead/02",
         "while-the-log-is-read",
-        "KIP-98, KIP-890: who cannot answer says so",
-        "A coordinator that is reading its log sends everybody away, and writers pass it on in words that they know.",
+        "KIP-98, KIP-890: errors of a loading coordinator",
+        "A loading coordinator rejects all requests, and partition leaders map that to an error that clients handle.",
         |s| {
             s.empty(1)?;
             s.operate(Order::Unload)?;
@@ -68,8 +68,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "lead/03",
         "half-of-the-log",
-        "KIP-98: the hash of an id chooses the partition that owns it",
-        "A broker that leads half of the log coordinates the ids of that half, and no others.",
+        "KIP-98: a transactional ID's hash selects its log partition",
+        "A broker coordinates only the transactional IDs of the log partitions that it leads.",
         |s| {
             s.operate(Order::ResignOne(0))?;
             // The hash of the first is -2147483648, whose absolute value counts as 0; that of the second is 97.
@@ -86,8 +86,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "lead/04",
         "a-follower-takes-over",
-        "Kafka's replication: a follower has what the leader has written",
-        "A replica that has followed knows the producers, the open and the aborted transactions, and the offsets.",
+        "Kafka's replication: followers replay the leader's log",
+        "A promoted follower has the producer state, open and aborted transactions, and offsets.",
         |s| {
             s.complete(1, Abort, 4)?;
             s.init()?;
@@ -119,7 +119,7 @@ pub(super) const CASES: &[Case] = &[
         "lead/05",
         "an-unclean-election",
         "unclean.leader.election.enable",
-        "What the new leader lacks never was: sequences go on where its log ends, a transaction whose marker is lost is open.",
+        "After an unclean election, sequences continue from the new log end, and a transaction that lost its marker is open.",
         |s| {
             s.ongoing(1)?;
             s.produce(11, s.me(), 1)?;

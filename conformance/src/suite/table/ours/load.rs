@@ -7,14 +7,14 @@ use crate::suite::wire::GroupMember;
 
 /// `offsets.retention.minutes`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
-const RELOAD: &str = "KIP-98: what is durable is all that there is";
+const RELOAD: &str = "KIP-98: state is rebuilt from the log";
 
 pub(super) const CASES: &[Case] = &[
     ours(
         "load/01",
         "members-survive-a-restart",
         RELOAD,
-        "A group's members, generation and offsets are there after a restart; other generations are refused.",
+        "A group's members, generation and offsets survive a restart; other generations are rejected.",
         |s| {
             let member = s.join_as(None)?;
             s.commit_as(&member, 4, "NONE")?;
@@ -34,7 +34,7 @@ pub(super) const CASES: &[Case] = &[
         "load/02",
         "static-members",
         "KIP-345: static membership",
-        "A static member is known by its instance; whoever it was before is fenced, before and after a restart.",
+        "A static member's previous member ID is fenced, before and after a restart.",
         |s| {
             let first = s.join_as(Some("one"))?;
             s.commit_as(&first, 4, "NONE")?;
@@ -57,7 +57,7 @@ pub(super) const CASES: &[Case] = &[
         "load/03",
         "staged-offsets-survive-a-restart",
         RELOAD,
-        "Offsets that are staged before a restart are committed after it.",
+        "Pending transactional offsets survive a restart and commit.",
         |s| {
             s.empty(1)?;
             s.add_offsets(3, s.me())?;
@@ -76,7 +76,7 @@ pub(super) const CASES: &[Case] = &[
         "load/04",
         "aborted-transactions-survive-a-restart",
         RELOAD,
-        "Aborted transactions are listed after restarts of both kinds, whatever comes between.",
+        "Aborted transactions are listed after both clean and unclean restarts.",
         |s| {
             s.complete(1, Abort, 4)?;
             s.restart_broker(true)?;
@@ -99,8 +99,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "load/05",
         "records-of-a-later-version",
-        "TransactionStateManager: a key of an unknown version is left over from an upgrade, and passed over",
-        "Records of a later version are passed over, and those around them are read.",
+        "TransactionStateManager: a key of an unknown version is left from an upgrade, and is skipped",
+        "Records of a later version are skipped, and the others are loaded.",
         |s| {
             s.ongoing(1)?;
             for _ in 0..2 {
@@ -117,8 +117,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "load/06",
         "damaged-files",
-        "ProducerStateManager, TransactionIndex: a corrupt file is thrown away",
-        "No snapshot and no transaction index that is damaged is read as if it were whole.",
+        "ProducerStateManager, TransactionIndex: a corrupt file is discarded",
+        "Corruption of a producer snapshot or transaction index is detected.",
         |s| {
             s.complete(1, Abort, 4)?;
             s.init()?;
@@ -138,7 +138,7 @@ pub(super) const CASES: &[Case] = &[
         "load/07",
         "a-group-that-is-gone",
         RELOAD,
-        "A group that was read back and has nothing left is removed for good.",
+        "A reloaded group without members or offsets is deleted permanently.",
         |s| {
             s.operate(Order::StopClock)?;
             let member = s.join_as(None)?;

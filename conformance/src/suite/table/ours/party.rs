@@ -108,7 +108,7 @@ pub(super) const CASES: &[Case] = &[
         "party/01",
         "two-members",
         CLASSIC,
-        "A second member begins a rebalance; who comes again with nothing new is told the same again.",
+        "A second member triggers a rebalance; an unchanged rejoin gets the same response.",
         |s| {
             let mut a = alone(s, PLAIN)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
@@ -145,7 +145,7 @@ pub(super) const CASES: &[Case] = &[
         "party/02",
         "the-leader-leaves",
         CLASSIC,
-        "Whoever is left leads; who waits while another one leaves is answered.",
+        "A remaining member becomes the leader; a pending JoinGroup completes when the other member leaves.",
         |s| {
             let (a, mut b) = pair(s, PLAIN, PLAIN)?;
             s.leave_as(&a.member, "NONE")?;
@@ -169,7 +169,7 @@ pub(super) const CASES: &[Case] = &[
         "party/03",
         "a-member-is-lost-on-the-way",
         CLASSIC,
-        "Who waits for an assignment is sent to join again when another member goes or comes.",
+        "A member waiting in SyncGroup must rejoin when another member joins or leaves.",
         |s| {
             let mut a = alone(s, PLAIN)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
@@ -186,8 +186,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "party/04",
         "an-id-that-nobody-uses",
-        "KIP-394: an id that was given out is waited for during a session",
-        "A rebalance waits for whoever was given an id, to the millisecond.",
+        "KIP-394: a pending member is awaited for one session timeout",
+        "A rebalance waits for a pending member for exactly its session timeout.",
         |s| {
             s.operate(Order::StopClock)?;
             let mut a = alone(s, PATIENT)?;
@@ -217,7 +217,7 @@ pub(super) const CASES: &[Case] = &[
         "party/05",
         "sessions-and-rebalances",
         CLASSIC,
-        "Who waits in JoinGroup is not dropped for its silence; who does not come again is dropped when the time is over.",
+        "A member waiting in JoinGroup does not expire; one that does not rejoin is removed at the rebalance timeout.",
         |s| {
             s.operate(Order::StopClock)?;
             let a = alone(s, PATIENT)?;
@@ -245,7 +245,7 @@ pub(super) const CASES: &[Case] = &[
         "party/06",
         "a-leader-that-does-not-assign",
         "KAFKA-13435: members that do not sync are dropped after the rebalance timeout",
-        "Who waits for an assignment is not dropped; a leader that does not assign is, when the time is over.",
+        "A member waiting in SyncGroup does not expire; a leader that sends no assignment is removed at the timeout.",
         |s| {
             s.operate(Order::StopClock)?;
             let mut a = alone(s, PATIENT)?;
@@ -268,7 +268,7 @@ pub(super) const CASES: &[Case] = &[
         "party/07",
         "a-silent-follower",
         CLASSIC,
-        "A member that is silent at the end of its session begins a rebalance of the others.",
+        "A member's session timeout triggers a rebalance.",
         |s| {
             s.operate(Order::StopClock)?;
             let (mut a, b) = pair(s, PATIENT, PLAIN)?;
@@ -286,8 +286,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "party/08",
         "a-static-leader-restarts",
-        "KIP-345, KIP-814: before version 9 a leader that has restarted is not told that it leads",
-        "A static member that restarts in a stable group keeps generation and assignment, and leads where it led.",
+        "KIP-345, KIP-814: before version 9, a restarted static leader is not reported as the leader",
+        "A static member that restarts in a stable group keeps its generation, assignment and leadership.",
         |s| {
             let (old, mut b) = pair(s, STATIC, PLAIN)?;
             let mut a = s.seat("a", STATIC);
@@ -322,7 +322,7 @@ pub(super) const CASES: &[Case] = &[
         "party/09",
         "a-static-follower-restarts",
         "KIP-345: static membership",
-        "A static member that restarts while others wait, or with other protocols, takes part in the rebalance.",
+        "A static member that restarts during a rebalance, or with other protocols, takes part in the rebalance.",
         |s| {
             let mut a = alone(s, PLAIN)?;
             let mut old = s.seat("b", STATIC);
@@ -360,7 +360,7 @@ pub(super) const CASES: &[Case] = &[
         "party/10",
         "the-protocol-that-most-like",
         CLASSIC,
-        "Of the protocols that all members know the one is chosen that most of them like best.",
+        "Among the protocols that all members support, the one with the most votes is selected.",
         |s| {
             let mut nobody = s.seat("nobody", NOTHING);
             s.join_at_once(&mut nobody, "INCONSISTENT_GROUP_PROTOCOL")?;
@@ -394,8 +394,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "party/11",
         "a-group-that-is-read-back",
-        "KIP-98: what is durable is all that there is",
-        "After a restart of any kind members, leader, protocol and assignments are those of before.",
+        "KIP-98: state is rebuilt from the log",
+        "Members, leader, protocol and assignments survive clean and unclean restarts.",
         |s| {
             let (mut a, mut b) = pair(s, PLAIN, PATIENT)?;
             for how in Restarted::ALL {
@@ -421,7 +421,7 @@ pub(super) const CASES: &[Case] = &[
         "party/12",
         "a-generation-that-is-not-written",
         "GroupMetadataManager: a SyncGroup whose record fails resets the assignment and begins a rebalance",
-        "Where the group's record is not written the assignment never was, and the members join again.",
+        "If the group metadata append fails, the assignment is discarded and members rejoin.",
         |s| {
             let mut a = alone(s, PLAIN)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;

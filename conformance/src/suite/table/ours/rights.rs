@@ -19,7 +19,7 @@ pub(super) const CASES: &[Case] = &[
         "rights/01",
         "who-may-not-is-told",
         "KIP-98, KIP-939: authorization comes first",
-        "Without rights every request is refused, and two-phase commit has a right and a setting of its own.",
+        "Unauthorized requests are rejected; two-phase commit needs its own permission and setting.",
         |s| {
             s.empty(1)?;
             s.operate(Order::Grant(NOTHING))?;
@@ -47,7 +47,7 @@ pub(super) const CASES: &[Case] = &[
         "rights/02",
         "what-the-log-cannot-hold",
         "observed on Kafka 4.4.0 (FINDINGS-kafka-4.4, D6)",
-        "At transaction.version 0 the requests of TV2 that have to be logged are refused; those of TV1 go on.",
+        "At transaction.version 0, TV2 requests that need an append are rejected; TV1 requests succeed.",
         |s| {
             if s.takes_tv2() {
                 return Ok(());
@@ -68,8 +68,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "rights/03",
         "what-is-kept-for-another-session",
-        "KIP-939: keepPreparedTxn takes transaction.version 2",
-        "Below transaction.version 2 no transaction is kept for another session.",
+        "KIP-939: keepPreparedTxn requires transaction.version 2",
+        "Below transaction.version 2, a new instance cannot resume a prepared transaction.",
         |s| {
             if s.is_tv2() {
                 return Ok(());

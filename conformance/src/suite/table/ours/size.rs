@@ -7,14 +7,14 @@ use crate::suite::wire::InitProducerId;
 
 /// `transactional.id.expiration.ms`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
-const LIMITS: &str = "Kafka's limits on what a request may hold";
+const LIMITS: &str = "Kafka's request limits";
 
 pub(super) const CASES: &[Case] = &[
     ours(
         "size/01",
         "fetch-up-to-a-limit",
         LIMITS,
-        "As many whole batches as fit, and one at least.",
+        "Fetch returns as many whole batches as fit, and at least one.",
         |s| {
             s.ongoing(1)?;
             for sequence in 1..=4 {
@@ -37,7 +37,7 @@ pub(super) const CASES: &[Case] = &[
         "size/02",
         "damaged-batches",
         LIMITS,
-        "A batch that does not fit together is refused and leaves no trace.",
+        "A malformed batch is rejected without effect.",
         |s| {
             s.empty(1)?;
             s.add(3, s.me())?;
@@ -66,7 +66,7 @@ pub(super) const CASES: &[Case] = &[
         "size/03",
         "every-offset-of-a-group",
         LIMITS,
-        "A fetch that names no partition gives all that are committed, stable or not, and none that are only staged.",
+        "OffsetFetch for all partitions covers those with a committed offset, stable or not, and omits those with only a pending one.",
         |s| {
             s.empty(1)?;
             s.fetch_every_offset(false, "")?;
@@ -119,7 +119,7 @@ pub(super) const CASES: &[Case] = &[
         "size/06",
         "an-unknown-partition-spoils-the-request",
         LIMITS,
-        "Where one partition is unknown none is added.",
+        "If one partition is unknown, none is added.",
         |s| {
             s.empty(1)?;
             s.add_with_unknown("0 OPERATION_NOT_ATTEMPTED; 7 UNKNOWN_TOPIC_OR_PARTITION")?;
@@ -130,7 +130,7 @@ pub(super) const CASES: &[Case] = &[
         "size/07",
         "producer-ids-come-in-blocks",
         LIMITS,
-        "Each block is used up before the next, and without one there is no producer id.",
+        "Each producer ID block is exhausted before the next is used, and no ID is assigned without a block.",
         |s| {
             s.take_producer_ids(None, 65)?;
             s.operate(Order::ProducerIds(Blocks::Refused))?;
@@ -144,7 +144,7 @@ pub(super) const CASES: &[Case] = &[
         "size/09",
         "one-block-at-a-time",
         "KIP-730: AllocateProducerIds, one request in flight",
-        "While a request for a block is not answered there is no other one, so that no block is lost.",
+        "Only one block request is in flight, so no block is lost.",
         |s| {
             s.operate(Order::ProducerIds(Blocks::Late))?;
             let last = s.use_up_producer_ids("COORDINATOR_LOAD_IN_PROGRESS")?;
@@ -156,8 +156,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "size/10",
         "blocks-that-cannot-be-used",
-        "KIP-98: a producer id is given once",
-        "A block that was given before, has no ids or runs past the largest one is refused, and another one asked for.",
+        "KIP-98: a producer ID is given once",
+        "A repeated, empty or overflowing block is rejected, and another is requested.",
         |s| {
             for blocks in [Blocks::GivenBefore, Blocks::Empty, Blocks::PastTheEnd] {
                 s.operate(Order::StopClock)?;
@@ -174,7 +174,7 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "size/11",
         "full-batches-of-tombstones",
-        "KAFKA-13099: ids that expire together are removed in few batches",
+        "KAFKA-13099: IDs that expire together are removed in few batches",
         "Batches of tombstones are at least half full.",
         |s| {
             const ID: &str = "expiring-id";
@@ -201,14 +201,14 @@ pub(super) const CASES: &[Case] = &[
         "size/08",
         "the-longest-id",
         LIMITS,
-        "An id may have 32,767 bytes, which is what the key of its record can hold.",
+        "A transactional ID may have 32,767 bytes, the limit of its record key.",
         |s| s.init_long(32_767, "NONE"),
     ),
     ours(
         "size/12",
         "batches-of-several-records",
-        "KIP-98: a batch is known by its first and its last sequence",
-        "A batch that comes again is answered with its first offset; a part of it is out of order.",
+        "KIP-98: a batch is identified by its first and last sequence",
+        "A duplicate batch returns its original offset; a partial duplicate is out of order.",
         |s| {
             s.empty(1)?;
             s.add(3, s.me())?;

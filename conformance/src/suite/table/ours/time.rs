@@ -5,7 +5,7 @@ use crate::oracle::Elapsed;
 use crate::suite::loopback::Order;
 use crate::suite::stage::{Abort, Commit, Refused};
 
-const TIME: &str = "the defaults of transaction, producer, id and offset expiry";
+const TIME: &str = "the default timeouts of transactions, producers, transactional IDs and offsets";
 /// `transactional.id.expiration.ms` and `offsets.retention.minutes`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
 
@@ -31,7 +31,7 @@ pub(super) const CASES: &[Case] = &[
         "time/02",
         "idle-ids-expire-together",
         TIME,
-        "Ids that were idle for a week are forgotten, for good.",
+        "Transactional IDs that are idle for a week expire permanently.",
         |s| {
             s.empty(1)?;
             s.switch();
@@ -53,7 +53,7 @@ pub(super) const CASES: &[Case] = &[
         "time/03",
         "two-phase-has-no-timeout",
         TIME,
-        "A two-phase transaction is neither aborted nor forgotten.",
+        "A two-phase transaction neither times out nor expires.",
         |s| {
             s.init_two_phase(false)?;
             s.begin()?;
@@ -72,7 +72,7 @@ pub(super) const CASES: &[Case] = &[
         "time/04",
         "idle-producers-are-forgotten",
         TIME,
-        "A producer that was silent for a day may begin at any sequence; one with an open transaction may not.",
+        "A producer that was idle for a day may start at any sequence, unless it has an open transaction.",
         |s| {
             s.complete(1, Commit, 4)?;
             s.pass(Elapsed::Day)?;
@@ -106,7 +106,7 @@ pub(super) const CASES: &[Case] = &[
         "time/06",
         "a-silent-member-is-dropped",
         TIME,
-        "A member that is silent for longer than its session is no member, and its group is empty.",
+        "A member is removed after its session timeout, leaving the group empty.",
         |s| {
             let member = s.join_as(None)?;
             s.commit_as(&member, 4, "NONE")?;
@@ -121,7 +121,7 @@ pub(super) const CASES: &[Case] = &[
         "time/07",
         "to-the-millisecond",
         TIME,
-        "A transaction may be open for its timeout and is aborted after it; lists count strictly, too.",
+        "A transaction is aborted only once its timeout is exceeded; the duration filter is also strict.",
         |s| {
             s.operate(Order::StopClock)?;
             s.ongoing(1)?;
@@ -149,7 +149,7 @@ pub(super) const CASES: &[Case] = &[
         "time/08",
         "ids-to-the-millisecond",
         TIME,
-        "An id is kept for a week and not longer.",
+        "An idle transactional ID is retained for exactly a week.",
         |s| {
             s.operate(Order::StopClock)?;
             s.empty(1)?;
@@ -163,7 +163,7 @@ pub(super) const CASES: &[Case] = &[
         "time/09",
         "members-to-the-millisecond",
         TIME,
-        "A heartbeat counts from when it comes; at the end of its session a member is dropped.",
+        "A heartbeat restarts the session timeout, after which the member is removed.",
         |s| {
             s.operate(Order::StopClock)?;
             let member = s.join_as(None)?;
@@ -195,7 +195,7 @@ pub(super) const CASES: &[Case] = &[
         "time/11",
         "offsets-of-an-empty-group",
         TIME,
-        "The week of an offset begins when its group becomes empty.",
+        "Offset retention starts when the group becomes empty.",
         |s| {
             s.operate(Order::StopClock)?;
             let member = s.join_as(None)?;
@@ -213,7 +213,7 @@ pub(super) const CASES: &[Case] = &[
         "time/12",
         "an-empty-group-that-is-read-back",
         "KIP-211: offsets of a group that has become empty are kept for offsets.retention.minutes from then on",
-        "When a group became empty survives a restart: its offsets are kept for a week from then, not from their commit.",
+        "The time at which a group became empty survives a restart, and offset retention counts from it.",
         |s| {
             const FIVE_DAYS_MS: u64 = 5 * 24 * 3600 * 1000;
             s.empty(1)?;

@@ -14,7 +14,7 @@ pub(super) const CASES: &[Case] = &[
         "undone/01",
         "a-decision-outlives-its-coordinator",
         "KIP-98: a coordinator that loads a prepared transaction sends its markers",
-        "A transaction that is decided when its coordinator is killed is completed by the next one.",
+        "A prepared transaction is completed by the next coordinator after a crash.",
         |s| {
             for result in [Commit, Abort] {
                 s.ongoing(1)?;
@@ -49,8 +49,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "undone/03",
         "a-marker-for-a-topic-that-is-gone",
-        "TransactionMarkerChannelManager: a partition that is not known any more is taken for deleted, and skipped",
-        "A decided transaction whose topic is deleted before its marker is written completes all the same.",
+        "TransactionMarkerChannelManager: an unknown partition is treated as deleted, and skipped",
+        "A prepared transaction completes even if its topic is deleted before the marker is written.",
         |s| {
             s.ongoing(1)?;
             s.send_no_markers()?;
@@ -64,8 +64,8 @@ pub(super) const CASES: &[Case] = &[
     ours(
         "undone/04",
         "a-clock-that-is-set-back",
-        "KAFKA-5415, KAFKA-8803: no order of timestamps is asked for",
-        "A transaction that began before the broker's clock was set back is decided and completed, and the next one begins.",
+        "KAFKA-5415, KAFKA-8803: timestamps need not be monotonic",
+        "A transaction completes, and the next begins, after the broker's clock steps back.",
         |s| {
             s.empty(1)?;
             s.operate(Order::Pass(AN_HOUR))?;

@@ -200,10 +200,10 @@ fn a_damaged_batch_is_refused_and_told_once_and_those_around_it_are_served() {
     assert_eq!(fetch_from(&mut broker, 1), (corrupt, 0));
     let problems = broker.node.take_problems();
     assert_eq!(problems.len(), 1, "{problems:?}");
-    let says = format!("t-0: {path} is damaged at byte {byte}: checksum");
+    let says = format!("t-0: {path} is corrupt at byte {byte}: checksum");
     assert!(problems[0].starts_with(&says), "{problems:?}");
     assert!(problems[0].contains("from offset 1 to 1 cannot be read"));
-    assert!(problems[0].contains("go on at offset 2"));
+    assert!(problems[0].contains("resume at offset 2"));
     assert_eq!(fetch_from(&mut broker, 1), (corrupt, 0));
     assert_eq!(fetch_from(&mut broker, 2), (0, 1));
     assert_eq!(broker.node.take_problems(), [""; 0]);

@@ -190,19 +190,19 @@ fn a_group_that_stays_classic_says_why() {
     let unreadable = refused(|it| {
         change(it, |it| it.protocols[0].1 = bytes::Bytes::new());
     });
-    assert!(unreadable.contains("cannot be told"), "{unreadable}");
+    assert!(unreadable.contains("cannot be parsed"), "{unreadable}");
     let with_data = refused(|it| {
         change(it, |it| {
             let data = &[0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 7];
             it.assignment = bytes::Bytes::from_static(data);
         });
     });
-    assert!(with_data.contains("assignor"), "{with_data}");
+    assert!(with_data.contains("user data"), "{with_data}");
     let others = refused(|it| {
         let classic = it.host.group.groups.get_mut(&group()).expect("there");
         classic.protocol_type = "connect".to_owned();
     });
-    assert!(others.contains("no consumers"), "{others}");
+    assert!(others.contains("not consumer"), "{others}");
     let mut party = Party::new(2);
     party.classic(&[&[0, 1]]);
     let late = party.send(&beating("new", 7)).expect_err("a refusal");

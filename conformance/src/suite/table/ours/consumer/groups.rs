@@ -9,11 +9,11 @@ pub(super) const CASES: &[Case] = &[
         "consumer/40",
         "deletions",
         "ConsumerGroup.validateDeleteGroup, isSubscribedToTopic",
-        "A group with members stays, and so do offsets of what they read.",
+        "A group with members cannot be deleted, nor can the offsets of its subscribed topics.",
         |s| {
             s.create_topic("-b", 1)?;
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.commits(9, &a.at(2), 3, "NONE")?;
             s.delete_group_now("NON_EMPTY_GROUP")?;
             s.delete_offset("", "GROUP_SUBSCRIBED_TO_TOPIC")?;
@@ -31,10 +31,10 @@ pub(super) const CASES: &[Case] = &[
         "consumer/41",
         "lists",
         "KIP-848: ListGroups",
-        "A consumer group is listed by its type and state; DescribeGroups does not know it.",
+        "ListGroups filters consumer groups by type and state; DescribeGroups does not find them.",
         |s| {
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.listed(&[], &[], "consumer Stable consumer")?;
             s.listed(&["consumer"], &["stable"], "consumer Stable consumer")?;
             s.listed(&["Consumer"], &[], "consumer Stable consumer")?;
@@ -55,7 +55,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/42",
         "from-one-protocol-to-the-other",
         "KIP-848: an empty group changes its protocol",
-        "An empty group takes members of either protocol, and keeps its offsets.",
+        "An empty group accepts members of either protocol and keeps its offsets.",
         |s| {
             let old = s.join_as(None)?;
             s.commits(7, &old, 3, "NONE")?;
@@ -70,7 +70,7 @@ pub(super) const CASES: &[Case] = &[
                 },
                 &["GROUP_ID_NOT_FOUND"],
             )?;
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.listed(&[], &[], "consumer Stable consumer")?;
             s.fetches(Some(&a.id), 2, "NONE 3")?;
             s.pulse(&mut a, LEAVE, &["epoch -1"])?;
@@ -88,10 +88,10 @@ pub(super) const CASES: &[Case] = &[
         "consumer/43",
         "the-old-requests",
         "GroupMetadataManager.classicGroupLeaveToConsumerGroup",
-        "LeaveGroup takes members out, by id or by static id; Heartbeat and SyncGroup do not know them.",
+        "LeaveGroup removes members by member ID or instance ID; Heartbeat and SyncGroup reject them.",
         |s| {
             let mut a = s.consumer_as("a", "one");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             let old = a.at(2);
             s.beat(&old, "UNKNOWN_MEMBER_ID")?;
             s.sync(&old, "UNKNOWN_MEMBER_ID")?;
@@ -106,7 +106,7 @@ pub(super) const CASES: &[Case] = &[
             s.group_becomes("Stable 2/2 uniform; a as one 2 has 0 1")?;
             s.leave_as(&by_instance("", "one"), "NONE")?;
             s.group_becomes("Empty 3/3 uniform")?;
-            s.pulse(&mut a, JOIN, &["epoch 4, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 4, assigned 0 1"])?;
             s.leave_as(&old, "NONE")?;
             s.group_becomes("Empty 5/5 uniform")
         },

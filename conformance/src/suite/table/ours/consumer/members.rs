@@ -8,10 +8,10 @@ pub(super) const CASES: &[Case] = &[
         "consumer/01",
         "alone",
         "KIP-848: ConsumerGroupHeartbeat",
-        "Who joins alone gets everything at once; what has not changed is not told again.",
+        "A sole member is assigned all partitions immediately; an unchanged assignment is not resent.",
         |s| {
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.pulse(&mut a, KEEP, &["epoch 2"])?;
             s.pulse(&mut a, HAS, &["epoch 2"])?;
             s.group_becomes("Stable 2/2 uniform; a 2 has 0 1")?;
@@ -21,32 +21,32 @@ pub(super) const CASES: &[Case] = &[
                 owned: Owned::Told,
                 ..JOIN
             };
-            s.pulse(&mut a, full, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, full, &["epoch 2, assigned 0 1"])?;
             s.pulse(&mut a, LEAVE, &["epoch -1"])?;
             s.group_becomes("Empty 3/3 uniform")?;
             s.pulse(&mut a, LEAVE, &["UNKNOWN_MEMBER_ID"])?;
-            s.pulse(&mut a, JOIN, &["epoch 4, told 0 1"])
+            s.pulse(&mut a, JOIN, &["epoch 4, assigned 0 1"])
         },
     ),
     consumer(
         "consumer/02",
         "two",
         "KIP-848: Rebalance Process",
-        "A second member gets nothing before the first one has given it up.",
+        "A second member receives a partition only after the first has revoked it.",
         |s| {
             let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             // There is an assignment a second at most, so that it may have the old one first.
-            let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, JOIN, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
             s.group_becomes("Reconciling 3/3 uniform; a 2 has 0 1 for 0; b 3 has nothing for 1")?;
-            s.pulse(&mut a, KEEP, &["epoch 2, told 0"])?;
+            s.pulse(&mut a, KEEP, &["epoch 2, assigned 0"])?;
             s.pulse(&mut a, KEEP, &["epoch 2"])?;
             s.pulse(&mut b, HAS, &["epoch 3"])?;
             s.group_becomes("Reconciling 3/3 uniform; a 2 has 0 1 for 0; b 3 has nothing for 1")?;
             s.pulse(&mut a, HAS, &["epoch 3"])?;
-            s.pulse(&mut b, KEEP, &["epoch 3, told 1"])?;
+            s.pulse(&mut b, KEEP, &["epoch 3, assigned 1"])?;
             s.group_becomes("Stable 3/3 uniform; a 3 has 0; b 3 has 1")
         },
     ),
@@ -54,7 +54,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/03",
         "one-leaves",
         "KIP-848: Rebalance Process",
-        "What a member that leaves has had goes to the other one.",
+        "A leaving member's partitions are assigned to the remaining member.",
         |s| {
             let (mut a, mut b) = pair(s)?;
             s.pulse(&mut a, LEAVE, &["epoch -1"])?;
@@ -67,8 +67,8 @@ pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/04",
         "a-lost-answer",
-        "ConsumerGroup: the epoch before is good for a member that has no more than it is to have",
-        "A heartbeat comes again with the epoch before; any other epoch fences the member.",
+        "ConsumerGroup: the previous epoch is valid if the member owns only assigned partitions",
+        "A heartbeat may be retried with the previous epoch; any other epoch fences the member.",
         |s| {
             let (mut a, _) = pair(s)?;
             let with = |epoch, owned| Beat {
@@ -87,7 +87,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut a, with(3, Owned::Only(&[0, 1])), &["epoch 3"])?;
             // Nothing of that has changed anything. Who is fenced joins again, and has what it had.
             s.pulse(&mut a, KEEP, &["epoch 3"])?;
-            s.pulse(&mut a, JOIN, &["epoch 3, told 0"])?;
+            s.pulse(&mut a, JOIN, &["epoch 3, assigned 0"])?;
             s.group_becomes("Stable 3/3 uniform; a 3 has 0; b 3 has 1")
         },
     ),
@@ -95,7 +95,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/05",
         "strangers",
         "KIP-848: ConsumerGroupHeartbeat, errors",
-        "Only who joins makes a group or a member.",
+        "Only a joining heartbeat creates a group or member.",
         |s| {
             let mut a = s.consumer("a");
             let at = |epoch| Beat {
@@ -105,7 +105,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut a, at(1), &["GROUP_ID_NOT_FOUND"])?;
             s.pulse(&mut a, LEAVE, &["GROUP_ID_NOT_FOUND"])?;
             s.group_becomes("GROUP_ID_NOT_FOUND")?;
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             let mut b = s.consumer("b");
             s.pulse(&mut b, at(2), &["UNKNOWN_MEMBER_ID"])?;
             s.pulse(&mut b, LEAVE, &["UNKNOWN_MEMBER_ID"])?;
@@ -115,8 +115,8 @@ pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/06",
         "who-gives-ids",
-        "KIP-1082: members bring their own ids since version 1",
-        "Version 0 gives an id to whoever joins without one, version 1 does not.",
+        "KIP-1082: clients generate member IDs from version 1",
+        "Version 0 generates a missing member ID; version 1 does not.",
         |s| {
             let nameless = |version, epoch| Beat {
                 version,
@@ -127,7 +127,7 @@ pub(super) const CASES: &[Case] = &[
             let mut a = s.consumer("a");
             s.pulse(&mut a, nameless(1, Some(0)), &["INVALID_REQUEST"])?;
             s.pulse(&mut a, nameless(0, Some(1)), &["INVALID_REQUEST"])?;
-            s.pulse(&mut a, nameless(0, Some(0)), &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, nameless(0, Some(0)), &["epoch 2, assigned 0 1"])?;
             s.was_given_an_id(&a)?;
             let keep = Beat { version: 0, ..KEEP };
             s.pulse(&mut a, keep, &["epoch 2"])?;
@@ -138,7 +138,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/07",
         "invalid",
         "GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid",
-        "What makes no sense is refused, and makes no group.",
+        "An invalid heartbeat is rejected and creates no group.",
         |s| {
             let mut a = s.consumer("a");
             let wrong = [
@@ -211,18 +211,18 @@ pub(super) const CASES: &[Case] = &[
         "consumer/08",
         "one-that-keeps-what-it-is-to-give-up",
         "KIP-848: Rebalance Timeout",
-        "A member that does not give partitions up in its time is dropped, and the others get all that it had.",
+        "A member that does not revoke within the rebalance timeout is removed, and its partitions are reassigned.",
         |s| {
             let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
             let hasty = Beat {
                 rebalance_ms: 500,
                 ..JOIN
             };
-            s.pulse(&mut a, hasty, &["epoch 2, told 0 1"])?;
-            let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+            s.pulse(&mut a, hasty, &["epoch 2, assigned 0 1"])?;
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, JOIN, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
-            s.pulse(&mut a, KEEP, &["epoch 2, told 0"])?;
+            s.pulse(&mut a, KEEP, &["epoch 2, assigned 0"])?;
             s.comes_to(&mut b, "epoch 4 with 0 1")?;
             s.pulse(&mut a, HAS, &["UNKNOWN_MEMBER_ID"])
         },
@@ -231,7 +231,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/09",
         "three",
         "KIP-848: Server-side assignors",
-        "The uniform assignor gives everybody as much, and nobody gives up more than it must.",
+        "The uniform assignor balances partitions and moves as few as possible.",
         |s| {
             s.create_topic("-b", 7)?;
             let (mut a, mut b, mut c) = (s.consumer("a"), s.consumer("b"), s.consumer("c"));
@@ -242,14 +242,14 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(
                 &mut a,
                 join,
-                &["epoch 2, told -b/0 -b/1 -b/2 -b/3 -b/4 -b/5 -b/6"],
+                &["epoch 2, assigned -b/0 -b/1 -b/2 -b/3 -b/4 -b/5 -b/6"],
             )?;
-            let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, join, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
             s.comes_to(&mut a, "epoch 3 with -b/0 -b/1 -b/2 -b/3")?;
             s.comes_to(&mut b, "epoch 3 with -b/4 -b/5 -b/6")?;
-            let early = ["epoch 3, told nothing", "epoch 4, told nothing"];
+            let early = ["epoch 3, assigned nothing", "epoch 4, assigned nothing"];
             s.pulse(&mut c, join, &early)?;
             s.comes_to(&mut c, "epoch 4 with nothing")?;
             // Whoever keeps three of the seven is the assignor's choice.

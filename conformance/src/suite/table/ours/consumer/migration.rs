@@ -10,12 +10,12 @@ pub(super) const CASES: &[Case] = &[
         "consumer/44",
         "there-and-back",
         POLICY,
-        "Members of both protocols share the partitions; without the last one of KIP-848 the group is a classic one again.",
+        "Members of both protocols share the partitions; the group downgrades when its last KIP-848 member leaves.",
         |s| {
             let mut old = s.classic(None);
             s.reads(&mut old, "generation 1 with 0 1, leads")?;
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told nothing"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned nothing"])?;
             s.listed(&[], &[], "consumer Reconciling consumer")?;
             s.beat(&old, "REBALANCE_IN_PROGRESS")?;
             s.sync(&old, "REBALANCE_IN_PROGRESS")?;
@@ -45,17 +45,17 @@ pub(super) const CASES: &[Case] = &[
         "consumer/45",
         "a-static-member-changes-its-protocol",
         POLICY,
-        "By its static id a member takes its own place, whichever protocol it speaks.",
+        "A static member replaces its previous instance in either protocol.",
         |s| {
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             let mut old = s.classic(Some("one"));
             // Apache Kafka assigns once a second: until then the member has nothing.
             s.reads_until(&mut old, "generation 3 with nothing")?;
             s.comes_to(&mut a, "epoch 3 with 0")?;
             s.reads_until(&mut old, "generation 3 with 1")?;
             let mut new = s.consumer_as("new", "one");
-            s.pulse(&mut new, JOIN, &["epoch 3, told 1"])?;
+            s.pulse(&mut new, JOIN, &["epoch 3, assigned 1"])?;
             s.beat(&old, "FENCED_INSTANCE_ID")?;
             s.pulse(&mut new, HAS, &["epoch 3"])?;
             s.group_becomes("Stable 3/3 uniform; a 3 has 0; new as one 3 has 1")
@@ -65,14 +65,14 @@ pub(super) const CASES: &[Case] = &[
         "consumer/46",
         "what-cannot-be-shared",
         "ConsumerGroup.fromClassicGroup",
-        "A group whose members say nothing that the coordinator understands stays a classic one.",
+        "A group whose member metadata cannot be parsed stays classic.",
         |s| {
             let a = super::super::party::alone(s, super::super::party::PLAIN)?;
             let mut new = s.consumer("new");
             s.pulse(&mut new, JOIN, &["GROUP_ID_NOT_FOUND"])?;
             s.beat(&a.member, "NONE")?;
             s.leave_as(&a.member, "NONE")?;
-            s.pulse(&mut new, JOIN, &["epoch 2, told 0 1"])
+            s.pulse(&mut new, JOIN, &["epoch 2, assigned 0 1"])
         },
     ),
 ];

@@ -44,8 +44,8 @@ const fn consumer(
 /// Two members of the third epoch: the first one has had partition 0 since the second, the other one has partition 1.
 fn pair(s: &mut Stage) -> Result<(Consumer, Consumer), Stop> {
     let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
-    s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
-    let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+    s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
+    let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
     s.pulse(&mut b, JOIN, &early)?;
     s.comes_to(&mut b, "epoch 3 with nothing")?;
     s.comes_to(&mut a, "epoch 3 with 0")?;

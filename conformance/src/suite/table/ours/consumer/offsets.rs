@@ -11,14 +11,14 @@ pub(super) const CASES: &[Case] = &[
         "consumer/30",
         "commits",
         COMMIT,
-        "A member commits at its epoch; nobody else does while there are members.",
+        "A non-empty group accepts commits only from a member at its epoch.",
         |s| {
             let mut a = s.consumer("a");
             let nobody = GroupMember::unknown();
             s.commits(9, &a.at(2), 1, "GROUP_ID_NOT_FOUND")?;
             s.commits(8, &a.at(2), 1, "ILLEGAL_GENERATION")?;
             s.commits(9, &nobody, 1, "NONE")?;
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             let at = |epoch| a.at(epoch);
             s.commits(9, &at(2), 3, "NONE")?;
             s.commits(9, &at(3), 4, "STALE_MEMBER_EPOCH")?;
@@ -37,7 +37,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/31",
         "an-older-epoch",
         "KIP-1251: Assignment epochs for consumer groups",
-        "An epoch that has passed is good for what the member has had since then.",
+        "An older member epoch is valid for partitions that the member has owned since then.",
         |s| {
             let (a, b) = pair(s)?;
             s.commits(9, &a.at(2), 3, "NONE")?;
@@ -58,10 +58,10 @@ pub(super) const CASES: &[Case] = &[
         "consumer/32",
         "fetches",
         "ConsumerGroup.validateOffsetFetch",
-        "A member that names its epoch is told offsets at that one only; whoever names none is.",
+        "OffsetFetch requires the current member epoch, or none.",
         |s| {
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.commits(9, &a.at(2), 3, "NONE")?;
             s.fetches(Some(&a.id), 2, "NONE 3")?;
             s.fetches(Some(&a.id), 1, "STALE_MEMBER_EPOCH -1")?;
@@ -76,7 +76,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/33",
         "in-a-transaction",
         COMMIT,
-        "TxnOffsetCommit asks for the member's epoch too, and tells it as a generation.",
+        "TxnOffsetCommit validates the member epoch as a generation.",
         |s| {
             let (a, b) = pair(s)?;
             s.empty(1)?;

@@ -8,10 +8,10 @@ pub(super) const CASES: &[Case] = &[
         "consumer/10",
         "a-static-member",
         "KIP-848: Static Membership",
-        "A static id is free only once its member has gone for a while, and the next one has what that one had.",
+        "An instance ID is released only by a temporary leave, and its next member inherits the assignment.",
         |s| {
             let (mut a, mut b) = (s.consumer_as("a", "one"), s.consumer_as("b", "one"));
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.pulse(&mut b, JOIN, &["UNRELEASED_INSTANCE_ID"])?;
             s.pulse(
                 &mut b,
@@ -34,7 +34,7 @@ pub(super) const CASES: &[Case] = &[
             )?;
             s.commits(9, &a.at(2), 1, "STALE_MEMBER_EPOCH")?;
             s.group_becomes("Reconciling 2/2 uniform; a as one -2 has 0 1")?;
-            s.pulse(&mut b, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut b, JOIN, &["epoch 2, assigned 0 1"])?;
             s.group_becomes("Stable 2/2 uniform; b as one 2 has 0 1")?;
             s.pulse(
                 &mut a,
@@ -59,18 +59,18 @@ pub(super) const CASES: &[Case] = &[
         "consumer/11",
         "away",
         "KIP-848: Static Membership",
-        "Nobody else gets what a static member has that is away; it gives its share up when it is back.",
+        "An absent static member keeps its partitions, and revokes them when it returns.",
         |s| {
             let (mut a, mut b) = (s.consumer_as("a", "one"), s.consumer("b"));
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.pulse(&mut a, PAUSE, &["epoch -2"])?;
-            let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, JOIN, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
             s.pulse(&mut b, HAS, &["epoch 3"])?;
             let mut back = s.consumer_as("c", "one");
-            s.pulse(&mut back, JOIN, &["epoch 3, told 0"])?;
-            s.pulse(&mut b, HAS, &["epoch 3, told 1"])?;
+            s.pulse(&mut back, JOIN, &["epoch 3, assigned 0"])?;
+            s.pulse(&mut b, HAS, &["epoch 3, assigned 1"])?;
             s.group_becomes("Stable 3/3 uniform; b 3 has 1; c as one 3 has 0")?;
             // Since when it had them is forgotten with its way out.
             s.commits(9, &back.at(1), 3, "NONE")?;
@@ -81,17 +81,17 @@ pub(super) const CASES: &[Case] = &[
         "consumer/12",
         "back-with-other-topics",
         "GroupMetadataManager.replaceMember",
-        "A static member that comes back to read something else begins a new epoch.",
+        "A static member that returns with another subscription bumps the group epoch.",
         |s| {
             s.create_topic("-b", 2)?;
             let (mut a, mut b) = (s.consumer_as("a", "one"), s.consumer_as("b", "one"));
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             s.pulse(&mut a, PAUSE, &["epoch -2"])?;
             let other = Beat {
                 topics: Some(&["-b"]),
                 ..JOIN
             };
-            let early = ["epoch 2, told nothing", "epoch 3, told -b/0 -b/1"];
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned -b/0 -b/1"];
             s.pulse(&mut b, other, &early)?;
             s.comes_to(&mut b, "epoch 3 with -b/0 -b/1")?;
             s.group_becomes("Stable 3/3 uniform; b as one 3 has -b/0 -b/1")
@@ -101,20 +101,20 @@ pub(super) const CASES: &[Case] = &[
         "consumer/13",
         "on-the-way",
         "CurrentAssignmentBuilder: UNREVOKED_PARTITIONS",
-        "A member commits what it has yet to give up; if it joins anew in the middle, it has given that up.",
+        "A member can commit partitions pending revocation; rejoining counts as revoking them.",
         |s| {
             let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
-            let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, JOIN, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
-            s.pulse(&mut a, KEEP, &["epoch 2, told 0"])?;
+            s.pulse(&mut a, KEEP, &["epoch 2, assigned 0"])?;
             s.partition = 1;
             s.commits(9, &a.at(2), 5, "NONE")?;
             s.commits(9, &b.at(2), 6, "STALE_MEMBER_EPOCH")?;
-            s.pulse(&mut a, JOIN, &["epoch 3, told 0"])?;
+            s.pulse(&mut a, JOIN, &["epoch 3, assigned 0"])?;
             s.commits(9, &a.at(2), 6, "STALE_MEMBER_EPOCH")?;
-            s.pulse(&mut b, HAS, &["epoch 3, told 1"])?;
+            s.pulse(&mut b, HAS, &["epoch 3, assigned 1"])?;
             s.fetches(Some(&b.id), 3, "NONE 5")
         },
     ),

@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/20",
         "by-an-expression",
         "KIP-848: SubscribedTopicRegex",
-        "Topics are read by an expression, once it has been looked at; one that is wrong is refused.",
+        "A regex subscription takes effect once it is resolved; an invalid regex is rejected.",
         |s| {
             let mut a = s.consumer("a");
             let wrong = Beat {
@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut a, wrong, &["INVALID_REGULAR_EXPRESSION"])?;
             s.group_becomes("GROUP_ID_NOT_FOUND")?;
             // Kafka looks at it beside the heartbeat.
-            let early = ["epoch 1, told nothing", "epoch 2, told 0 1"];
+            let early = ["epoch 1, assigned nothing", "epoch 2, assigned 0 1"];
             s.pulse(&mut a, MATCH, &early)?;
             s.comes_to(&mut a, "epoch 2 with 0 1")?;
             s.member_reads("[] Some(\".*\") type 1")?;
@@ -54,7 +54,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/21",
         "names-and-an-expression",
         "KIP-848: SubscribedTopicRegex",
-        "Names and an expression add up; an expression matches whole names.",
+        "Topic names and a regex combine; the regex must match the whole name.",
         |s| {
             s.create_topic("-b", 1)?;
             s.create_topic("-bc", 1)?;
@@ -64,7 +64,7 @@ pub(super) const CASES: &[Case] = &[
                 regex: Some("-b"),
                 ..JOIN
             };
-            let early = ["epoch 2, told 0 1", "epoch 2, told -b/0 0 1"];
+            let early = ["epoch 2, assigned 0 1", "epoch 2, assigned -b/0 0 1"];
             s.pulse(&mut a, both, &early)?;
             s.comes_to_any(&mut a, &["epoch 2 with -b/0 0 1", "epoch 3 with -b/0 0 1"])?;
             s.delete_offset("-b", "GROUP_SUBSCRIBED_TO_TOPIC")?;
@@ -75,7 +75,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/22",
         "by-range",
         "KIP-848: Server-side assignors",
-        "The range assignor gives members the same partitions of each topic; the one that most ask for is taken.",
+        "The range assignor co-partitions topics; the assignor that most members request is used.",
         |s| {
             s.create_topic("-b", 2)?;
             let by_range = Beat {
@@ -84,8 +84,8 @@ pub(super) const CASES: &[Case] = &[
                 ..JOIN
             };
             let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
-            s.pulse(&mut a, by_range, &["epoch 2, told -b/0 -b/1 0 1"])?;
-            let early = ["epoch 2, told nothing", "epoch 3, told nothing"];
+            s.pulse(&mut a, by_range, &["epoch 2, assigned -b/0 -b/1 0 1"])?;
+            let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, by_range, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
             s.comes_to(&mut a, "epoch 3 with -b/0 0")?;
@@ -109,14 +109,14 @@ pub(super) const CASES: &[Case] = &[
         "consumer/23",
         "a-topic-that-comes-and-grows",
         "KIP-848: Group epoch",
-        "A group that reads a topic which is created, or gets more partitions, has a new epoch and gets them.",
+        "Creating or expanding a subscribed topic bumps the group epoch and assigns the new partitions.",
         |s| {
             let mut a = s.consumer("a");
             let later = Beat {
                 topics: Some(&["-late"]),
                 ..JOIN
             };
-            s.pulse(&mut a, later, &["epoch 2, told nothing"])?;
+            s.pulse(&mut a, later, &["epoch 2, assigned nothing"])?;
             s.group_becomes("Stable 2/2 uniform; a 2 has nothing")?;
             s.create_topic("-late", 1)?;
             s.comes_to(&mut a, "epoch 3 with -late/0")?;
@@ -129,7 +129,7 @@ pub(super) const CASES: &[Case] = &[
         "consumer/24",
         "a-topic-that-goes",
         "KIP-848: Group epoch",
-        "A topic that is deleted is taken from its member.",
+        "A deleted topic is removed from the assignment.",
         |s| {
             s.create_topic("-b", 1)?;
             let mut a = s.consumer("a");
@@ -137,7 +137,7 @@ pub(super) const CASES: &[Case] = &[
                 topics: Some(&["", "-b"]),
                 ..JOIN
             };
-            s.pulse(&mut a, both, &["epoch 2, told -b/0 0 1"])?;
+            s.pulse(&mut a, both, &["epoch 2, assigned -b/0 0 1"])?;
             s.delete("-b")?;
             s.comes_to(&mut a, "epoch 3 with 0 1")?;
             s.group_becomes("Stable 3/3 uniform; a 3 has 0 1")
@@ -147,23 +147,23 @@ pub(super) const CASES: &[Case] = &[
         "consumer/25",
         "other-topics",
         "CurrentAssignmentBuilder.updateCurrentAssignment",
-        "A member that reads something else gives up the rest at once, and gets the new topic with the next epoch.",
+        "A changed subscription revokes the old topics immediately, and assigns the new one in the next epoch.",
         |s| {
             s.create_topic("-b", 1)?;
             let mut a = s.consumer("a");
-            s.pulse(&mut a, JOIN, &["epoch 2, told 0 1"])?;
+            s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
             let other = Beat {
                 topics: Some(&["-b"]),
                 ..KEEP
             };
-            s.pulse(&mut a, other, &["epoch 2, told nothing"])?;
-            s.pulse(&mut a, HAS, &["epoch 2", "epoch 3, told -b/0"])?;
+            s.pulse(&mut a, other, &["epoch 2, assigned nothing"])?;
+            s.pulse(&mut a, HAS, &["epoch 2", "epoch 3, assigned -b/0"])?;
             s.comes_to(&mut a, "epoch 3 with -b/0")?;
             let none = Beat {
                 topics: Some(&[]),
                 ..KEEP
             };
-            s.pulse(&mut a, none, &["epoch 3, told nothing"])?;
+            s.pulse(&mut a, none, &["epoch 3, assigned nothing"])?;
             s.comes_to(&mut a, "epoch 4 with nothing")?;
             s.group_becomes("Stable 4/4 uniform; a 4 has nothing")
         },
@@ -172,14 +172,14 @@ pub(super) const CASES: &[Case] = &[
         "consumer/26",
         "nothing-to-read",
         "ModernGroup: the first epoch is 1",
-        "Who joins to read nothing is a member of the first epoch.",
+        "A member with an empty subscription joins at the first epoch.",
         |s| {
             let mut a = s.consumer("a");
             let none = Beat {
                 topics: Some(&[]),
                 ..JOIN
             };
-            s.pulse(&mut a, none, &["epoch 1, told nothing"])?;
+            s.pulse(&mut a, none, &["epoch 1, assigned nothing"])?;
             s.pulse(&mut a, KEEP, &["epoch 1"])?;
             s.group_becomes("Stable 1/1 uniform; a 1 has nothing")
         },
@@ -187,8 +187,8 @@ pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/27",
         "a-topic-that-is-made-anew",
-        "KIP-516: a topic that is created again is another one",
-        "Who reads a topic that is deleted and created again gets the partitions of the new one.",
+        "KIP-516: a recreated topic has a new ID",
+        "A subscriber of a recreated topic is assigned the new topic's partitions.",
         |s| {
             s.create_topic("-b", 1)?;
             let mut a = s.consumer("a");
@@ -196,7 +196,7 @@ pub(super) const CASES: &[Case] = &[
                 topics: Some(&["-b"]),
                 ..JOIN
             };
-            s.pulse(&mut a, other, &["epoch 2, told -b/0"])?;
+            s.pulse(&mut a, other, &["epoch 2, assigned -b/0"])?;
             s.delete("-b")?;
             s.create_topic("-b", 2)?;
             // The coordinator may have seen that there was none.
