@@ -1,6 +1,7 @@
 //! The bounds that a verdict holds for.
 
 use fencepost_spec::client::{Item, Workload};
+use fencepost_spec::cluster;
 use fencepost_spec::journal::{self, Fsync};
 use fencepost_spec::offsets;
 use fencepost_spec::scenario::{Granularity, Scenario};
@@ -138,6 +139,23 @@ impl Bounds {
         );
         let mut bounds = Self::with(&scenario.actors, &last);
         bounds.faults.extend(failures);
+        bounds
+    }
+
+    /// The bounds of a scenario of the cluster model.
+    pub fn of_cluster(scenario: &cluster::Scenario) -> Self {
+        let faults = Vec::from_iter(scenario.faults.iter().map(|(f, n)| format!("{f} {n}")));
+        let apply = if scenario.lagging_apply {
+            "after"
+        } else {
+            "on"
+        };
+        let last = format!(
+            "the broker leads a Raft group that applies records {apply} commit; replication faults: {}",
+            faults.join(", ")
+        );
+        let mut bounds = Self::with(&scenario.actors, &last);
+        bounds.faults.extend(scenario.faults.iter());
         bounds
     }
 }

@@ -4,6 +4,7 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_goes};
 use crate::input;
+use fencepost_spec::cluster;
 use fencepost_spec::journal;
 use fencepost_spec::offsets;
 use fencepost_spec::properties::{Id, PROPERTIES};
@@ -18,7 +19,10 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     if name.contains(':') {
         return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
     }
-    if journal::catalogue::find(name).is_some() || offsets::catalogue::find(name).is_some() {
+    if journal::catalogue::find(name).is_some()
+        || offsets::catalogue::find(name).is_some()
+        || cluster::Entry::find(name).is_some()
+    {
         return Err(Failure::Usage(format!(
             "this command needs a scenario of the protocol model, which `{name}` is not"
         )));

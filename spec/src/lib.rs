@@ -4,6 +4,7 @@
 pub mod actor_model;
 pub mod ask;
 pub mod client;
+pub mod cluster;
 pub mod coordinator;
 pub mod coverage;
 pub mod error_code;

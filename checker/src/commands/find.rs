@@ -208,5 +208,6 @@ Names      P to S are producers, P0 to P2 the transactions of P, p0 and on the p
            transactional ids; it is one transaction, the same throughout the condition
 Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED
 Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
+           cluster scenarios likewise add stale-request, rejected-proposal and absent-replica;
            offsets scenarios have only properties (S6 violated), their faults, and group committed offset
 ";

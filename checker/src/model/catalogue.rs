@@ -2,7 +2,7 @@
 
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
-use fencepost_spec::{journal, offsets};
+use fencepost_spec::{cluster, journal, offsets};
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -10,6 +10,7 @@ pub enum Kind {
     Protocol,
     Journal,
     Offsets,
+    Cluster,
 }
 
 impl Kind {
@@ -18,6 +19,7 @@ impl Kind {
             Self::Protocol => "protocol",
             Self::Journal => "journal",
             Self::Offsets => "offsets",
+            Self::Cluster => "cluster",
         }
     }
 }
@@ -28,6 +30,7 @@ pub enum Source {
     Protocol(&'static Entry),
     Journal(&'static journal::catalogue::Entry),
     Offsets(&'static offsets::catalogue::Entry),
+    Cluster(&'static cluster::Entry),
 }
 
 /// A bounded configuration of a model.
@@ -48,6 +51,7 @@ impl From<Source> for Scenario {
             Source::Protocol(it) => (Kind::Protocol, it.name, it.says, it.profile, it.runs),
             Source::Journal(it) => (Kind::Journal, it.name, it.says, it.profile, it.runs),
             Source::Offsets(it) => (Kind::Offsets, it.name, it.says, Profile::Default, it.runs),
+            Source::Cluster(it) => (Kind::Cluster, it.name, it.description, it.profile, it.runs),
         };
         Self {
             name,
@@ -65,7 +69,7 @@ impl Scenario {
     pub fn protocol(self) -> Option<&'static Entry> {
         match self.source {
             Source::Protocol(entry) => Some(entry),
-            Source::Journal(_) | Source::Offsets(_) => None,
+            Source::Journal(_) | Source::Offsets(_) | Source::Cluster(_) => None,
         }
     }
 

@@ -1,8 +1,9 @@
-//! The protocol, journal and offsets models behind one trait.
+//! The protocol, journal, cluster and offsets models behind one trait.
 //!
 //! To add a model, implement [`Model`], add a variant to `Source` and [`Kind`], and list it in `registry`.
 
 mod catalogue;
+mod cluster;
 mod interface;
 mod journal;
 mod offsets;

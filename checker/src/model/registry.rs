@@ -6,6 +6,7 @@ use super::target::Target;
 use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::select;
+use fencepost_spec::cluster::Cluster;
 use fencepost_spec::journal::Node;
 use fencepost_spec::offsets::Group;
 use fencepost_spec::scenario::Entry;
@@ -27,6 +28,10 @@ macro_rules! with_model {
                 let $model = fencepost_spec::journal::Node::build($entry, $target);
                 $body
             }
+            $crate::model::Source::Cluster($entry) => {
+                let $model = fencepost_spec::cluster::Cluster::build($entry, $target);
+                $body
+            }
             $crate::model::Source::Offsets($entry) => {
                 let $model = fencepost_spec::offsets::Group::build($entry, $target);
                 $body
@@ -38,12 +43,22 @@ macro_rules! with_model {
 pub(crate) use with_model;
 
 pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {
-    let all = [World::scenarios(), Node::scenarios(), Group::scenarios()];
+    let all = [
+        World::scenarios(),
+        Node::scenarios(),
+        Group::scenarios(),
+        Cluster::scenarios(),
+    ];
     all.into_iter().flatten().map(Scenario::from).collect()
 });
 
 pub static MUTANTS: LazyLock<Vec<Mutant>> = LazyLock::new(|| {
-    let all = [World::mutants(), Node::mutants(), Group::mutants()];
+    let all = [
+        World::mutants(),
+        Node::mutants(),
+        Group::mutants(),
+        Cluster::mutants(),
+    ];
     all.into_iter().flatten().collect()
 });
 

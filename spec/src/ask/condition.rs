@@ -7,9 +7,16 @@ use crate::properties::Id;
 use crate::types::{PartitionIndex, ProducerIndex};
 use std::fmt;
 
-/// The faults that only the journal and offsets models have.
-pub(super) const OTHER_FAULTS: [&str; 4] =
-    ["power-cut", "kill", "plain-commit", "refused-partition"];
+/// The faults that only the journal, cluster and offsets models have.
+pub(super) const OTHER_FAULTS: [&str; 7] = [
+    "power-cut",
+    "kill",
+    "plain-commit",
+    "refused-partition",
+    "stale-request",
+    "rejected-proposal",
+    "absent-replica",
+];
 
 /// What a state, and the way to it, may be like.
 #[derive(Clone, Debug, PartialEq, Eq)]

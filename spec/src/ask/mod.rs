@@ -3,6 +3,7 @@
 //!
 //! `p0 last stable offset < high watermark forever and id 0 CompleteCommit`
 
+mod cluster;
 mod condition;
 mod examples;
 mod journal;

@@ -61,12 +61,12 @@ pub fn find(name: &str) -> Option<&'static Entry> {
     CATALOGUE.iter().find(|e| e.name.eq_ignore_ascii_case(name))
 }
 
-fn plain(workloads: &[Workload], partitions: u8) -> scenario::Scenario {
+pub(crate) fn plain(workloads: &[Workload], partitions: u8) -> scenario::Scenario {
     scenario::Scenario::plain(workloads.to_vec(), partitions)
 }
 
 /// Two instances of one id, with a record each.
-fn two_instances() -> scenario::Scenario {
+pub(crate) fn two_instances() -> scenario::Scenario {
     let p = Workload::sending(&[0], 1);
     plain(&[p.clone(), p], 1)
 }
@@ -86,7 +86,7 @@ fn asking_for_ids() -> Scenario {
 pub const CATALOGUE: &[Entry] = &[
     Entry {
         name: "power-cut",
-        says: "The power fails while a producer sends to two partitions and ends its transactions.",
+        says: "Power loss while a producer runs transactions on two partitions.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -96,7 +96,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-twice",
-        says: "The power fails again while the node starts and sends the markers of what is prepared.",
+        says: "A second power loss while the restarted broker writes the markers of prepared transactions.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -106,7 +106,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-pipeline",
-        says: "The power fails with two batches in flight.",
+        says: "Power loss with two batches in flight.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -116,7 +116,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-retry",
-        says: "The power fails while a producer sends requests and batches again, whose first copies may still arrive.",
+        says: "Power loss while a producer retries requests and batches whose originals may still arrive.",
         profile: Profile::Default,
         runs: &[(Tv1, &[S2, S4, S7]), (Tv2, &[])],
         build: || {
@@ -128,7 +128,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-timer",
-        says: "The power fails twice while a transaction times out.",
+        says: "Two power losses and a transaction timeout.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -138,14 +138,14 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-zombie",
-        says: "The power fails while an instance of an id fences another one.",
+        says: "Power loss while one instance of a transactional ID fences another.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || Scenario::of(two_instances()).power_cuts(1),
     },
     Entry {
         name: "power-cut-offsets",
-        says: "The power fails while offsets are staged and published.",
+        says: "Power loss while a transaction commits consumer offsets.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -155,14 +155,14 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-rebalance",
-        says: "The power fails while two members process one input through a rebalance.",
+        says: "Power loss while two group members process one input partition across a rebalance.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || Scenario::of(two_members().fault(Fault::Rebalance, 1)).power_cuts(1),
     },
     Entry {
         name: "power-cut-reader",
-        says: "The power fails while a read_committed reader follows two producers in one partition.",
+        says: "Power loss while a read_committed consumer reads a partition with two producers.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -173,14 +173,14 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-producer-ids",
-        says: "The power fails while producers are given ids from blocks of one.",
+        says: "Power loss while producer IDs are allocated in blocks of one.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || asking_for_ids().power_cuts(1),
     },
     Entry {
         name: "kill",
-        says: "The process is killed and the power fails, in either order.",
+        says: "A process kill and a power loss, in either order.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -190,7 +190,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-kill",
-        says: "With fsync=never the process is killed twice.",
+        says: "Two process kills with fsync=never.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -200,7 +200,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-kill-zombie",
-        says: "With fsync=never the process is killed while an instance of an id fences another one, before a reader.",
+        says: "A process kill with fsync=never while one instance of a transactional ID fences another and a consumer reads.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -220,14 +220,14 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "fsync-never-producer-ids",
-        says: "With fsync=never the power fails while producers are given ids from blocks of one.",
+        says: "Power loss with fsync=never while producer IDs are allocated in blocks of one.",
         profile: Profile::Default,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || asking_for_ids().power_cuts(1).never_flushed(),
     },
     Entry {
         name: "power-cut-zombie-steps",
-        says: "The power fails while one instance fences another on two partitions and transactions time out, each delivery a step.",
+        says: "Power loss, fencing and a transaction timeout on two partitions, with each internal message a separate step.",
         profile: Profile::Nightly,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -238,7 +238,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-zombie-readers",
-        says: "The power fails while readers follow two instances of an id and a transaction times out.",
+        says: "Power loss, fencing and a transaction timeout, with a consumer at each isolation level.",
         profile: Profile::Nightly,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || {
@@ -251,7 +251,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-rebalance-twice",
-        says: "The power fails twice while two members process one input through a rebalance.",
+        says: "Two power losses while two group members process one input partition across a rebalance.",
         profile: Profile::Nightly,
         runs: &[(Tv1, &[]), (Tv2, &[])],
         build: || Scenario::of(two_members().fault(Fault::Rebalance, 1)).power_cuts(2),

@@ -29,7 +29,7 @@ impl Node {
 
     /// Takes all but `kept` of the records that the disk does not have, from every log at once, and all that was in memory
     /// or on its way.
-    fn lose(&self, state: &mut State, kept: u8) {
+    pub(crate) fn lose(&self, state: &mut State, kept: u8) {
         let State { world, journal, .. } = state;
         let lost: List<Record, 4> = journal.unflushed.drain(usize::from(kept)..).collect();
         let mut left = journal.clone();
@@ -64,10 +64,8 @@ impl Node {
         world.network.clear();
     }
 
-    /// The node reads what there is, with a block of producer ids on disk before it serves; its clients connect again.
+    /// Restarts the node; its clients reconnect.
     fn start(&self, state: &mut State) {
-        self.judge_readers(state);
-        state.journal.reserved.0 += self.scenario.producer_ids;
         let mut out = Out::default();
         let world = &mut state.world;
         for producer in (0..world.producers.len() as u8).map(ProducerIndex) {
@@ -76,6 +74,13 @@ impl Node {
         }
         world.network.extend(out.messages);
         world.network.sort_unstable();
+        self.recover(state);
+    }
+
+    /// Loads the logs and reserves a durable block of producer IDs.
+    pub(crate) fn recover(&self, state: &mut State) {
+        self.judge_readers(state);
+        state.journal.reserved.0 += self.scenario.producer_ids;
         let from = state.journal.end();
         self.go_on(state, from);
         if self.rules.start_aborts_open {

@@ -1,9 +1,7 @@
-//! One broker node whose cores go on before the disk has what they appended: one ordered journal under every log, a
-//! flush that makes a beginning of it durable, answers that wait for what they could have seen, and failures that take
-//! the rest from every log at once.
+//! One broker whose state machines run ahead of the disk. All logs share one ordered journal, an fsync makes a prefix of it
+//! durable, and each response waits for the records that it may depend on. A crash truncates all logs at one journal position.
 //!
-//! The actors are those of [`World`]: a step of theirs is a step of the world, and what it appended is the difference
-//! of the logs before and after it.
+//! The actors are those of [`World`]. A step's journal records are the difference between the logs before and after it.
 
 mod action;
 pub mod catalogue;
@@ -23,7 +21,9 @@ pub use records::{Journal, Membership, Record, Waiting};
 pub use rules::{AnswerRule, FetchRule, Fsync, ProducerIdRule, Rules};
 pub use scenario::Scenario;
 pub use state::State;
+pub(crate) use step::error_of;
 pub use text::facts;
+pub(crate) use text::held;
 
 use crate::properties;
 use crate::world::World;

@@ -76,14 +76,15 @@ pub fn find(id: &str) -> Option<&'static Mutant> {
 }
 
 const BLOCK_IS_BEFORE: &str =
-    "the answer that gives an id out, which waits for the last record: the block is before it";
-const REGISTERED_BEFORE: &str = "the answer to AddPartitionsToTxn, which waits: the disk has the transaction that is to be aborted";
+    "the InitProducerId response waits for all earlier records, including the block";
+const REGISTERED_BEFORE: &str =
+    "the AddPartitionsToTxn response waits until the Ongoing record is durable";
 
 /// Every mutant.
 pub const MUTANTS: &[Mutant] = &[
     Mutant {
         id: "J01",
-        says: "An answer is sent before its group is durable.",
+        says: "A response is sent before its journal records are durable.",
         edit: |r| r.answers = AnswerRule::Nothing,
         plans: &[
             killed("power-cut", Tv1, S1),
@@ -94,7 +95,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J02",
-        says: "A refusal is sent at once, and what it speaks of is undone.",
+        says: "An error response is sent before the state that justifies it is durable.",
         edit: |r| r.refusals = AnswerRule::Nothing,
         plans: &[
             killed("power-cut-timer", Tv1, S7),
@@ -103,7 +104,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J03",
-        says: "An answer waits for the records of its own request alone: that to a repeated one, which appends nothing, for none.",
+        says: "A response waits only for its own request's records, so a retry that appends nothing is acknowledged too early.",
         edit: |r| {
             r.answers = AnswerRule::OwnRecord;
             r.produce = AnswerRule::OwnRecord;
@@ -115,7 +116,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J04",
-        says: "A read_committed fetch shows what a marker has decided that is not flushed.",
+        says: "A read_committed Fetch returns records whose marker is not durable.",
         edit: |r| r.fetches = FetchRule::Nothing,
         plans: &[
             killed("power-cut-reader", Tv1, S10),
@@ -124,7 +125,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J05",
-        says: "A fetch waits for the records that it returns, and not for the marker behind them that made them readable.",
+        says: "A Fetch waits for the records that it returns, but not for the later marker that made them stable.",
         edit: |r| r.fetches = FetchRule::LastReturned,
         plans: &[
             killed("power-cut-reader", Tv1, S10),
@@ -133,13 +134,13 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J06",
-        says: "Produce is answered unflushed, and EndTxn commits a transaction whose later batches are gone.",
+        says: "Produce is acknowledged before fsync, so EndTxn can commit a transaction that has lost batches.",
         edit: |r| r.produce = AnswerRule::Nothing,
         plans: &[killed("power-cut", Tv1, S1), killed("power-cut", Tv2, S1)],
     },
     Mutant {
         id: "J07",
-        says: "Produce is answered unflushed, and a node that starts aborts every open transaction: one is not known any more.",
+        says: "Produce is acknowledged before fsync and recovery aborts open transactions, but it misses one whose Ongoing record was lost.",
         edit: |r| {
             r.produce = AnswerRule::Nothing;
             r.start_aborts_open = true;
@@ -151,7 +152,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J08",
-        says: "A node that starts does not send the markers of what is prepared again.",
+        says: "Recovery does not resend the markers of prepared transactions.",
         edit: |r| r.protocol.log.resume_prepared = false,
         plans: &[
             killed("power-cut", Tv1, L2),
@@ -162,7 +163,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J09",
-        says: "Producer ids are given out before their block is recorded.",
+        says: "Producer IDs are issued before their block is in the journal.",
         edit: |r| r.producer_ids = ProducerIdRule::Unrecorded,
         plans: &[
             killed("power-cut-producer-ids", Tv1, S8),
@@ -171,7 +172,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J10",
-        says: "Producer ids are given out once their block is recorded, before it is durable.",
+        says: "Producer IDs are issued before their block is durable.",
         edit: |r| r.producer_ids = ProducerIdRule::Recorded,
         plans: &[
             masked("power-cut-producer-ids", Tv1, BLOCK_IS_BEFORE, S8),
@@ -182,7 +183,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "J11",
-        says: "A node that was killed reads its journal without flushing it first, and takes for durable what is not.",
+        says: "Recovery after a kill does not fsync the journal, and treats records in the page cache as durable.",
         edit: |r| r.flush_before_recovery = false,
         plans: &[killed("kill", Tv1, S1), killed("kill", Tv2, S1)],
     },

@@ -94,7 +94,7 @@ impl Journal {
     }
 
     /// How many records there are that the disk does not have.
-    pub(super) fn end(&self) -> u8 {
+    pub(crate) fn end(&self) -> u8 {
         self.unflushed.len() as u8
     }
 
@@ -117,7 +117,7 @@ impl Journal {
     }
 
     /// The disk has `count` more records.
-    pub(super) fn flush(&mut self, count: u8) {
+    pub(crate) fn flush(&mut self, count: u8) {
         let flushed: List<Record, 4> = self.unflushed.drain(..usize::from(count)).collect();
         self.keep(&flushed);
         self.trusted = self.trusted.saturating_sub(count);

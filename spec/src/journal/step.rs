@@ -47,7 +47,16 @@ impl Node {
     /// The same, written over `next`, any state of a run of this node. False where the action is not enabled; `next` is
     /// then only good for being written over.
     pub fn take_into(&self, state: &State, action: &Action, next: &mut State) -> bool {
-        let taken = match *action {
+        let taken = self.apply(state, action, next);
+        if taken {
+            self.settle(next);
+        }
+        taken
+    }
+
+    /// Takes an action without normalising the state or releasing responses.
+    pub(crate) fn apply(&self, state: &State, action: &Action, next: &mut State) -> bool {
+        match *action {
             Action::Step(step) => self.step(state, &step, next),
             Action::Fetch(reader) => {
                 next.clone_from(state);
@@ -62,11 +71,7 @@ impl Node {
                 self.happen(next, action);
                 true
             }
-        };
-        if taken {
-            self.settle(next);
         }
-        taken
     }
 
     /// What happens to the journal and the machine.
@@ -165,17 +170,10 @@ impl Node {
     }
 
     fn rule_of(&self, answer: &Message) -> AnswerRule {
-        let (rule, error) = match answer {
-            Message::ProduceAnswer { error, .. } => (self.rules.produce, *error),
-            Message::TxnOffsetCommitAnswer { error, .. }
-            | Message::OffsetFetchAnswer { error, .. } => (self.rules.answers, *error),
-            Message::CoordinatorAnswer(m) => (self.rules.answers, m.error),
-            _ => (self.rules.answers, ErrorCode::None),
-        };
-        if error == ErrorCode::None {
-            rule
-        } else {
-            self.rules.refusals
+        match answer {
+            _ if error_of(answer) != ErrorCode::None => self.rules.refusals,
+            Message::ProduceAnswer { .. } => self.rules.produce,
+            _ => self.rules.answers,
         }
     }
 
@@ -214,13 +212,13 @@ impl Node {
 
 impl State {
     /// Whether a copy of an answer waits for nothing.
-    fn may_leave(&self, answer: &Message) -> bool {
+    pub(crate) fn may_leave(&self, answer: &Message) -> bool {
         let waiting = self.journal.waiting.iter().filter(|w| w.answer == *answer);
         copies(&self.world, answer) > waiting.count()
     }
 
     /// Lets go of what waits for nothing any more.
-    fn release(&mut self) {
+    pub(crate) fn release(&mut self) {
         let (world, journal) = (&self.world, &mut self.journal);
         let trusted = journal.trusted;
         journal
@@ -232,6 +230,17 @@ impl State {
                 reader.position = position;
             }
         }
+    }
+}
+
+/// The error code of a response to a producer.
+pub(crate) fn error_of(response: &Message) -> ErrorCode {
+    match response {
+        Message::ProduceAnswer { error, .. }
+        | Message::TxnOffsetCommitAnswer { error, .. }
+        | Message::OffsetFetchAnswer { error, .. } => *error,
+        Message::CoordinatorAnswer(m) => m.error,
+        _ => ErrorCode::None,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Actions and states as text: a line of a trace, a sentence of a story, the facts of a state.
 
-use super::{Action, Membership, Record, State};
+use super::{Action, Journal, Membership, Record, State};
 use crate::trace::{self, Fact, Line};
 use crate::world;
 use std::fmt;
@@ -71,18 +71,22 @@ pub fn facts(state: &State) -> Vec<Fact> {
         let records: Vec<_> = journal.unflushed.iter().map(Record::to_string).collect();
         facts.push(fact("not on disk".to_owned(), records.join(", ")));
     }
-    let until = |after| format!("until {after} of these are safe");
-    for waiting in &journal.waiting {
-        let answer = Line::from(&world::Action::Deliver {
+    facts.extend(held(journal).map(|(field, value)| fact(field, value)));
+    facts
+}
+
+/// The responses that the commit gate holds, as fields and values.
+pub(crate) fn held(journal: &Journal) -> impl Iterator<Item = (String, String)> {
+    let responses = journal.waiting.iter().map(|waiting| {
+        let response = Line::from(&world::Action::Deliver {
             message: waiting.answer,
             broker: None,
         });
-        facts.push(fact(format!("holds back `{answer}`"), until(waiting.after)));
-    }
-    for (reader, fetch) in journal.fetches.iter().enumerate() {
-        if let Some((_, after)) = fetch {
-            facts.push(fact(format!("holds back reader/{reader}"), until(*after)));
-        }
-    }
-    facts
+        (format!("holds back `{response}`"), waiting.after)
+    });
+    let fetches = journal.fetches.iter().enumerate();
+    let fetches =
+        fetches.filter_map(|(reader, it)| Some((format!("holds back reader/{reader}"), (*it)?.1)));
+    let until = |(field, after)| (field, format!("until {after} record(s) are durable"));
+    responses.chain(fetches).map(until)
 }

@@ -1,6 +1,7 @@
 //! What the model is held to: two hosts, two granularities, renamed ghosts, pinned counts.
 
 mod catalogue;
+mod cluster;
 mod digests;
 mod granularity;
 mod guards;

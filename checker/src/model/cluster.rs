@@ -1,0 +1,91 @@
+//! The cluster model: the journal replicated by Raft, under elections.
+
+use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::interface::{Model, split_line};
+use super::target::Target;
+use crate::bounds::Bounds;
+use crate::modes::Codec;
+use fencepost_spec::cluster::{self, Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::journal::Node;
+use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::trace::{Fact, Line};
+
+impl Model for Cluster {
+    type Entry = Entry;
+
+    const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
+
+    fn scenarios() -> Vec<Source> {
+        CATALOGUE.iter().map(Source::Cluster).collect()
+    }
+
+    fn mutants() -> Vec<Mutant> {
+        let describe = |it: &cluster::Mutant| {
+            let plan = |rules| MutantPlan {
+                scenario: it.scenario,
+                rules,
+                fair: false,
+                expected: Expected::Killed(it.violates),
+            };
+            Mutant {
+                id: it.id,
+                kind: Kind::Cluster,
+                description: it.description,
+                bug: "-",
+                references: it.references,
+                plans: vec![plan(RuleSet::Tv1), plan(RuleSet::Tv2)],
+            }
+        };
+        MUTANTS.iter().map(describe).collect()
+    }
+
+    fn build(entry: &Entry, target: Target) -> Self {
+        let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
+        Self::new(entry, target.rules, mutant)
+    }
+
+    fn bounds(&self) -> Bounds {
+        Bounds::of_cluster(&self.scenario)
+    }
+
+    fn violations(&self, state: &State) -> u32 {
+        self.leader.violated(&state.leader)
+    }
+
+    fn terminal_violations(&self, state: &State) -> u32 {
+        self.leader.violated_terminally(&state.leader)
+    }
+
+    fn line(action: &Action) -> Line {
+        split_line(&action.to_string())
+    }
+
+    fn sentence(action: &Action, brief: bool) -> String {
+        match action {
+            Action::Leader(step) => Node::sentence(step, brief),
+            _ => action.sentence(),
+        }
+    }
+
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
+    }
+
+    fn faults_left(state: &State) -> u32 {
+        let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
+        Node::faults_left(&state.leader) + budgets.sum::<u32>()
+    }
+
+    fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
+        match action {
+            Action::Leader(step) => self.leader.result(&state.leader, step),
+            _ => None,
+        }
+    }
+
+    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
+        self.leader.blamed(&state.leader, id)
+    }
+}

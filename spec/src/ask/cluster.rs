@@ -1,0 +1,58 @@
+//! Conditions on the cluster model.
+
+use super::condition::{Fact, Txn};
+use super::observable::Observable;
+use crate::cluster::{Action, Cluster, State};
+use crate::coverage::Cell;
+use crate::journal::Node;
+use stateright::Model;
+
+impl Observable for Cluster {
+    fn observes(&self, fact: Fact) -> bool {
+        match fact {
+            Fact::Happened("stale-request" | "rejected-proposal" | "absent-replica") => true,
+            Fact::Happened("power-cut" | "kill") => false,
+            _ => self.leader.observes(fact),
+        }
+    }
+
+    fn transactions(&self) -> Vec<Txn> {
+        self.leader.transactions()
+    }
+
+    fn holds_in(&self, fact: Fact, state: &State) -> bool {
+        match fact {
+            Fact::Broken(id) => {
+                self.leader.violated(&state.leader) & id.bit() != 0
+                    || self.leader.violated_terminally(&state.leader) & id.bit() != 0
+                        && self.next_states(state).is_empty()
+            }
+            _ => self.leader.holds_in(fact, &state.leader),
+        }
+    }
+
+    fn happens_in(fact: Fact, action: &Action, cell: Option<Cell>) -> bool {
+        match action {
+            Action::Leader(step) => Node::happens_in(fact, step, cell),
+            Action::Elect(..) => fact == Fact::Happened("election"),
+            Action::Deposed(_) => fact == Fact::Happened("stale-request"),
+            Action::Reject(_) => fact == Fact::Happened("rejected-proposal"),
+            Action::FallBehind => fact == Fact::Happened("absent-replica"),
+            Action::Commit(_)
+            | Action::Apply
+            | Action::RenewLease
+            | Action::CommitTerm
+            | Action::Load => false,
+        }
+    }
+
+    fn step_into(
+        &self,
+        from: &State,
+        action: &Action,
+        to: &mut State,
+        _: &mut Option<Cell>,
+    ) -> bool {
+        self.take_into(from, action, to)
+    }
+}
