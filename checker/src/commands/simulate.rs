@@ -71,7 +71,7 @@ pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure>
     });
     if first.checked_add(seeds).is_none() {
         return Err(Failure::Usage(format!(
-            "there are no {seeds} seeds from {first} on"
+            "{seeds} seeds starting at {first} exceed the largest seed"
         )));
     }
     if let Some(path) = &args.history {
@@ -178,7 +178,7 @@ fn text(report: &Report) -> String {
         for step in steps {
             let _ = writeln!(text, "  {step}");
         }
-        let _ = writeln!(text, "Again: fencepost simulate --seed {seed}\n");
+        let _ = writeln!(text, "Reproduce: fencepost simulate --seed {seed}\n");
     }
     let it = &report.counts;
     let seeds = |number| match number {
@@ -188,9 +188,9 @@ fn text(report: &Report) -> String {
     let _ = writeln!(
         text,
         "{}: {} commits acknowledged, {} of their records lost, {} violations\n\
-         {} crashes, {} power losses, {} torn writes ({} of the journal cut off), {} I/O errors, {} full disks, \
-         {} clock steps, {} connections cut\n\
-         {} put to the model: {} answers, markers and records judged, {} transactional ids given up",
+         {} crashes, {} power losses, {} torn writes ({} truncated from the journal), {} I/O errors, {} full disks, \
+         {} clock steps, {} dropped connections\n\
+         {} validated against the model: {} responses, markers and records checked, {} transactional IDs inconclusive",
         seeds(report.seeds),
         count(it.commits_acknowledged),
         count(it.lost),

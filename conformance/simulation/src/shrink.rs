@@ -102,11 +102,11 @@ impl Story {
             let what = match (&event.what, event.kind) {
                 (What::Fault(name), _) => format!("-- {name}"),
                 (What::Init { producer_id, epoch }, _) => {
-                    format!("{who} is producer {producer_id} with epoch {epoch}")
+                    format!("{who} receives producer ID {producer_id} with epoch {epoch}")
                 }
-                (What::Crash, _) => format!("{who} ends without a word"),
+                (What::Crash, _) => format!("{who} crashes"),
                 (What::Start { leader_epoch }, _) => {
-                    format!("-- the broker leads under epoch {leader_epoch}")
+                    format!("-- leader epoch {leader_epoch} begins")
                 }
                 (What::Txn(txn), Kind::Ok | Kind::Fail | Kind::Info) => {
                     let values = txn.sent.iter().map(|it| {
@@ -115,9 +115,9 @@ impl Story {
                     });
                     let values: Vec<String> = values.collect();
                     let how = match event.kind {
-                        Kind::Ok => "has committed",
-                        Kind::Fail => "has aborted",
-                        Kind::Info | Kind::Invoke => "does not know of",
+                        Kind::Ok => "commits",
+                        Kind::Fail => "aborts",
+                        Kind::Info | Kind::Invoke => "has an unknown outcome for",
                     };
                     format!("{who} {how} {}", values.join(", "))
                 }
@@ -128,7 +128,7 @@ impl Story {
                     },
                     Kind::Ok,
                 ) => {
-                    format!("{who} hears that the group is at {offsets:?}")
+                    format!("{who} fetches the committed offsets {offsets:?}")
                 }
                 (What::Txn(_) | What::Poll(_) | What::Assign { .. }, _) => continue,
             };

@@ -165,7 +165,7 @@ impl World {
         {
             self.refused = Some(Violation {
                 property: Property::UnseenMessage,
-                says: "a partition cannot be read to its end, or the group's offsets stay open"
+                says: "a partition cannot be read to its high watermark, or transactional offsets stay pending"
                     .to_owned(),
             });
         }
@@ -347,9 +347,7 @@ impl World {
             Ok(step) => self.follow(step),
             // With the journal the process ends.
             Err(_) if is_excused => self.end(Ending::Killed),
-            Err(error) => self.refuse(format!(
-                "the journal failed on a disk that did not: {error}"
-            )),
+            Err(error) => self.refuse(format!("the journal failed without a disk fault: {error}")),
         }
     }
 

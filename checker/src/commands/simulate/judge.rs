@@ -35,7 +35,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
     let transactions = count(|it| matches!(it, What::Txn(_))).div_ceil(2);
     if transactions == 0 || count(|it| matches!(it, What::Poll(_))) == 0 {
         return Err(Failure::Usage(format!(
-            "{shown}: no verdict: expected transactions, and somebody who has read every partition to its end"
+            "{shown}: no verdict: expected transactions, and a consumer that read every partition to its end"
         )));
     }
     let violations: Vec<Violation> = check(&history)

@@ -47,7 +47,7 @@ pub(super) fn judge(
                     found.push(Violation {
                         property: Property::OffsetWentBack,
                         says: format!(
-                            "somebody was told that the group is at {earlier} of {key}, and later {who} that it is at {offset}"
+                            "OffsetFetch returned {earlier} for {key}, and later {offset} to {who}"
                         ),
                     });
                 }
@@ -73,7 +73,7 @@ fn processed(committed: &[&Transaction<'_>], log: &Log, found: &mut Vec<Violatio
                     found.push(Violation {
                         property: Property::Duplicate,
                         says: format!(
-                            "{value} at offset {offset} of {key} was processed again, by {}",
+                            "record {value} at offset {offset} of {key} was processed again by {}",
                             name(transaction.process)
                         ),
                     });
@@ -93,7 +93,7 @@ fn processed(committed: &[&Transaction<'_>], log: &Log, found: &mut Vec<Violatio
             found.push(Violation {
                 property: Property::LostWrite,
                 says: format!(
-                    "offset {offset} of {key} was never processed, and the group is at {end}"
+                    "offset {offset} of {key} was never processed, but the committed offset is {end}"
                 ),
             });
         }
@@ -115,7 +115,7 @@ fn went_back(
         if let Some(earlier) = earlier.max().filter(|it| *it > offset) {
             found.push(Violation {
                 property: Property::OffsetWentBack,
-                says: format!("the group was at {earlier} of {key}, and {who} has {offset}"),
+                says: format!("{who} used offset {offset} of {key} after {earlier} was committed"),
             });
         }
     }
@@ -134,7 +134,7 @@ fn nobody_has(
             found.push(Violation {
                 property: Property::AbortedRead,
                 says: format!(
-                    "{who} goes on at offset {offset} of {key}, which no committed transaction has"
+                    "{who} resumed at offset {offset} of {key}, which no transaction committed"
                 ),
             });
         }

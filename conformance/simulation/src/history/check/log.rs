@@ -45,7 +45,9 @@ impl Log {
         if before != value {
             found.push(Violation {
                 property: Property::InconsistentOffset,
-                says: format!("{key} has {before} at offset {offset}, and then {value}"),
+                says: format!(
+                    "offset {offset} of {key} held record {before}, and later record {value}"
+                ),
             });
         }
         let place = (key.clone(), offset);
@@ -55,7 +57,7 @@ impl Log {
             found.push(Violation {
                 property: Property::Duplicate,
                 says: format!(
-                    "{value} is in {other} at offset {at}, and in {key} at offset {offset}"
+                    "record {value} is at both offset {at} of {other} and offset {offset} of {key}"
                 ),
             });
         }

@@ -40,7 +40,7 @@ fn identities(history: &[Event], found: &mut Vec<Violation>) {
             found.push(Violation {
                 property: Property::IdentityGivenTwice,
                 says: format!(
-                    "producer id {producer_id} with epoch {epoch} was given to {first}, and then to {second}"
+                    "producer ID {producer_id} with epoch {epoch} was issued to both {first} and {second}"
                 ),
             });
         }
@@ -57,9 +57,7 @@ fn leaderships(history: &[Event], found: &mut Vec<Violation>) {
         if let Some(before) = last.replace(leader_epoch).filter(|it| *it >= leader_epoch) {
             found.push(Violation {
                 property: Property::LeaderEpochReused,
-                says: format!(
-                    "the broker leads under epoch {leader_epoch}, and led under {before}"
-                ),
+                says: format!("leader epoch {leader_epoch} follows leader epoch {before}"),
             });
         }
     }
@@ -67,5 +65,8 @@ fn leaderships(history: &[Event], found: &mut Vec<Violation>) {
 
 /// A process in a sentence.
 fn name(process: Option<u32>) -> String {
-    process.map_or_else(|| "nobody".to_owned(), |it| format!("process {it}"))
+    process.map_or_else(
+        || "an unknown process".to_owned(),
+        |it| format!("process {it}"),
+    )
 }

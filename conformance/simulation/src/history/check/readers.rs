@@ -25,7 +25,7 @@ pub(super) fn judge(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
                     found.push(Violation {
                         property: Property::Reordered,
                         says: format!(
-                            "{who} was at offset {position} of {key}, and was given {value} at {offset}"
+                            "{who} was at offset {position} of {key} and consumed record {value} at {offset}"
                         ),
                     });
                     continue;
@@ -36,8 +36,8 @@ pub(super) fn judge(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
                     found.push(Violation {
                         property: Property::LostWrite,
                         says: format!(
-                            "{who} was at offset {position} of {key}, and was given {value} at {offset} next, \
-                             though {passed} is committed"
+                            "{who} was at offset {position} of {key} and consumed record {value} at {offset}, \
+                             skipping the committed record at {passed}"
                         ),
                     });
                 }

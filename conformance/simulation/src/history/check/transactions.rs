@@ -86,7 +86,7 @@ impl<'a> Transactions<'a> {
                     found.push(Violation {
                         property: Property::InconsistentOffset,
                         says: format!(
-                            "{value} was acknowledged at offset {offset} of {key}, where {other} is"
+                            "record {value} was acknowledged at offset {offset} of {key}, which holds record {other}"
                         ),
                     });
                 }
@@ -94,7 +94,7 @@ impl<'a> Transactions<'a> {
                     found.push(Violation {
                         property: Property::Reordered,
                         says: format!(
-                            "{} sent {value} to {key} after the record at offset {before}, and it is at {offset}",
+                            "{} sent record {value} to {key} after the record at offset {before}, but it is at {offset}",
                             name(transaction.process)
                         ),
                     });
@@ -108,12 +108,14 @@ impl<'a> Transactions<'a> {
             let sender = self.senders.get(&value).map(|it| &self.all[*it]);
             let says = match sender {
                 Some(it) if it.is_committed => continue,
-                Some(it) => format!("{} has aborted", name(it.process)),
-                None => "nobody has sent".to_owned(),
+                Some(it) => format!("{} aborted", name(it.process)),
+                None => "no producer sent".to_owned(),
             };
             found.push(Violation {
                 property: Property::AbortedRead,
-                says: format!("{key} has {value} at offset {offset}, which {says}"),
+                says: format!(
+                    "a consumer read record {value} at offset {offset} of {key}, which {says}"
+                ),
             });
         }
         for transaction in self.all.iter().filter(|it| it.is_committed) {
@@ -123,17 +125,14 @@ impl<'a> Transactions<'a> {
                 };
                 let (key, value) = (&sent.key, sent.value);
                 let (property, how) = if log.goes_on_behind(key, offset) {
-                    (
-                        Property::LostWrite,
-                        "readers were given what comes after it",
-                    )
+                    (Property::LostWrite, "consumers skipped it")
                 } else {
-                    (Property::UnseenMessage, "no reader has come so far")
+                    (Property::UnseenMessage, "no consumer reached it")
                 };
                 found.push(Violation {
                     property,
                     says: format!(
-                        "{} has committed {value} at offset {offset} of {key}, and {how}",
+                        "{} committed record {value} at offset {offset} of {key}, but {how}",
                         name(transaction.process)
                     ),
                 });
