@@ -19,6 +19,8 @@ pub mod suite;
 #[cfg(feature = "broker")]
 pub mod audit;
 #[cfg(feature = "broker")]
+pub mod journal_replay;
+#[cfg(feature = "broker")]
 pub mod recording;
 
 mod compat;

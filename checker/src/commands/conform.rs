@@ -1,6 +1,6 @@
 //! `fencepost conform`: the production cores in lockstep with the model.
 
-use super::conform_broker;
+use super::{conform_broker, conform_journal};
 use crate::args::{Conform, ConformProfile, RulesArg, Shard};
 use crate::exit::{Exit, Failure};
 use crate::junit;
@@ -8,8 +8,10 @@ use crate::output::{bold, say, say_json};
 use crate::select;
 use crate::traces;
 use fencepost_conformance::cases::{self, CaseResult, OwnReport};
+use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::lockstep::{self, Options, Report, Run};
 use fencepost_spec::fault::Fault;
+use fencepost_spec::journal::catalogue as journal;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::pairs::{self, Cast, Strike};
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
@@ -21,6 +23,7 @@ use std::sync::Mutex;
 #[derive(Serialize)]
 struct Json<'a> {
     runs: &'a [Run],
+    journal: Vec<Replay>,
     #[serde(skip_serializing_if = "Option::is_none")]
     walks: Option<Walks>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -96,6 +99,13 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     );
     let report = Report::of(runs);
     told.into_inner().unwrap_or(Ok(()))?;
+    let journal = conform_journal::run(args, json)?;
+    let replayed = journal.iter().all(|it| it.divergence.is_none());
+    let claim = match (replayed, report.runs.is_empty() && !journal.is_empty()) {
+        (false, _) => "The broker differs from the journal model.".to_owned(),
+        (true, true) => "The broker follows the journal model on the sampled paths.".to_owned(),
+        (true, false) => report.claim(),
+    };
     let beside = asks_for_more(args) && args.shard.is_none_or(Shard::is_first);
     let walks = beside.then(walks);
     let cases = beside
@@ -104,9 +114,10 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         .map_err(|error| Failure::Unreachable(error.to_string()))?;
     let strayed = walks.as_ref().and_then(|it| it.divergence.as_ref());
     let passed = cases.as_ref().is_none_or(|it| it.bad.is_empty());
-    let ok = report.ok && strayed.is_none() && passed;
+    let ok = report.ok && strayed.is_none() && passed && replayed;
     if let Some(path) = &args.junit {
-        let cases: Vec<_> = report.runs.iter().map(case).collect();
+        let mut cases: Vec<_> = report.runs.iter().map(case).collect();
+        cases.extend(journal.iter().map(conform_journal::case));
         traces::write(path, &junit::report("fencepost conform", &cases))?;
     }
     if json {
@@ -114,7 +125,8 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
             ok,
             &Json {
                 runs: &report.runs,
-                claim: report.claim(),
+                journal,
+                claim,
                 walks,
                 cases,
             },
@@ -134,7 +146,7 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
-        say(&format!("{}\n", report.claim()))?;
+        say(&format!("{claim}\n"))?;
     }
     Ok(Exit::of_report(ok))
 }
@@ -170,7 +182,7 @@ fn save(directory: Option<&Path>, run: &Run) -> Result<(), Failure> {
 fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
     if !args.names.is_empty() {
         let mut names = args.names.clone();
-        names.retain(|name| offsets::find(name).is_none());
+        names.retain(|name| offsets::find(name).is_none() && journal::find(name).is_none());
         return select::runs(&names, args.rules).map_err(of_a_broker);
     }
     let sets = args.rules.sets();

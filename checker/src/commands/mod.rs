@@ -6,6 +6,7 @@ mod check;
 mod completions;
 mod conform;
 pub mod conform_broker;
+mod conform_journal;
 mod coverage;
 mod explain;
 mod explore;
