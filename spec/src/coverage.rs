@@ -1,7 +1,7 @@
 //! Which cells (request × state × answer) a run has taken.
 
-use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
+use crate::transaction_metadata::TransactionState;
 use std::fmt;
 
 /// The requests whose decisions are counted.

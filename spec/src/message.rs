@@ -3,8 +3,8 @@
 //! A message is a small value. Copies of one request are identical: nothing in it tells a resend
 //! from the original, except `attempt`, which is 0 unless the scenario answers eagerly (E2).
 
-use crate::coordinator::TransactionMetadata;
 use crate::error_code::ErrorCode;
+use crate::transaction_metadata::TransactionMetadata;
 use crate::types::*;
 use serde::{Deserialize, Serialize};
 

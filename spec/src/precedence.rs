@@ -3,9 +3,7 @@
 //! EndTxn's orders are [rules](crate::rules::EndTxnRules). Those of the other requests stand beside the rules, as constants
 //! where they are read: [`World::take_in_order`](crate::world::World::take_in_order) takes steps in another one.
 
-use crate::coordinator::{ADD_GUARDS, AddGuard, INIT_GUARDS, InitGuard};
-use crate::group::{STAGING_GUARDS, StagingGuard};
-use crate::partition::{PRODUCE_GUARDS, ProduceGuard};
+use crate::guard::*;
 use crate::rules::value::{Named, Value};
 use std::fmt;
 

@@ -13,7 +13,8 @@ pub(crate) mod value;
 
 pub use list::{NoSetting, Rule, Setting};
 
-use crate::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow};
+use crate::end_txn_table::{EndTxnCell, EndTxnRow};
+use crate::guard::EndTxnGuard;
 use crate::types::TransactionVersion;
 use own::OWN;
 use value::{Value, others, set};

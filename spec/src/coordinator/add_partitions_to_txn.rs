@@ -7,36 +7,10 @@
 use super::{Coordinator, Slot, Then, TransactionState};
 use crate::coverage::{Cell, CellRequest};
 use crate::error_code::ErrorCode;
+use crate::guard::{ADD_GUARDS, AddGuard};
 use crate::message::{AddPartitionsToTxn, Message, RequestKind, VerifyPartition};
 use crate::step::{Context, Out, Step};
 use crate::types::*;
-
-/// A named refusal of AddPartitionsToTxn and AddOffsetsToTxn.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum AddGuard {
-    /// A transition is pending: CONCURRENT_TRANSACTIONS. Verification does not ask.
-    NoPendingTransition,
-    /// No mapping: INVALID_PRODUCER_ID_MAPPING.
-    MappingExists,
-    /// KIP-939: the identity of a client that has taken the transaction over may not add: INVALID_TXN_STATE.
-    NotTakenOver,
-    /// Another producer id: INVALID_PRODUCER_ID_MAPPING.
-    SameProducerId,
-    /// Another epoch, higher or lower: PRODUCER_FENCED.
-    CurrentEpoch,
-    /// A decision is being carried out: CONCURRENT_TRANSACTIONS.
-    NothingDecided,
-}
-
-/// First refusal wins; this order is Kafka's.
-pub(crate) const ADD_GUARDS: [AddGuard; 6] = [
-    AddGuard::NoPendingTransition,
-    AddGuard::MappingExists,
-    AddGuard::NotTakenOver,
-    AddGuard::SameProducerId,
-    AddGuard::CurrentEpoch,
-    AddGuard::NothingDecided,
-];
 
 /// `add.pending_before_identity=off`.
 const ADD_GUARDS_BEFORE_KAFKA_18660: [AddGuard; 6] = [

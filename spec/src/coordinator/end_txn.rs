@@ -4,91 +4,15 @@
 //! SOURCE: KIP-98; KIP-890 part 2 (v5: bump at the decision, retry recognition, empty abort);
 //! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's identity).
 
-use super::end_txn_tv1::end_txn_row_tv1;
-use super::end_txn_tv2::{end_txn_row_tv2, is_retry};
 use super::{Coordinator, Prepared, Slot, Then, TransactionMetadata, TransactionState};
 use crate::coverage::{Cell, CellRequest};
+use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
+use crate::guard::EndTxnGuard;
 use crate::message::{EndTxn, RequestKind};
 use crate::rules::EpochRule;
 use crate::step::{Context, Out, Step};
 use crate::types::*;
-
-/// A named refusal; their order in [`crate::rules::EndTxnRules`] is the precedence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum EndTxnGuard {
-    /// No mapping: INVALID_PRODUCER_ID_MAPPING.
-    MappingExists,
-    /// Another producer id: INVALID_PRODUCER_ID_MAPPING.
-    SameProducerId,
-    /// Another epoch: PRODUCER_FENCED.
-    CurrentEpoch,
-    /// A transition is pending: CONCURRENT_TRANSACTIONS.
-    NoPendingTransition,
-}
-
-/// Whether the request names the identity before the last decision (TV2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Freshness {
-    /// The stored identity.
-    Current,
-    /// The identity before the last bump or rotation.
-    Retry,
-}
-
-/// A cell of the decision table. TV1 has no retry column: it stands as [`Freshness::Current`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct EndTxnCell {
-    /// Which table.
-    pub version: TransactionVersion,
-    /// The settled state.
-    pub state: TransactionState,
-    /// The verb.
-    pub result: TransactionResult,
-    /// Which identity the request names.
-    pub freshness: Freshness,
-}
-
-impl EndTxnCell {
-    /// Every cell of both tables.
-    pub fn all() -> impl Iterator<Item = Self> {
-        let columns = [
-            (TransactionVersion::Tv1, Freshness::Current),
-            (TransactionVersion::Tv2, Freshness::Current),
-            (TransactionVersion::Tv2, Freshness::Retry),
-        ];
-        let results = [TransactionResult::Abort, TransactionResult::Commit];
-        itertools::iproduct!(columns, TransactionState::ALL, results).map(
-            |((version, freshness), state, result)| Self {
-                version,
-                state,
-                result,
-                freshness,
-            },
-        )
-    }
-
-    /// What Kafka's table says there.
-    pub fn row(self) -> EndTxnRow {
-        match self.version {
-            TransactionVersion::Tv1 => end_txn_row_tv1(self.state, self.result),
-            TransactionVersion::Tv2 => end_txn_row_tv2(self.state, self.result, self.freshness),
-        }
-    }
-}
-
-/// What a cell says.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum EndTxnRow {
-    /// Write Prepare*, answer, send markers.
-    Begin,
-    /// Write PrepareAbort without partitions (TV2's empty abort).
-    BeginEmpty,
-    /// NONE without a write.
-    AlreadyDone,
-    /// Refuse.
-    Refuse(ErrorCode),
-}
 
 impl Coordinator {
     /// Handles EndTxn.
@@ -288,8 +212,8 @@ fn refusal(
 
 fn wrong_producer_id(request: &EndTxn, metadata: &TransactionMetadata) -> Option<ErrorCode> {
     let same = request.identity.producer_id == metadata.client_identity().producer_id;
-    let retry = request.version == TransactionVersion::Tv2
-        && super::end_txn_tv2::retry_on_overflow(metadata, request.identity);
+    let retry =
+        request.version == TransactionVersion::Tv2 && retry_on_overflow(metadata, request.identity);
     (!same && !retry).then_some(ErrorCode::InvalidProducerIdMapping)
 }
 
@@ -326,4 +250,21 @@ fn request_cell(request: &EndTxn) -> CellRequest {
         (Tv2, Commit) => CellRequest::EndTxnTv2Commit,
         (Tv2, Abort) => CellRequest::EndTxnTv2Abort,
     }
+}
+
+/// Whether the request names the identity before the last decision.
+fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bool {
+    retry_on_epoch_bump(metadata, identity) || retry_on_overflow(metadata, identity)
+}
+
+/// The stored epoch is the next one after the request's.
+fn retry_on_epoch_bump(metadata: &TransactionMetadata, identity: Identity) -> bool {
+    metadata.producer_epoch == identity.producer_epoch.next()
+}
+
+/// The producer id was rotated at 32766 since the request was sent.
+fn retry_on_overflow(metadata: &TransactionMetadata, identity: Identity) -> bool {
+    metadata.prev_producer_id == identity.producer_id
+        && identity.producer_epoch == ProducerEpoch::EXHAUSTED
+        && metadata.producer_epoch == ProducerEpoch::FIRST
 }

@@ -8,39 +8,10 @@ use super::{
 };
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
+use crate::guard::{INIT_GUARDS, InitGuard};
 use crate::message::{InitProducerId, Message, RequestKind};
 use crate::step::{Context, Out, Step};
 use crate::types::*;
-
-/// A named refusal of InitProducerId.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum InitGuard {
-    /// No right to the id, or to two-phase commit: TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
-    Authorized,
-    /// KIP-939: whoever keeps a prepared transaction expects no identity: INVALID_REQUEST.
-    KeepsOrExpects,
-    /// A timeout out of range: INVALID_TRANSACTION_TIMEOUT.
-    TimeoutInRange,
-    /// A transition is pending: CONCURRENT_TRANSACTIONS.
-    NoPendingTransition,
-    /// Another producer id is expected: PRODUCER_FENCED.
-    SameProducerId,
-    /// A decision is being carried out: CONCURRENT_TRANSACTIONS.
-    NothingDecided,
-    /// Another epoch is expected: PRODUCER_FENCED.
-    CurrentEpoch,
-}
-
-/// First refusal wins; this order is Kafka's.
-pub(crate) const INIT_GUARDS: [InitGuard; 7] = [
-    InitGuard::Authorized,
-    InitGuard::KeepsOrExpects,
-    InitGuard::TimeoutInRange,
-    InitGuard::NoPendingTransition,
-    InitGuard::SameProducerId,
-    InitGuard::NothingDecided,
-    InitGuard::CurrentEpoch,
-];
 
 /// What InitProducerId does to a settled id.
 enum Row {

@@ -5,8 +5,6 @@
 
 mod add_partitions_to_txn;
 mod end_txn;
-mod end_txn_tv1;
-mod end_txn_tv2;
 mod expiry;
 mod init_producer_id;
 mod load;
@@ -14,18 +12,14 @@ mod markers;
 mod precedence;
 mod timeout;
 mod transaction_log;
-mod transaction_metadata;
 mod txn_log;
 
-pub(crate) use add_partitions_to_txn::ADD_GUARDS;
-pub use add_partitions_to_txn::AddGuard;
-pub use end_txn::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness};
-pub use end_txn_tv1::end_txn_row_tv1;
-pub use end_txn_tv2::end_txn_row_tv2;
-pub(crate) use init_producer_id::INIT_GUARDS;
-pub use init_producer_id::InitGuard;
+pub use crate::end_txn_table::{
+    EndTxnCell, EndTxnRow, Freshness, end_txn_row_tv1, end_txn_row_tv2,
+};
+pub use crate::guard::{AddGuard, EndTxnGuard, InitGuard};
+pub use crate::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
 pub use transaction_log::TransactionLog;
-pub use transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
 
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;

@@ -9,9 +9,8 @@ mod membership;
 mod offset_fetch;
 mod txn_offset_commit;
 
+pub use crate::guard::StagingGuard;
 pub use membership::MemberSet;
-pub(crate) use txn_offset_commit::STAGING_GUARDS;
-pub use txn_offset_commit::StagingGuard;
 
 use crate::message::WriteTxnMarkers;
 use crate::rules::GroupRules;

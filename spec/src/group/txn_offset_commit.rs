@@ -6,34 +6,11 @@
 use super::{Group, GroupState, Staged};
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
+use crate::guard::{STAGING_GUARDS, StagingGuard};
 use crate::message::{Message, TxnOffsetCommit};
 use crate::partition::{ParkedRequest, Partition, Record, RecordKind, passed_error};
 use crate::step::{Context, Out, Step};
 use crate::types::*;
-
-/// A named refusal of TxnOffsetCommit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum StagingGuard {
-    /// Another member has taken over the instance id (KIP-345): FENCED_INSTANCE_ID.
-    SameInstance,
-    /// A member that is not in the group: UNKNOWN_MEMBER_ID.
-    KnownMember,
-    /// Another generation: ILLEGAL_GENERATION.
-    CurrentGeneration,
-    /// An older epoch than the last one seen here: INVALID_PRODUCER_EPOCH.
-    CurrentEpoch,
-    /// The coordinator was asked about an earlier transaction: INVALID_TXN_STATE.
-    SameTransaction,
-}
-
-/// First refusal wins; this order is Kafka's. The old form of the request names no member (KIP-447).
-pub(crate) const STAGING_GUARDS: [StagingGuard; 5] = [
-    StagingGuard::SameInstance,
-    StagingGuard::KnownMember,
-    StagingGuard::CurrentGeneration,
-    StagingGuard::CurrentEpoch,
-    StagingGuard::SameTransaction,
-];
 
 impl Group {
     /// Handles TxnOffsetCommit.

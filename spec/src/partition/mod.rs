@@ -13,10 +13,10 @@ mod recovery;
 mod verification;
 mod write_txn_markers;
 
+pub use crate::guard::ProduceGuard;
 pub use aborted_index::AbortedTxn;
 pub use fetch::{Bound, decided, read_committed_view};
-pub use produce::ProduceGuard;
-pub(crate) use produce::{PRODUCE_GUARDS, passed_error};
+pub(crate) use produce::passed_error;
 pub use producer_state::{Batch, ProducerEntry};
 pub use recovery::Snapshot;
 pub use verification::{Parked, ParkedRequest, VerificationEntry};

@@ -8,33 +8,10 @@
 use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
+use crate::guard::{PRODUCE_GUARDS, ProduceGuard};
 use crate::message::{Message, Produce};
 use crate::step::{Context, Out, Step};
 use crate::types::*;
-
-/// A named refusal of a batch at append.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum ProduceGuard {
-    /// The batch was written before: NONE, with the offset that it got then.
-    NotWritten,
-    /// An older epoch than the last one seen here: INVALID_PRODUCER_EPOCH.
-    CurrentEpoch,
-    /// The coordinator was asked about an earlier transaction: INVALID_TXN_STATE.
-    SameTransaction,
-    /// A gap: OUT_OF_ORDER_SEQUENCE_NUMBER.
-    NextSequence,
-    /// A plain batch in a transaction: INVALID_TXN_STATE.
-    NotPlain,
-}
-
-/// First refusal wins; this order is Kafka's.
-pub(crate) const PRODUCE_GUARDS: [ProduceGuard; 5] = [
-    ProduceGuard::NotWritten,
-    ProduceGuard::CurrentEpoch,
-    ProduceGuard::SameTransaction,
-    ProduceGuard::NextSequence,
-    ProduceGuard::NotPlain,
-];
 
 impl Partition {
     /// Handles Produce: asks the coordinator first where the transaction is not open here.

@@ -1,13 +1,12 @@
 //! Safety, judged in one state: the logs against what the applications asked and were told.
 
 use super::Id;
-use super::standing::owns_id;
-use crate::client::{Held, Item, Outcome, Phase, Producer};
+use crate::client::{Held, Item, Outcome, Producer};
 use crate::coordinator::Role;
-use crate::fault::Fault;
 use crate::message::Message;
 use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::types::*;
+use crate::world::exemptions::is_rejected_without_cause;
 use crate::world::{State, World};
 
 /// The verdicts on one transaction, over all logs.
@@ -26,7 +25,9 @@ pub(super) fn violated(world: &World, state: &State) -> u32 {
     }
     for producer in &state.producers {
         broken |= outcomes_broken(world, state, producer, &verdicts);
-        broken |= producer_broken(world, state, producer);
+        if is_rejected_without_cause(world, state, producer) {
+            broken |= Id::S7.bit();
+        }
     }
     broken |= published_broken(world, state);
     if input_is_lost(world, state) {
@@ -282,77 +283,6 @@ fn acked_is_missing(world: &World, state: &State, producer: &Producer) -> bool {
         }
         Item::FetchOffset | Item::CommitOffset => false,
     })
-}
-
-/// S7: refused for good, or made to abort, with nobody to blame.
-fn producer_broken(world: &World, state: &State, producer: &Producer) -> u32 {
-    // A partition that forgot the producer may refuse its next batch; that is no reason to stop it.
-    let may_refuse = producer.ghost_gave_up || spent(world, state, Fault::Eviction);
-    let refused = (0..8)
-        .filter(|txn| producer.ghost_refused & (1 << txn) != 0 && !may_refuse)
-        .any(|txn| !excused(world, state, producer, txn));
-    let stopped = producer.phase == Phase::Fatal && !may_stop(world, state, producer);
-    if refused || stopped { Id::S7.bit() } else { 0 }
-}
-
-/// Whether this producer may be told to stop. What may refuse it is no reason as long as the id is still its own: then it
-/// has to hear an error after which it goes on, at once or after an abort.
-fn may_stop(world: &World, state: &State, producer: &Producer) -> bool {
-    let is_lost = was_replaced(world, state, producer) || is_late(world, state, producer);
-    is_lost || excused(world, state, producer, producer.txn) && !owns_id(world, state, producer)
-}
-
-/// Whether this producer can go on, whatever it is told now: its id is its own, and at version 1 the timer has not taken its
-/// epoch away.
-pub(crate) fn can_go_on(world: &World, state: &State, producer: &Producer) -> bool {
-    let old_version = producer.version == TransactionVersion::Tv1;
-    let is_fenced = old_version && timed_out(world, state, producer.index, producer.txn);
-    !is_fenced && !was_replaced(world, state, producer) && owns_id(world, state, producer)
-}
-
-/// Whether the timer has ended the transaction before its producer asked for anything but an abort. Version 1 takes the
-/// epoch away, and Kafka's clients stop at version 2's answers too (docs/DEVIATIONS.md).
-fn is_late(world: &World, state: &State, producer: &Producer) -> bool {
-    let asked = producer.outcome.get(usize::from(producer.txn));
-    let aborts = producer.version == TransactionVersion::Tv2 && asked == Some(&Outcome::AbortAsked);
-    !aborts && timed_out(world, state, producer.index, producer.txn)
-}
-
-/// Whether something happened that may fence or refuse this producer in its transaction `txn`: a newer instance of
-/// its id, an expired id, a deleted topic, an operator, a late copy of its own first InitProducerId, or the timer, if
-/// it was this transaction that it ended.
-pub fn excused(world: &World, state: &State, producer: &Producer, txn: u8) -> bool {
-    let blamed = [Fault::IdExpiry, Fault::TopicDeletion, Fault::OperatorMarker];
-    was_replaced(world, state, producer)
-        || blamed.into_iter().any(|f| spent(world, state, f))
-        || timed_out(world, state, producer.index, txn)
-}
-
-/// Whether a newer instance of its id, or a late copy of its own first InitProducerId, may have fenced this one.
-fn was_replaced(world: &World, state: &State, producer: &Producer) -> bool {
-    let id = world.workload(producer.index).transactional_id;
-    let mine = producer.first_identity;
-    let other = state.producers.iter().any(|q| {
-        let same_id = id.is_some() && world.workload(q.index).transactional_id == id;
-        // An instance without an identity may have been given one that is still on its way.
-        let newer = || match (id, q.first_identity, mine) {
-            (Some(id), Some(theirs), Some(mine)) => world.issued_after(state, id, theirs, mine),
-            (_, _, _) => true,
-        };
-        q.index != producer.index && q.is_started() && same_id && (newer() || q.ghost_resent_init)
-    });
-    other || producer.ghost_resent_init
-}
-
-/// Whether the timer has ended this transaction.
-fn timed_out(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
-    let mut ended = state.coordinators.iter().flat_map(|c| &c.ghost_timed_out);
-    ended.any(|ghost| ghost.ghost_reveal(world.scenario.ghost_key) == Some((producer, txn)))
-}
-
-/// Whether a fault has happened.
-fn spent(world: &World, state: &State, fault: Fault) -> bool {
-    state.budgets.left(fault) < world.scenario.budgets.left(fault)
 }
 
 /// S8 and S14 over the identities that instances hold, have held, or are about to be told.

@@ -2,7 +2,7 @@
 
 use super::EndTxnRules;
 use super::compat::{self, Changed};
-use crate::coordinator::{EndTxnCell, EndTxnRow};
+use crate::end_txn_table::{EndTxnCell, EndTxnRow};
 
 impl EndTxnRules {
     /// Adds an override.
@@ -20,7 +20,7 @@ impl EndTxnRules {
 
 #[cfg(test)]
 mod tests {
-    use crate::coordinator::{EndTxnCell, EndTxnRow};
+    use crate::end_txn_table::{EndTxnCell, EndTxnRow};
     use crate::rules::{Rules, Setting};
     use crate::scenario::{RuleSet, named};
     use crate::types::TransactionVersion::Tv2;

@@ -4,8 +4,9 @@
 //! therefore interned for the life of the process, and the field holds its key: a cell that no request reaches, because
 //! TV1 has no retry epoch. There are a few hundred keys, so intermediate tables must not be converted.
 
-use crate::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
+use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
+use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};

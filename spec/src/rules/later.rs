@@ -3,8 +3,9 @@
 use super::compat::{self, Changed};
 use super::value::{Value, others, set};
 use super::{Rule, Rules};
-use crate::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
+use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
+use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
 
 /// The answer of KAFKA-20785 to a commit that comes after the abort.

@@ -2,8 +2,10 @@
 
 use super::compat::{self, Changed};
 use super::{EpochRule, OpenRule};
-use crate::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState};
+use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
+use crate::guard::EndTxnGuard;
+use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
 use std::fmt::Debug;
 

@@ -5,8 +5,8 @@ use crate::client::{Item, Workload};
 use crate::fault::{Budgets, Fault};
 use crate::message::RequestKind;
 use crate::partition::Pace;
+use crate::scenario::seed::Seed;
 use crate::types::*;
-use crate::world::Seed;
 
 impl Workload {
     /// A transactional producer of id 0 that sends one record to each of `partitions`, in

@@ -2,12 +2,18 @@
 
 mod build;
 mod catalogue;
+mod combination;
+mod entry;
 mod known;
+mod lookup;
 pub mod pairs;
+pub(crate) mod seed;
 mod written;
 
-pub use catalogue::{CATALOGUE, Entry, Profile, RuleSet, find};
+pub use catalogue::CATALOGUE;
+pub use entry::{Entry, Profile, RuleSet};
 pub use known::{KNOWN_BREAKS, KnownBreak};
+pub use lookup::find;
 pub use written::{KEYS, named};
 
 use crate::client::Workload;
@@ -15,7 +21,7 @@ use crate::fault::Budgets;
 use crate::message::RequestKind;
 use crate::partition::Pace;
 use crate::types::*;
-use crate::world::Seed;
+use seed::Seed;
 
 /// Which deliveries are steps of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -17,6 +17,7 @@ use super::{Line, Unreadable};
 use crate::mutants::{self, MUTANTS, Mutant};
 use crate::properties::{Id, PROPERTIES};
 use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
+use crate::syntax::{header_line, lines};
 use crate::world::World;
 use std::{fmt, iter};
 
@@ -198,21 +199,6 @@ impl<'a> Parts<'a> {
         let (line, value) = self.get("expect")?;
         expect(value, line)
     }
-}
-
-/// The lines that say something, with their numbers (from 1): without comments, blank lines and the space around them.
-pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let said = text
-        .lines()
-        .map(|text| text.split('#').next().unwrap_or_default().trim());
-    (1..).zip(said).filter(|(_, text)| !text.is_empty())
-}
-
-/// `key: value`, with any white space around the colon: no word of an action ends with one.
-pub(crate) fn header_line(text: &str) -> Option<(&str, &str)> {
-    let (key, value) = text.split_once(':')?;
-    let key = key.trim_end();
-    (!key.contains(char::is_whitespace)).then(|| (key, value.trim()))
 }
 
 /// Reads what a header expects.

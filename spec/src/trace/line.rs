@@ -2,6 +2,7 @@
 
 use crate::coordinator::TransactionMetadata;
 use crate::message::*;
+use crate::syntax::request_word;
 use crate::types::*;
 use crate::world::Action;
 use std::fmt;
@@ -349,17 +350,5 @@ fn verdict_line(message: &Message, verb: &str) -> Line {
             .with("error", error)
             .with("epoch", coordinator_epoch.0),
         other => deliver(other, None),
-    }
-}
-
-/// The word of a request in a trace.
-pub fn request_word(kind: RequestKind) -> &'static str {
-    match kind {
-        RequestKind::InitProducerId => "init_producer_id",
-        RequestKind::AddPartitionsToTxn => "add_partitions_to_txn",
-        RequestKind::AddOffsetsToTxn => "add_offsets_to_txn",
-        RequestKind::TxnOffsetCommit => "txn_offset_commit",
-        RequestKind::EndTxn => "end_txn",
-        RequestKind::OffsetFetch => "offset_fetch",
     }
 }

@@ -4,29 +4,29 @@ mod action;
 mod apply;
 mod enabled;
 mod encoding;
+pub(crate) mod exemptions;
 mod monitor;
 mod part;
 mod precedence;
-pub(crate) mod producer_ids;
+mod producer_ids;
 mod settle;
 mod state;
 mod stranger;
 pub mod symmetry;
 
+pub use crate::scenario::seed::Seed;
 pub use action::Action;
 pub use part::Part;
-pub use state::{Manager, Seed, State};
+pub use state::{Manager, State};
 
 use crate::coverage::Cell;
 use crate::message::Message;
-use crate::properties;
 use crate::rules::Rules;
 use crate::scenario::Scenario;
 use crate::step::{Context, Out, Step};
 use crate::types::TransactionVersion;
-use stateright::{Model, Property};
 
-/// A scenario under rules: a stateright [`Model`].
+/// A scenario under rules: a [`stateright::Model`].
 #[derive(Clone, Debug)]
 pub struct World {
     /// Who takes part, and which faults.
@@ -132,26 +132,5 @@ impl World {
             version,
             blocking: self.scenario.blocking,
         }
-    }
-}
-
-impl Model for World {
-    type State = State;
-    type Action = Action;
-
-    fn init_states(&self) -> Vec<State> {
-        vec![self.initial()]
-    }
-
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        self.candidates(state, actions);
-    }
-
-    fn next_state(&self, state: &State, action: Action) -> Option<State> {
-        self.take(state, &action)
-    }
-
-    fn properties(&self) -> Vec<Property<Self>> {
-        properties::as_stateright()
     }
 }

@@ -5,7 +5,7 @@
 use super::{Action, State, World};
 use crate::coordinator::{TransactionMetadata, TransactionState};
 use crate::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
-use crate::properties::Id;
+use crate::property_id::Id;
 use crate::types::*;
 
 impl World {

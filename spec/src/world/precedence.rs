@@ -1,12 +1,13 @@
 //! Steps in which other guards answer first.
 
+use super::exemptions::can_go_on;
 use super::{Action, Part, State, World};
 use crate::client::{ErrorClass, Producer, classify};
 use crate::error_code::ErrorCode;
 use crate::message::{Message, RequestKind};
 use crate::partition::{Parked, ParkedRequest, Partition};
 use crate::precedence::Precedence;
-use crate::properties::{Id, can_go_on};
+use crate::property_id::Id;
 use crate::scenario::Scenario;
 use crate::step::{Context, Out, Step};
 

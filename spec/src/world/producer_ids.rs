@@ -1,56 +1,9 @@
-//! Producer ID blocks, and the order in which producer IDs were issued.
+//! The order in which producer IDs were issued.
 //!
 //! Each broker allocates from its own block, so a larger producer ID is not necessarily a newer one.
 
-use super::{Seed, State, World};
+use super::{State, World};
 use crate::types::{Identity, ProducerId, TransactionalId};
-
-/// The distance between the first IDs of two brokers' blocks.
-const BLOCK: u8 = 16;
-
-/// How many IDs at the start of a block must not collide with any other.
-pub(crate) const RESERVED: u8 = 8;
-
-fn reserves(block: ProducerId, id: ProducerId) -> bool {
-    id.0.wrapping_sub(block.0) < RESERVED
-}
-
-impl Seed {
-    /// The producer IDs issued before the initial state, oldest first.
-    fn issued(self) -> impl Iterator<Item = ProducerId> {
-        let issued = match self {
-            Self::Fresh | Self::SequenceAt(_) => [None, None],
-            Self::Logged { identity, .. } => [Some(identity), None],
-            Self::TakenOver {
-                ongoing, client, ..
-            } => [Some(ongoing), Some(client)],
-        };
-        issued.into_iter().flatten().map(|it| it.producer_id)
-    }
-
-    fn first_block(self) -> ProducerId {
-        match self {
-            Self::Fresh | Self::SequenceAt(_) => ProducerId(1),
-            Self::Logged { next, .. } | Self::TakenOver { next, .. } => next,
-        }
-    }
-
-    /// Whether broker 0 would allocate an ID that is already in use.
-    pub(crate) fn reissues_an_id(self) -> bool {
-        self.issued().any(|id| reserves(self.first_block(), id))
-    }
-
-    /// The first ID of each broker's block. Blocks that collide with the seed's IDs are skipped.
-    pub(super) fn blocks(self) -> impl Iterator<Item = ProducerId> {
-        let first = self.first_block();
-        let is_free = move |block: &ProducerId| {
-            let mut taken = self.issued().chain([first]);
-            !reserves(first, *block) && !taken.any(|id| reserves(*block, id))
-        };
-        let others = (1..BLOCK).map(|n| ProducerId(1 + BLOCK * n));
-        std::iter::once(first).chain(others.filter(is_free))
-    }
-}
 
 /// Where a producer ID came from.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

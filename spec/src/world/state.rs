@@ -11,37 +11,11 @@ use crate::message::Message;
 use crate::partition::Partition;
 use crate::rules::Rules;
 use crate::scenario::Scenario;
+use crate::scenario::seed::Seed;
 use crate::types::*;
 use crate::written_over::written_over;
 use fencepost_search::Fingerprint;
 use serde::{Deserialize, Serialize};
-
-/// What a scenario starts from.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Seed {
-    /// Nothing: an empty log.
-    #[default]
-    Fresh,
-    /// Id 0 is logged as Empty with this identity; fresh producer ids start at `next`.
-    Logged {
-        /// The stored identity.
-        identity: Identity,
-        /// The first fresh producer id.
-        next: ProducerId,
-    },
-    /// Partition 0 has seen producer 1 up to this sequence, and the producer goes on from there.
-    SequenceAt(Sequence),
-    /// KIP-939: id 0 is logged as Ongoing on partition 0 with a taken-over client identity, and
-    /// the partition holds its data.
-    TakenOver {
-        /// The identity of the transaction.
-        ongoing: Identity,
-        /// The identity that the client was last given.
-        client: Identity,
-        /// The first fresh producer id.
-        next: ProducerId,
-    },
-}
 
 /// The external transaction manager (KIP-939).
 #[derive(

@@ -78,9 +78,10 @@ const ACYCLIC: &[&str] = &[
     "impl/src",
     "impl/broker/src",
     "impl/storage/src",
+    "spec/src",
 ];
 
-/// Crates in which that holds for the top-level modules only. `spec` has cycles even there.
+/// Crates in which that holds for the top-level modules only.
 const ACYCLIC_AT_TOP_LEVEL: &[&str] = &["conformance/src"];
 
 #[test]
@@ -140,7 +141,14 @@ fn tests_build_no_package_of_the_program_again() {
 /// A new state or request must break the build: decisions have no wildcard arm.
 #[test]
 fn transactional_decisions_have_no_wildcard() {
-    let model = ["coordinator", "partition", "group", "client"].map(|it| format!("spec/src/{it}"));
+    let model = [
+        "coordinator",
+        "end_txn_table",
+        "partition",
+        "group",
+        "client",
+    ]
+    .map(|it| format!("spec/src/{it}"));
     let production = ["coordinator", "partition", "client"].map(|it| format!("impl/src/{it}"));
     for folder in model.iter().chain(&production) {
         let is_test = |path: &PathBuf| {

@@ -4,7 +4,7 @@ use super::RuleSet::*;
 use super::{Build, Entry, Profile};
 use crate::client::Workload;
 use crate::fault::Fault;
-use crate::properties::Id::*;
+use crate::property_id::Id::*;
 use crate::scenario::Scenario;
 
 pub(super) const ZOMBIE: Entry = Entry {

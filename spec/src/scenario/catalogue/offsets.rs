@@ -5,7 +5,7 @@ use super::{Build, Entry, Profile};
 use crate::client::Workload;
 use crate::fault::Fault;
 use crate::message::RequestKind;
-use crate::properties::Id::*;
+use crate::property_id::Id::*;
 use crate::scenario::Scenario;
 
 pub(super) const OFFSETS: Entry = Entry {

@@ -4,10 +4,10 @@ use super::RuleSet::*;
 use super::{Build, Entry, Profile};
 use crate::client::Workload;
 use crate::fault::Fault;
-use crate::properties::Id::*;
+use crate::property_id::Id::*;
 use crate::scenario::Scenario;
+use crate::scenario::seed::Seed;
 use crate::types::{Identity, ProducerEpoch, ProducerId};
-use crate::world::Seed;
 
 pub(super) const ANY_CLIENT: Entry = Entry {
     name: "any-client",

@@ -9,7 +9,7 @@
 //! pairs`), and `check --profile pairs` holds each run to it.
 
 use super::{Cast, Faults, Strike};
-use crate::properties::Id;
+use crate::property_id::Id;
 use crate::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;

@@ -3,8 +3,8 @@
 
 use super::{Cast, Faults, Strike};
 use crate::fault::Fault;
-use crate::properties::Id::{self, *};
-use crate::properties::PROPERTIES;
+use crate::property_id::Id::{self, *};
+use crate::property_id::PROPERTIES;
 use crate::scenario::RuleSet::{self, *};
 
 /// Why something breaks.

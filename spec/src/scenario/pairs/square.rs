@@ -3,7 +3,7 @@
 use super::found;
 use super::{Apart, Cast, Faults, Strike, apart};
 use crate::fault::Fault;
-use crate::properties::Id;
+use crate::property_id::Id;
 use crate::scenario::RuleSet;
 
 /// What is known of two faults, or of one alone.

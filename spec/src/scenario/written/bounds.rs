@@ -3,8 +3,8 @@
 use crate::client::Item;
 use crate::fault::Fault;
 use crate::scenario::Scenario;
-use crate::world::Seed;
-use crate::world::producer_ids::RESERVED;
+use crate::scenario::seed::RESERVED;
+use crate::scenario::seed::Seed;
 
 /// The keys that say it, what is too much, and what is expected.
 type Beyond = (&'static [&'static str], String, String);

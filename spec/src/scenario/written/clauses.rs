@@ -2,10 +2,10 @@
 
 use crate::client::{Item, Workload};
 use crate::message::RequestKind;
-use crate::trace::request_word;
+use crate::scenario::seed::Seed;
+use crate::syntax::request_word;
 use crate::types::*;
 use crate::words::nearest;
-use crate::world::Seed;
 
 /// What is invalid, and what was expected.
 pub(super) type Wrong = (String, String);

@@ -21,29 +21,18 @@ mod read;
 
 pub use read::KEYS;
 
-use super::catalogue::{Build, Entry, Profile, find};
-use super::{RuleSet, Scenario};
+use super::entry::{Build, Entry, Profile, RuleSet, Written};
+use super::lookup::find;
 use crate::fault::{Budgets, Fault};
-use crate::properties::Id;
+use crate::property_id::Id;
 use crate::rules::Setting;
-use crate::trace::{Unreadable, lines};
+use crate::syntax::{Unreadable, lines};
 use read::Draft;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 /// Between the lines of a scenario that stands in one line.
 const BREAK: char = ';';
-
-/// What somebody wrote down.
-#[derive(Debug)]
-pub(super) struct Written {
-    /// Who takes part, and which faults.
-    pub scenario: Scenario,
-    /// The rules that were changed.
-    pub settings: Vec<Setting>,
-    /// The whole of it in one line.
-    pub word: String,
-}
 
 /// Every scenario that was written down, by its word. They are found again and never dropped: whoever holds a scenario,
 /// a trace say, holds it for ever, as those of the catalogue.

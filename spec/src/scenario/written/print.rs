@@ -3,7 +3,7 @@
 use super::clauses::{script, started};
 use crate::fault::Budgets;
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
-use crate::trace::request_word;
+use crate::syntax::request_word;
 use crate::types::{IsolationLevel, ProducerIndex};
 use std::fmt::{self, Write};
 

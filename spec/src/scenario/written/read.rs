@@ -4,11 +4,11 @@ use super::bounds::within;
 use super::clauses::{self, Wrong, number, partition, producer};
 use crate::client::{Item, Workload};
 use crate::fault::{Budgets, Fault};
-use crate::properties::{Id, PROPERTIES};
+use crate::property_id::{Id, PROPERTIES};
 use crate::rules::{NoSetting, Setting};
-use crate::scenario::catalogue::find;
+use crate::scenario::lookup::find;
 use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
-use crate::trace::{Unreadable, header_line, lines};
+use crate::syntax::{Unreadable, header_line, lines};
 use crate::types::IsolationLevel;
 use crate::words::nearest;
 

@@ -58,7 +58,7 @@ impl Cast {
     }
 
     /// Whether these faults can strike it.
-    pub(super) fn is_struck(self, faults: Faults) -> bool {
+    pub(crate) fn is_struck(self, faults: Faults) -> bool {
         let of_group = faults.iter().any(|fault| OF_GROUP.contains(&fault));
         let anybody = faults.contains(Fault::Stranger);
         match self {

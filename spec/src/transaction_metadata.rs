@@ -5,7 +5,7 @@ use crate::types::*;
 use serde::{Deserialize, Serialize};
 
 /// TransactionState. Dead and PrepareEpochFence never stand here: Dead is a tombstone in flight
-/// ([`super::Then::Expire`]), PrepareEpochFence a PrepareAbort whose append is a fence.
+/// ([`crate::coordinator::Then::Expire`]), PrepareEpochFence a PrepareAbort whose append is a fence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum TransactionState {
     /// 0: an identity, no transaction yet.

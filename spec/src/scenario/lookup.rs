@@ -1,0 +1,14 @@
+//! Finds a built-in scenario by name.
+
+use super::catalogue::CATALOGUE;
+use super::entry::Entry;
+use super::pairs;
+
+/// The scenario of this name, in letters of either case: of the catalogue, or one made of [faults](pairs).
+pub fn find(name: &str) -> Option<&'static Entry> {
+    let known = CATALOGUE.iter().find(|e| e.name.eq_ignore_ascii_case(name));
+    known.or_else(|| match pairs::named(name).as_slice() {
+        [one] => Some(one),
+        _ => None,
+    })
+}
