@@ -25,7 +25,7 @@ pub use txn::{Audit, Hanging, Txn, TxnCommand};
 use crate::own::Own;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
-use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::scenario::{Entry, RuleSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -142,18 +142,29 @@ pub enum RulesArg {
     Tv1,
     /// `transaction.version` 2.
     Tv2,
+    /// TV2 with the fixes for its known violations.
+    Tv2Fixed,
     /// From TV1 to TV2 inside the run.
     Upgrade,
-    /// All of them.
+    /// All of Kafka's: tv1, tv2 and upgrade.
     All,
 }
 
 impl RulesArg {
+    /// The scenario with the fixes applied, if they are selected.
+    pub fn applied_to(self, entry: &'static Entry) -> &'static Entry {
+        if self == Self::Tv2Fixed {
+            entry.fixed()
+        } else {
+            entry
+        }
+    }
+
     /// The rule sets meant.
     pub fn sets(self) -> Vec<RuleSet> {
         match self {
             Self::Tv1 => vec![RuleSet::Tv1],
-            Self::Tv2 => vec![RuleSet::Tv2],
+            Self::Tv2 | Self::Tv2Fixed => vec![RuleSet::Tv2],
             Self::Upgrade => vec![RuleSet::Upgrade],
             Self::All => RuleSet::ALL.to_vec(),
         }

@@ -44,7 +44,10 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
 pub fn warn_if_large(run: Run, limits: &Limits) {
     const LARGE: f64 = 500_000.0;
     const TIMEOUT: Duration = Duration::from_secs(2);
-    if run.0.is_built_in() || limits.bound_anything() {
+    let is_only_fixed = run.0.is_fixed()
+        && fencepost_spec::scenario::find(run.0.name)
+            .is_some_and(|it| it.fixed().word() == run.0.word());
+    if run.0.is_built_in() || is_only_fixed || limits.bound_anything() {
         return;
     }
     let (estimate, finished) = fencepost_runs::estimate_within(&world(run, None), TIMEOUT);

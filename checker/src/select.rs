@@ -102,7 +102,7 @@ pub fn runs_of(entry: &'static Entry, rules: RulesArg) -> impl Iterator<Item = R
         .runs
         .iter()
         .filter(move |(set, _)| sets.contains(set))
-        .map(move |(set, _)| (entry, *set))
+        .map(move |(set, _)| (rules.applied_to(entry), *set))
 }
 
 /// What the right rules are expected to break in a run.

@@ -128,7 +128,7 @@ pub fn find(
     }
     if let Some(Match { trace, replay }) = &best {
         report.scenario = Some(trace.target.scenario.name);
-        report.rules = Some(trace.target.rules.name());
+        report.rules = Some(trace.target.rules_name());
         report.changed_rules = trace.target.changed_rules();
         report.steps = Some(trace.lines.len());
         report.trace = trace.actions();

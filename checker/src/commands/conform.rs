@@ -1,7 +1,7 @@
 //! `fencepost conform`: the production cores in lockstep with the model.
 
 use super::{conform_broker, conform_journal};
-use crate::args::{Conform, ConformProfile, RulesArg, Shard};
+use crate::args::{Conform, ConformProfile, Shard};
 use crate::exit::{Exit, Failure};
 use crate::junit;
 use crate::output::{bold, say, say_json};
@@ -190,7 +190,12 @@ fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
         cases
             .iter()
             .filter(|case| sets.contains(&case.rules))
-            .map(|case| Ok((select::scenario(case.scenario)?, case.rules)))
+            .map(|case| {
+                Ok((
+                    args.rules.applied_to(select::scenario(case.scenario)?),
+                    case.rules,
+                ))
+            })
             .collect()
     };
     match args.profile {
@@ -199,8 +204,7 @@ fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
         ConformProfile::Nightly => Ok(CATALOGUE
             .iter()
             .filter(|entry| entry.profile == Profile::Default)
-            .flat_map(|entry| select::runs_of(entry, RulesArg::All))
-            .filter(|(_, rules)| sets.contains(rules))
+            .flat_map(|entry| select::runs_of(entry, args.rules))
             .collect()),
         ConformProfile::Pairs => Ok(pairs::all()
             .iter()

@@ -45,7 +45,7 @@ pub fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         url: format!("http://{address}{path}"),
         model: trace.map(|it| OpenedModel {
             scenario: it.target.scenario.name,
-            rules: it.target.rules.name(),
+            rules: it.target.rules_name(),
             mutant: it.target.mutant_id(),
             steps: it.lines.len(),
         }),
@@ -115,7 +115,7 @@ fn target(args: &Explore, scenario: Option<&str>) -> Result<Target, Failure> {
     let rules = args.rules.unwrap_or(RulesArg::All);
     let plan = mutant.iter().flat_map(|it| &it.plans).find(|plan| {
         let is_selected = scenario.is_none_or(|name| name == plan.scenario && !plan.fair);
-        is_selected && rules.sets().contains(&plan.rules)
+        is_selected && rules != RulesArg::Tv2Fixed && rules.sets().contains(&plan.rules)
     });
     if let Some((plan, mutant)) = plan.zip(mutant) {
         return plan.target(mutant);

@@ -136,7 +136,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         "  {} steps in {} under {}: {}\n",
         run.steps.len(),
         target.scenario.name,
-        target.rules.name(),
+        target.rules_name(),
         target.description()
     );
     text += &match verbose {

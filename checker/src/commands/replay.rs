@@ -44,7 +44,7 @@ pub fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         on: "spec",
         story: &trace.description,
         scenario: trace.target.scenario.name,
-        rules: trace.target.rules.name(),
+        rules: trace.target.rules_name(),
         mutant: trace.target.mutant_id(),
         expected: trace.expect.to_string(),
         steps: trace.lines.len(),

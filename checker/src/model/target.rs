@@ -45,7 +45,7 @@ impl Target {
         let sets = scenario
             .rule_sets()
             .filter(move |rules| selected.sets().contains(rules));
-        sets.map(move |rules| Self::new(scenario, rules))
+        sets.map(move |rules| Self::new(scenario, rules).edited(|it| selected.applied_to(it)))
     }
 
     /// Fails if the mutant belongs to another model.
@@ -101,6 +101,12 @@ impl Target {
         Some((self.scenario.protocol()?, self.rules))
     }
 
+    /// The value of `--rules` that selects it.
+    pub fn rules_name(self) -> &'static str {
+        let entry = self.scenario.protocol();
+        entry.map_or(self.rules.name(), |it| it.rules_name(self.rules))
+    }
+
     pub fn mutant_id(self) -> Option<&'static str> {
         self.mutant.map(|mutant| mutant.id)
     }
@@ -133,7 +139,7 @@ impl Target {
         let words = self
             .mutant_id()
             .into_iter()
-            .chain([self.scenario.name, self.rules.name()]);
+            .chain([self.scenario.name, self.rules_name()]);
         let mut words: Vec<&str> = words.collect();
         words.extend(changed.iter().map(String::as_str));
         words.join(" ")
@@ -148,7 +154,7 @@ impl Target {
         let mutant = self.mutant_id().map(|id| format!(" --mutant {id}"));
         format!(
             "{scenario} --rules {}{}",
-            self.rules.name(),
+            self.rules_name(),
             mutant.unwrap_or_default()
         )
     }

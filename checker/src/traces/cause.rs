@@ -40,6 +40,7 @@ impl Cause {
             Some(faults) => {
                 reasons::of(faults, rules, property).map(|it| (it.says, it.reported))?
             }
+            None if entry.is_fixed() => (entry.scenario(rules).waiver(property)?, None),
             None => KnownBreak::of(entry.name, rules).map(|it| (it.says, it.reported))?,
         };
         Some(Self::new(text, reference.as_slice()))

@@ -86,6 +86,12 @@ pub const DEFAULT: &[Case] = &[
     case("timer-once", Tv2),
     case("inputs-read-on", Tv1),
     case("inputs-read-on", Tv2),
+    case("leaderless", Tv2),
+    case("abandoned", Tv2),
+    case("zombie-unverified", Tv1),
+    case("zombie-unverified", Tv2),
+    case("timer-unverified", Tv1),
+    case("timer-unverified", Tv2),
 ];
 
 /// `conform --profile mutation`: small runs that meet every kind of step.

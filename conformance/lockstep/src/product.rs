@@ -101,7 +101,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     });
     Run {
         scenario: entry.name.to_owned(),
-        rules: rules.name().to_owned(),
+        rules: entry.rules_name(rules).to_owned(),
         model_states: product.seen.len() as u64,
         edges: product.edges,
         refused_actions: product.refused,

@@ -277,6 +277,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.clock_offset_ms = settings.clock_offset_ms;
     node.max_partitions = settings.max_partitions;
     node.any_replication_factor = settings.any_replication_factor;
+    node.protocol_fixes = settings.protocol_fixes;
     node.delete_topics = settings.delete_topics;
     node.authorizer = settings.authorizer.clone();
     node.producer_expiry_interval = settings.producer_expiration_check;

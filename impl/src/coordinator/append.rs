@@ -38,6 +38,7 @@ impl Coordinator {
             } => (partition, coordinator_epoch, transactional_id, then),
         };
         let level = self.transaction_version;
+        let protocol_fixes = self.protocol_fixes;
         let led = self.led_at(partition, coordinator_epoch);
         match (outcome, led) {
             (AppendOutcome::Written, Ok(led)) => led.written(&id, &then, level, now, effects),
@@ -46,7 +47,7 @@ impl Coordinator {
             (AppendOutcome::Failed(error), led) => {
                 let error = error.of_state_topic();
                 if let Ok(led) = led {
-                    led.not_written(&id, &then, error);
+                    led.not_written(&id, &then, error, protocol_fixes);
                 }
                 answer(&then, Err(error), effects);
             }
@@ -83,7 +84,13 @@ impl LedPartition {
 
     /// The id is as it was, but for two things: a completion is tried again where that can help, and a TV1 fence keeps
     /// the raised epoch, which no client was told (KAFKA-9666).
-    fn not_written(&mut self, id: &TransactionalId, then: &Then, error: ErrorCode) {
+    fn not_written(
+        &mut self,
+        id: &TransactionalId,
+        then: &Then,
+        error: ErrorCode,
+        protocol_fixes: bool,
+    ) {
         let Some((mut from, to)) = self.appending(id) else {
             return;
         };
@@ -92,6 +99,12 @@ impl LedPartition {
                 self.retry_later(id);
                 if let Some(pending) = self.pending_mut(id) {
                     pending.stage = Stage::CompletionQueued;
+                }
+                return;
+            }
+            Then::Complete if protocol_fixes => {
+                if let Some(pending) = self.pending_mut(id) {
+                    pending.stage = Stage::Abandoned;
                 }
                 return;
             }

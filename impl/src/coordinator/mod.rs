@@ -94,6 +94,7 @@ impl Default for Config {
 pub struct Coordinator {
     config: Config,
     transaction_version: TransactionVersion,
+    protocol_fixes: bool,
     producer_ids: ProducerIds,
     partitions: BTreeMap<i32, Ownership>,
 }
@@ -112,9 +113,16 @@ impl Coordinator {
         Self {
             config,
             transaction_version,
+            protocol_fixes: false,
             producer_ids: ProducerIds::default(),
             partitions: BTreeMap::new(),
         }
+    }
+
+    /// Selects the `tv2-fixed` rules instead of Kafka's: a completion that a deposed coordinator cannot append stays pending,
+    /// so the producer's next EndTxn gets CONCURRENT_TRANSACTIONS instead of PRODUCER_FENCED.
+    pub fn set_protocol_fixes(&mut self, enabled: bool) {
+        self.protocol_fixes = enabled;
     }
 
     /// Applies one input and returns the effects to carry out, in order. `now` need not be monotonic.

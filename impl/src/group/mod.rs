@@ -160,6 +160,11 @@ impl GroupCoordinator {
         }
     }
 
+    /// As [`Partition::set_protocol_fixes`], for TxnOffsetCommit.
+    pub fn set_protocol_fixes(&mut self, enabled: bool) {
+        self.partition.set_protocol_fixes(enabled);
+    }
+
     /// Applies one event and returns the outputs to carry out, in order. `now` need not be monotonic.
     pub fn handle(&mut self, event: Event, now: Timestamp) -> Vec<Output> {
         let group = event.group().cloned();

@@ -9,7 +9,7 @@ use super::{Answer, GroupCoordinator, Output, PartitionResult, TxnOffsetCommit};
 use crate::batch::BatchProducer;
 use crate::error_code::ErrorCode;
 use crate::partition::{
-    CoordinatorAppend, TransactionSupport, VerificationGuard, verification_answer,
+    CoordinatorAppend, TransactionSupport, VerificationGuard, Verified, verification_answer,
 };
 use crate::types::{RequestId, Timestamp};
 
@@ -112,6 +112,8 @@ impl GroupCoordinator {
             producer: Some(producer),
             expire_timestamp: None,
         };
+        let support = TransactionSupport::of_txn_offset_commit(commit.version);
+        let guard = guard.map(|guard| Verified { guard, support });
         let appended = self.commit_batch(&about, &kept, now).and_then(|batch| {
             self.partition
                 .append_records(CoordinatorAppend { batch, guard })

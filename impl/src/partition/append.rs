@@ -14,7 +14,14 @@ pub(crate) struct CoordinatorAppend {
     /// What to append; its offset and leader epoch are set here.
     pub(crate) batch: NewBatch,
     /// The token under which the transaction was verified, where it had to be.
-    pub(crate) guard: Option<VerificationGuard>,
+    pub(crate) guard: Option<Verified>,
+}
+
+/// A write that the transaction coordinator has accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Verified {
+    pub(crate) guard: VerificationGuard,
+    pub(crate) support: TransactionSupport,
 }
 
 /// What the guards look at.
@@ -57,7 +64,7 @@ impl Partition {
     pub(super) fn row(
         &self,
         batch: &RecordBatch,
-        guard: Option<VerificationGuard>,
+        guard: Option<Verified>,
     ) -> Result<Row, ErrorCode> {
         let Some(producer) = batch.producer() else {
             return Ok(Row::Append);
@@ -81,7 +88,7 @@ impl Partition {
         &self,
         producer: BatchProducer,
         is_transactional: bool,
-        guard: Option<VerificationGuard>,
+        guard: Option<Verified>,
     ) -> Check<'_> {
         let id = producer.producer_id;
         Check {
@@ -90,8 +97,14 @@ impl Partition {
             state: self.producers().get(id),
             entry: self.verifications.get(id),
             is_verified: !self.needs_verification(id, producer.producer_epoch)
-                || self.verifications.holds(id, guard),
+                || guard.is_some_and(|it| self.is_still_valid(id, it)),
         }
+    }
+
+    /// A TV2 marker bumps the epoch, so the epoch check alone rejects a write whose transaction has ended.
+    fn is_still_valid(&self, id: ProducerId, verified: Verified) -> bool {
+        self.protocol_fixes && verified.support.supports_epoch_bump()
+            || self.verifications.holds(id, Some(verified.guard))
     }
 
     /// Appends a batch that may be appended.

@@ -31,7 +31,7 @@ mod tests;
 use im::OrdMap;
 
 pub use aborted_index::{AbortedIndex, AbortedTxn, ENTRY_LEN, IndexError};
-pub(crate) use append::CoordinatorAppend;
+pub(crate) use append::{CoordinatorAppend, Verified};
 pub use checked_records::{
     BatchRejection, CheckedRecords, CompressionRules, RecordRules, RecordsRefused, TimestampType,
     rejected_records,
@@ -89,6 +89,7 @@ pub enum Role {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Partition {
     config: PartitionConfig,
+    protocol_fixes: bool,
     role: Role,
     log: Log,
     high_watermark: Offset,
@@ -109,6 +110,7 @@ impl Partition {
     pub fn new(config: PartitionConfig) -> Self {
         Self {
             config,
+            protocol_fixes: false,
             role: Role::Follower(None),
             log: Log::default(),
             high_watermark: Offset::ZERO,
@@ -120,6 +122,12 @@ impl Partition {
             parked: OrdMap::new(),
             waiting: Waiting::default(),
         }
+    }
+
+    /// Selects the `tv2-fixed` rules instead of Kafka's: a TV2 write is fenced by its epoch alone, so a marker or batch of an
+    /// earlier transaction cannot invalidate its verification.
+    pub fn set_protocol_fixes(&mut self, enabled: bool) {
+        self.protocol_fixes = enabled;
     }
 
     /// Applies one event and returns the effects to carry out, in order. `now` need not be monotonic.

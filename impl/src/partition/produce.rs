@@ -1,6 +1,6 @@
 //! Produce: what is asked of the coordinator first, and when the answer goes out.
 
-use super::append::Row;
+use super::append::{Row, Verified};
 use super::verification::Question;
 use super::{
     Acks, Answer, Effect, Partition, ProduceBatch, Produced, TransactionSupport, VerificationGuard,
@@ -102,7 +102,9 @@ impl Partition {
         let effects = match answer {
             Err(code) => refusal(request, parked.acks, produce_answer(code, parked.support)),
             Ok(()) => {
-                self.append_and_answer(request, parked.acks, parked.batch, Some(parked.guard))
+                let (guard, support) = (parked.guard, parked.support);
+                let verified = Verified { guard, support };
+                self.append_and_answer(request, parked.acks, parked.batch, Some(verified))
             }
         };
         self.verifications.release(parked.guard);
@@ -114,7 +116,7 @@ impl Partition {
         request: RequestId,
         acks: Acks,
         batch: RecordBatch,
-        guard: Option<VerificationGuard>,
+        guard: Option<Verified>,
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
         let produced = match self.append_data(batch, guard, &mut effects) {
@@ -137,7 +139,7 @@ impl Partition {
     fn append_data(
         &mut self,
         batch: RecordBatch,
-        guard: Option<VerificationGuard>,
+        guard: Option<Verified>,
         effects: &mut Vec<Effect>,
     ) -> Result<Produced, ErrorCode> {
         if let Row::Duplicate(produced) = self.row(&batch, guard)? {

@@ -55,7 +55,8 @@ impl Producer {
     /// commits it, and EndTxn is the next request (docs/DEVIATIONS.md). There the first batch registers its partition.
     pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
         let waits = ctx.rules.client.end_waits_for_registration;
-        if waits || self.version != TransactionVersion::Tv2 || ctx.workload.two_phase {
+        if waits || self.resent || self.version != TransactionVersion::Tv2 || ctx.workload.two_phase
+        {
             return Vec::new();
         }
         let is_first = |batch: &InFlight| batch.copies == 1 && !batch.answered;
@@ -71,11 +72,12 @@ impl Producer {
         batches.messages.into_vec()
     }
 
-    /// EndTxn that came before its batches has to come again: now they go first.
+    /// An EndTxn that overtook its batches got a retriable error. The sender has seen them by now, so the race cannot recur.
     pub(super) fn write_first(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         self.told(Outcome::Open);
         self.phase = Phase::InTransaction;
         self.request = None;
+        self.resent = true;
         self.item = self.in_flight.len() as u8;
         (0..self.in_flight.len()).for_each(|at| self.emit_batch(ctx, at, out));
     }

@@ -54,7 +54,7 @@ pub struct Workload {
 impl Workload {
     /// Whether it processes input and goes on from where it has read, whatever became of its transactions: an application
     /// that does not read the committed offset again.
-    fn reads_on(&self) -> bool {
+    pub(crate) fn reads_on(&self) -> bool {
         self.inputs > 0 && !self.items.contains(&Item::FetchOffset)
     }
 }

@@ -29,8 +29,10 @@ impl Producer {
     /// Notes a new request, to be sent by [`Self::emit_request`].
     pub(super) fn ask(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
         self.request = Some(kind);
-        // A correlation ID wraps: under some mutants a client retries without bound.
-        self.number = self.number.wrapping_add(1);
+        self.number = self
+            .number
+            .checked_add(1)
+            .expect("a script has few requests, and a retry keeps its number");
         self.attempt = u8::from(ctx.tagged);
         self.resent = false;
     }

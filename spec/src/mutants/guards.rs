@@ -176,9 +176,7 @@ guards! {
         [cannot "M23b" Tv2 "rebalance" "every marker that is appended is applied to what its producer has staged before"]
     "group.verify_staging" ["M24a"] ["M24a"]
     "group.staging_atomic" ["M24b"] ["M24b"]
-    "group.staging_checks_epoch"
-        [cannot "M24c" Tv2 "offsets-late" "the coordinator has refused it before"]
-        ["M24c"]
+    "group.staging_checks_epoch" ["M24c"] ["M24c"]
     "group.fetch_waits_for_staged" ["M25"]
         [cannot "M25" Tv2 "rebalance" "a member that does not wait goes on sooner"]
     "group.check_instance" ["X15"]

@@ -324,11 +324,7 @@ pub const SURVIVORS: &[Survivor] = &[
         why: ANY_GUARD,
     },
     Survivor {
-        value: "produce.guards=same_transaction,",
-        why: "where the guard refuses, the transaction of a batch that was written before has ended: who still waits for the answer has been aborted",
-    },
-    Survivor {
-        value: "produce.guards=not_written,",
+        value: "produce.guards=not_written,current_epoch,",
         why: EITHER_ABORTS,
     },
     Survivor {
@@ -342,10 +338,6 @@ pub const SURVIVORS: &[Survivor] = &[
     Survivor {
         value: "group.guards=same_instance,current_generation,",
         why: EITHER_REJOINS,
-    },
-    Survivor {
-        value: "group.guards=same_instance,known_member,current_generation,same_transaction,",
-        why: "the producer stops at either error",
     },
     Survivor {
         value: "markers.drop_leaderless=off",

@@ -153,8 +153,10 @@ impl Partition {
         guard_stands: bool,
     ) -> Option<ErrorCode> {
         let asked = self.must_ask(ctx, identity, transactional, version);
-        (asked && ctx.rules.produce.compare_guard && !guard_stands)
-            .then_some(ErrorCode::InvalidTxnState)
+        // With verification off, a TV2 write still adds its partition, but Kafka does not compare the guard.
+        // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
+        let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;
+        (asked && compares && !guard_stands).then_some(ErrorCode::InvalidTxnState)
     }
 
     /// An older epoch than the last one seen here.

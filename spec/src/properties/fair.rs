@@ -1,6 +1,6 @@
 //! Liveness on cycles: what a fair run has to do, and what it must reach.
 //!
-//! Deliveries, replication, markers and the rest of the protocol's own steps are fair, so are a
+//! Deliveries, replication, markers, timeouts and the rest of the protocol's own steps are fair, so are a
 //! client's start and its application's choice to end. Faults never are: nothing has to fail. Nor is
 //! a lost wake-up: what nobody will do again stays undone.
 
@@ -67,6 +67,7 @@ pub const FAIR_CLASSES: &[FairClass] = &[
     weak("an answer about sequence 1 modulo 4 reaches a partition leader"),
     weak("an answer about sequence 2 modulo 4 reaches a partition leader"),
     weak("an answer about sequence 3 modulo 4 reaches a partition leader"),
+    weak("a transaction times out"),
 ];
 
 /// The class of an action, as an index into [`FAIR_CLASSES`]; `None` for faults and readers.
@@ -83,6 +84,7 @@ pub fn fair_class(action: &Action) -> Option<usize> {
             Some(17 + second(*p))
         }
         Action::ManagerDecides(_) => Some(17),
+        Action::Timeout(..) => Some(35),
         Action::FailAppend(_)
         | Action::FailVerification(_)
         | Action::LoseMarker(_)
@@ -95,7 +97,6 @@ pub fn fair_class(action: &Action) -> Option<usize> {
         | Action::GiveUp(..)
         | Action::CrashProducer(_)
         | Action::ResendMarker(..)
-        | Action::Timeout(..)
         | Action::ExpireId(..)
         | Action::Elect(_)
         | Action::CrashCoordinator(_)
@@ -188,4 +189,5 @@ pub const FAIR_SCENARIOS: &[&str] = &[
     "lost-marker",
     "timer-once",
     "failed-fence",
+    "abandoned",
 ];

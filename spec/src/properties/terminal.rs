@@ -12,7 +12,7 @@ use crate::world::{State, World};
 /// What is wrong with a terminal state.
 pub(super) fn violated(world: &World, state: &State) -> u32 {
     let mut broken = 0;
-    if state.partitions.iter().any(|p| hangs(state, p)) {
+    if state.partitions.iter().any(|p| hangs(state, p)) || stays_ongoing(world, state) {
         broken |= Id::L1.bit();
     }
     if decision_is_stuck(state) {
@@ -51,6 +51,23 @@ fn is_ongoing(state: &State, partition: PartitionIndex, producer_id: ProducerId)
         m.state == TransactionState::Ongoing
             && m.producer_id == producer_id
             && m.partitions.contains(partition)
+    })
+}
+
+/// Whether a transaction remains Ongoing although it has a timeout. That of a crashed producer must have been aborted. Any
+/// other, such as one that a delayed request opened, may have run out of timer budget, but its timer must be running.
+fn stays_ongoing(world: &World, state: &State) -> bool {
+    // L2 covers a missing coordinator and a pending transition.
+    let has_no_timer = |id: TransactionalId| {
+        state.leader().is_some_and(|leader| {
+            leader.slots[usize::from(id.0)].pending.is_none()
+                && leader.may_time_out(&world.rules, id).is_none()
+        })
+    };
+    let mut logged = (0..).map(TransactionalId).zip(&state.log.committed);
+    logged.any(|(id, metadata)| {
+        metadata.is_some_and(|it| it.state == TransactionState::Ongoing && !it.two_phase)
+            && (world.is_abandoned(state, id) || has_no_timer(id))
     })
 }
 

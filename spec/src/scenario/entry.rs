@@ -2,6 +2,7 @@
 
 use super::Scenario;
 use super::combination::Strike;
+use super::fixes::{TV2_FIXED, fix_rules};
 use crate::fault::Fault;
 use crate::property_id::Id;
 use crate::rules::{Rules, Setting};
@@ -59,6 +60,8 @@ pub(super) enum Build {
 pub(super) struct Written {
     /// Who takes part, and which faults.
     pub scenario: Scenario,
+    /// Whether the rules start from `tv2-fixed` instead of Kafka's.
+    pub fixed: bool,
     /// The rules that were changed.
     pub settings: Vec<Setting>,
     /// The whole of it in one line.
@@ -89,12 +92,29 @@ impl Entry {
             RuleSet::Tv1 | RuleSet::Upgrade => TransactionVersion::Tv1,
             RuleSet::Tv2 => TransactionVersion::Tv2,
         };
-        let value = Rules {
+        let mut value = Rules {
             upgrade: rules == RuleSet::Upgrade,
             verification: self.scenario(rules).verification,
             ..Rules::kafka(version)
         };
+        if self.is_fixed() {
+            fix_rules(&mut value);
+        }
         value.with(self.settings())
+    }
+
+    /// Whether it runs under [`tv2-fixed`](Self::fixed).
+    pub fn is_fixed(&self) -> bool {
+        matches!(self.build, Build::Written(written) if written.fixed)
+    }
+
+    /// The value of `--rules` that selects this run.
+    pub fn rules_name(&self, rules: RuleSet) -> &'static str {
+        if self.is_fixed() {
+            TV2_FIXED
+        } else {
+            rules.name()
+        }
     }
 
     /// The rules that were changed by hand.

@@ -4,6 +4,7 @@ mod build;
 mod catalogue;
 mod combination;
 mod entry;
+mod fixes;
 mod known;
 mod lookup;
 pub mod pairs;
@@ -12,6 +13,7 @@ mod written;
 
 pub use catalogue::CATALOGUE;
 pub use entry::{Entry, Profile, RuleSet};
+pub use fixes::TV2_FIXED;
 pub use known::{KNOWN_BREAKS, KnownBreak};
 pub use lookup::find;
 pub use written::{KEYS, named};

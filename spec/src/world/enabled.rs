@@ -184,7 +184,9 @@ impl World {
                     }
                 }
                 if slot.metadata.is_some() && coordinator.role == Role::Leader {
-                    if left(Fault::Timer) && coordinator.may_time_out(&self.rules, id).is_some() {
+                    if coordinator.may_time_out(&self.rules, id).is_some()
+                        && (left(Fault::Timer) || self.must_time_out(state, b, id))
+                    {
                         actions.push(Action::Timeout(b, id));
                     }
                     if left(Fault::IdExpiry) {

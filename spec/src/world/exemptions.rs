@@ -52,7 +52,7 @@ pub fn excused(world: &World, state: &State, producer: &Producer, txn: u8) -> bo
 }
 
 /// Whether a newer instance of its id, or a late copy of its own first InitProducerId, may have fenced this one.
-fn was_replaced(world: &World, state: &State, producer: &Producer) -> bool {
+pub(super) fn was_replaced(world: &World, state: &State, producer: &Producer) -> bool {
     let id = world.workload(producer.index).transactional_id;
     let mine = producer.first_identity;
     let other = state.producers.iter().any(|q| {
@@ -68,13 +68,13 @@ fn was_replaced(world: &World, state: &State, producer: &Producer) -> bool {
 }
 
 /// Whether the timer has ended this transaction.
-fn timed_out(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
+pub(super) fn timed_out(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
     let mut ended = state.coordinators.iter().flat_map(|c| &c.ghost_timed_out);
     ended.any(|ghost| ghost.ghost_reveal(world.scenario.ghost_key) == Some((producer, txn)))
 }
 
 /// Whether a fault has happened.
-fn spent(world: &World, state: &State, fault: Fault) -> bool {
+pub(super) fn spent(world: &World, state: &State, fault: Fault) -> bool {
     state.budgets.left(fault) < world.scenario.budgets.left(fault)
 }
 

@@ -9,6 +9,7 @@ mod monitor;
 mod part;
 mod precedence;
 mod producer_ids;
+mod rejection;
 mod settle;
 mod state;
 mod stranger;

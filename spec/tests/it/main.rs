@@ -1,8 +1,10 @@
 //! What the model is held to: two hosts, two granularities, renamed ghosts, pinned counts.
 
+mod blind_spots;
 mod catalogue;
 mod cluster;
 mod digests;
+mod fixed;
 mod granularity;
 mod guards;
 mod hosts;
@@ -11,6 +13,7 @@ mod kip_939;
 mod large;
 mod liveness;
 mod numbering;
+mod patched;
 mod repaired;
 mod search;
 mod spilled;

@@ -25,18 +25,6 @@ fn a_logged_last_epoch_keeps_the_retry_of_a_bump() {
 }
 
 #[test]
-fn a_refused_completion_that_stays_pending_fences_nobody() {
-    assert_eq!(breaks("bump-retry", RuleSet::Tv2, |_| {}), ["S7"]);
-    let none: [&str; 0] = [];
-    assert_eq!(
-        breaks("bump-retry", RuleSet::Tv2, |r| {
-            r.log.refused_completion_clears_pending = false;
-        }),
-        none
-    );
-}
-
-#[test]
 fn a_late_bump_that_is_compared_fences_nobody_newer() {
     assert_eq!(breaks("late-bump", RuleSet::Tv1, |_| {}), ["S7"]);
     let none: [&str; 0] = [];

@@ -2,6 +2,7 @@
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
 use fencepost_spec::properties;
+use fencepost_spec::scenario::{RuleSet, named};
 use fencepost_spec::world::{Action, State, World};
 
 /// The checks of a world, in the order of the properties' bits.
@@ -22,6 +23,12 @@ pub fn search(world: &World) -> Outcome<State, Action> {
         ..Options::default()
     };
     run_bfs(world, &checks(), &options)
+}
+
+/// The world of a scenario's name or text.
+pub fn world(scenario: &str, rules: RuleSet) -> World {
+    let entry = named(scenario).expect("a scenario");
+    World::new(entry.scenario(rules), entry.rules(rules))
 }
 
 /// The names of the properties that a run broke.

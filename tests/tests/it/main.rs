@@ -7,6 +7,7 @@ mod bench;
 mod browser;
 mod command_config;
 mod explorer;
+mod fixed;
 mod json;
 mod judged;
 mod modes;

@@ -153,7 +153,7 @@ impl RunReport {
         Ok(Self {
             kind: if target.fair { "liveness" } else { "safety" },
             scenario: target.scenario.name,
-            rules: target.rules.name(),
+            rules: target.rules_name(),
             mutant: target.mutant_id(),
             changed_rules: target.changed_rules(),
             ok: missing.is_empty()

@@ -1,7 +1,6 @@
 //! Counts the fault combinations whose faults interacted.
 
 use super::report::Report;
-use fencepost_spec::scenario::find;
 use fencepost_spec::scenario::pairs::Faults;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -10,7 +9,7 @@ use std::fmt::Write;
 pub fn met(report: &Report) -> String {
     let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
     for run in &report.runs {
-        if let Some(strike) = find(run.scenario).and_then(|it| it.strike()) {
+        if let Some(strike) = run.target.scenario.protocol().and_then(|it| it.strike()) {
             let met = run.met.as_ref().is_some_and(|met| met.states > 0);
             *sets.entry(strike.faults).or_default() |= met;
         }

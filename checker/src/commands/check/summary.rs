@@ -2,7 +2,7 @@
 
 use super::report::{Report, RunReport, Violation};
 use super::{few, repair, struck, text};
-use crate::args::{Check, CheckProfile, Mode};
+use crate::args::{Check, CheckProfile, Mode, RulesArg};
 use crate::exit::Failure;
 use crate::model::Mutant;
 use crate::numbers::{count, seconds, several};
@@ -90,7 +90,12 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         false => names.join(", "),
     };
     let changes = args.own.title().map(|it| format!(" with {it}"));
-    format!("{subject}{}: {scope}", changes.unwrap_or_default())
+    let fixed = if args.rules == RulesArg::Tv2Fixed {
+        " under tv2-fixed"
+    } else {
+        ""
+    };
+    format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
 }
 
 fn tally(report: &Report, rules: RuleSet) -> Option<String> {
@@ -176,7 +181,7 @@ fn list(others: &[&Violation]) -> String {
         .map_or("", |_| "\nAlso violated:\n")
         .to_owned();
     for it in others.iter().take(LISTED) {
-        let (scenario, rules) = (it.target().scenario.name, it.target().rules.name());
+        let (scenario, rules) = (it.target().scenario.name, it.target().rules_name());
         out += &format!(
             "  {:<4} {scenario:<18} {rules:<8} {:>3} steps\n",
             it.property, it.path.steps

@@ -7,7 +7,7 @@ use fencepost_lockstep::{
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AddPartitionsToTxn, EndTxn, Message, WriteTxnMarkers};
-use fencepost_spec::scenario::{RuleSet, find};
+use fencepost_spec::scenario::{RuleSet, find, named};
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Action, World};
@@ -487,4 +487,39 @@ fn an_application_that_never_rewinds_agrees() {
     });
     let runs = run(&cases, Options::default());
     assert!(runs.ok && runs.runs.len() == 2, "{}", report(&runs));
+}
+
+/// Each of these scenarios reaches a step that a fix changes.
+#[test]
+fn the_protocol_fixes_agree_with_tv2_fixed() {
+    let names = [
+        "leaderless",
+        "bump-retry",
+        "two.resent-marker",
+        "alone.given-up-produce.broker-restart",
+        "P: id 0, commit offset;Q: id 0, commit offset;faults: resent-marker 1;answers: at once",
+    ];
+    let runs = names.map(|name| (named(name).expect("a scenario").fixed(), RuleSet::Tv2));
+    let found = run_all(&runs, Options::default(), &|_| {});
+    assert!(found.ok, "{}", report(&found));
+    for run in &found.runs {
+        assert_eq!(run.properties.violated, [""; 0], "{}", run.scenario);
+        assert!(
+            !run.exclusions
+                .iter()
+                .any(|it| it.what.contains("without a leader"))
+        );
+    }
+}
+
+#[test]
+fn without_the_protocol_fixes_production_diverges_from_each_fix() {
+    for text in [
+        "like: two.resent-marker;rule: produce.compare_guard=off",
+        "like: alone.election;rule: log.refused_completion_clears_pending=off",
+    ] {
+        let runs = [(named(text).expect("a scenario"), RuleSet::Tv2)];
+        let found = run_all(&runs, Options::default(), &|_| {});
+        assert!(found.runs[0].divergence.is_some(), "{text}");
+    }
 }

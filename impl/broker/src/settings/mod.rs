@@ -182,6 +182,8 @@ pub struct Settings {
     pub(crate) sockets: SocketSettings,
     pub(crate) delete_topics: bool,
     pub(crate) authorizer: AuthorizerConfig,
+    /// `transaction.protocol.fixes.enable`.
+    pub(crate) protocol_fixes: bool,
     pub(crate) any_replication_factor: bool,
     pub(crate) max_partitions: usize,
     pub(crate) cleaner_enabled: bool,
@@ -234,6 +236,7 @@ impl Default for Settings {
             sockets: SocketSettings::default(),
             delete_topics: true,
             authorizer: AuthorizerConfig::default(),
+            protocol_fixes: false,
             any_replication_factor: false,
             max_partitions: 100_000,
             cleaner_enabled: true,

@@ -77,6 +77,8 @@ pub struct NodeConfig {
     pub(crate) denials: Denials,
     /// `delete.topic.enable`.
     pub(crate) delete_topics: bool,
+    /// `transaction.protocol.fixes.enable`.
+    pub(crate) protocol_fixes: bool,
     /// Where the node publishes the SCRAM credentials for its connections.
     pub(crate) credentials: CredentialStore,
     /// The SCRAM credentials of a cluster that has none.
@@ -124,6 +126,7 @@ impl NodeConfig {
             listeners: Vec::new(),
             denials: Denials::default(),
             delete_topics: true,
+            protocol_fixes: false,
             credentials: CredentialStore::default(),
             initial_credentials: ScramUsers::new(),
             any_replication_factor: false,

@@ -98,6 +98,9 @@ impl<'a> Router<'a> {
     }
 
     fn step_coordinator(&mut self, input: Input, now: Timestamp) {
+        self.state
+            .coordinator
+            .set_protocol_fixes(self.state.config.protocol_fixes);
         for effect in self.state.coordinator.step(input, now) {
             if let Some(effect) =
                 self.hooks
@@ -213,6 +216,7 @@ impl<'a> Router<'a> {
             }
             return;
         };
+        replica.set_protocol_fixes(self.state.config.protocol_fixes);
         for effect in replica.handle(event, now) {
             match self.hooks.partition_effect(effect) {
                 Effect::Append(batch) => {
@@ -256,6 +260,7 @@ impl<'a> Router<'a> {
         let Some(coordinator) = self.state.replicas.groups.get_mut(partition) else {
             return;
         };
+        coordinator.set_protocol_fixes(self.state.config.protocol_fixes);
         let before = group_log::Before::of(coordinator, &event);
         let outputs = coordinator.handle(event, now);
         if let Some(before) = before {

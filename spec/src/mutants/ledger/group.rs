@@ -72,20 +72,10 @@ pub(super) const M24C: Mutant = Mutant {
     says: "Staging does not compare the epoch.",
     edit: |r| r.group.staging_checks_epoch = false,
     plans: &[
-        equivalent(
-            Tv1,
-            "offsets-late",
-            L3,
-            "staging asks the coordinator first",
-            |r| r.group.verify_staging = false,
-        ),
-        equivalent(
-            Tv2,
-            "offsets-late",
-            L3,
-            "staging asks the coordinator first",
-            |r| r.group.verify_staging = false,
-        ),
+        killed(Tv1, "offsets-late", S7),
+        killed(Tv2, "offsets-late", S7),
+        killed(Tv1, "zombie-unverified", S5),
+        killed(Tv1, "timer-unverified", L3),
     ],
 };
 

@@ -14,7 +14,11 @@ pub(super) const M07: Mutant = Mutant {
         r.init.fence_bumps_epoch = false;
         r.verification = false;
     },
-    plans: &[killed(Tv1, "zombie", S5), killed(Tv2, "zombie", S5)],
+    plans: &[
+        killed(Tv1, "zombie", S5),
+        killed(Tv2, "zombie", S5),
+        killed(Tv1, "zombie-unverified", S5),
+    ],
 };
 
 pub(super) const M19A: Mutant = Mutant {

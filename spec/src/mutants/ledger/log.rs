@@ -15,6 +15,7 @@ pub(super) const M08: Mutant = Mutant {
         killed(Tv2, "timer", L2),
         killed(Tv1, "late", S3),
         killed(Tv2, "timer", S3),
+        killed(Tv1, "timer-unverified", L1),
     ],
 };
 

@@ -72,3 +72,17 @@ pub(super) const MIX: Entry = Entry {
             .eager()
     }),
 };
+
+pub(super) const ABANDONED: Entry = Entry {
+    name: "abandoned",
+    says: "A producer crashes in a transaction, which must time out despite a coordinator failover and a failed append.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[]), (Tv2, &[])],
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0], 1).with_offset()], 1)
+            .fault(Fault::ProducerCrash, 1)
+            .fault(Fault::Election, 1)
+            .fault(Fault::FailedAppend, 1)
+            .eager()
+    }),
+};

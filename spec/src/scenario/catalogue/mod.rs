@@ -10,6 +10,7 @@ mod nightly;
 mod offsets;
 mod requests;
 mod strangers;
+mod unverified;
 
 use super::entry::{Build, Entry, Profile, RuleSet};
 
@@ -84,4 +85,7 @@ pub const CATALOGUE: &[Entry] = &[
     batches::PIPELINE_VERIFICATION,
     strangers::CROWD,
     strangers::CROWD_WIDE,
+    elections::ABANDONED,
+    unverified::ZOMBIE,
+    unverified::TIMER,
 ];

@@ -22,11 +22,12 @@ mod read;
 pub use read::KEYS;
 
 use super::entry::{Build, Entry, Profile, RuleSet, Written};
+use super::fixes::TV2_FIXED;
 use super::lookup::find;
 use crate::fault::{Budgets, Fault};
 use crate::property_id::Id;
 use crate::rules::Setting;
-use crate::syntax::{Unreadable, lines};
+use crate::syntax::{Unreadable, header_line, lines};
 use read::Draft;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -79,18 +80,12 @@ impl Entry {
         if settings.is_empty() {
             return self;
         }
-        let base = match self.is_built_in() {
-            true => format!("like: {}", self.name),
-            false => self.word().to_owned(),
-        };
+        let base = self.text_without(&[]);
         let changes: String = settings
             .iter()
             .map(|it| format!("{BREAK}rule: {it}"))
             .collect();
         let word = base + &changes;
-        if let Some(known) = known().get(&word) {
-            return known;
-        }
         let mut draft = Draft::of(self);
         settings.iter().for_each(|it| draft.set(it.clone()));
         keep(word, draft)
@@ -103,10 +98,7 @@ impl Entry {
         if self.scenario(RuleSet::Tv2).budgets == budgets {
             return self;
         }
-        let base = match self.is_built_in() {
-            true => format!("like: {}", self.name),
-            false => self.word().to_owned(),
-        };
+        let base = self.text_without(&[]);
         let none = format!("{base}{BREAK}faults: none");
         named(&format!("{none}{BREAK}faults: {budgets}")).unwrap_or(self)
     }
@@ -116,11 +108,34 @@ impl Entry {
         if self.settings().is_empty() {
             return self;
         }
-        let rest = self
-            .word()
-            .split(BREAK)
-            .filter(|line| !line.trim_start().starts_with("rule"));
-        named(&rest.collect::<Vec<_>>().join(";")).unwrap_or(self)
+        named(&self.text_without(&["rule"])).unwrap_or(self)
+    }
+
+    /// The same under the repaired protocol, `tv2-fixed`. Its only run is [`RuleSet::Tv2`], which may violate only
+    /// [waived](super::Scenario::waiver) properties.
+    pub fn fixed(&'static self) -> &'static Self {
+        if self.is_fixed() {
+            return self;
+        }
+        let mut draft = Draft::of(self);
+        draft.fix();
+        let base = self.text_without(&["rules", "breaks", "routing"]);
+        let mut word = format!("{base}{BREAK}rules: {TV2_FIXED}");
+        let waived: Vec<_> = draft.runs[0].1.iter().map(|id| id.name()).collect();
+        if !self.is_built_in() && !waived.is_empty() {
+            word += &format!("{BREAK}breaks: tv2 {}", waived.join(" "));
+        }
+        keep(word, draft)
+    }
+
+    /// The scenario in one line, without the lines that have these keys.
+    fn text_without(&self, keys: &[&str]) -> String {
+        if self.is_built_in() {
+            return format!("like: {}", self.name);
+        }
+        let is_dropped = |(key, _): (&str, _)| keys.iter().any(|it| it.eq_ignore_ascii_case(key));
+        let lines = self.word().split(BREAK);
+        Vec::from_iter(lines.filter(|line| !header_line(line).is_some_and(is_dropped))).join(";")
     }
 }
 
@@ -129,10 +144,14 @@ fn known() -> std::sync::MutexGuard<'static, BTreeMap<String, &'static Entry>> {
 }
 
 fn keep(word: String, draft: Draft) -> &'static Entry {
+    if let Some(known) = known().get(&word) {
+        return known;
+    }
     let runs = draft.runs.into_iter();
     let runs: Vec<(RuleSet, &'static [Id])> = runs.map(|(set, ids)| (set, &*ids.leak())).collect();
     let written: &'static Written = Box::leak(Box::new(Written {
         scenario: draft.scenario,
+        fixed: draft.fixed,
         settings: draft.settings,
         word: word.clone(),
     }));

@@ -21,7 +21,11 @@ impl Entry {
         let scenario = self.scenario(RuleSet::Tv2);
         writeln!(text, "scenario: {}", self.name)?;
         writeln!(text, "says: {}", self.says.replace(';', ","))?;
-        let sets: Vec<_> = self.runs.iter().map(|(set, _)| set.name()).collect();
+        let sets: Vec<_> = self
+            .runs
+            .iter()
+            .map(|(set, _)| self.rules_name(*set))
+            .collect();
         writeln!(text, "rules: {}", sets.join(", "))?;
         for (set, broken) in self.runs.iter().filter(|(_, broken)| !broken.is_empty()) {
             let broken: Vec<_> = broken.iter().map(|id| id.name()).collect();

@@ -6,6 +6,7 @@ use crate::client::{Item, Workload};
 use crate::fault::{Budgets, Fault};
 use crate::property_id::{Id, PROPERTIES};
 use crate::rules::{NoSetting, Setting};
+use crate::scenario::fixes::{TV2_FIXED, fix_routing};
 use crate::scenario::lookup::find;
 use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
 use crate::syntax::{Unreadable, header_line, lines};
@@ -52,6 +53,7 @@ pub(super) struct Draft {
     pub says: String,
     pub runs: Vec<(RuleSet, Vec<Id>)>,
     pub scenario: Scenario,
+    pub fixed: bool,
     pub settings: Vec<Setting>,
 }
 
@@ -73,6 +75,7 @@ impl Draft {
             runs: runs.collect(),
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
+            fixed: entry.is_fixed(),
             settings: entry.settings().to_vec(),
         }
     }
@@ -159,6 +162,7 @@ impl Draft {
                 says: "A user-defined scenario.".to_owned(),
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
+                fixed: false,
                 settings: Vec::new(),
             },
         };
@@ -197,6 +201,16 @@ impl Draft {
         };
     }
 
+    /// Selects `tv2-fixed`, keeping only those known violations of TV2 that are waived.
+    pub fn fix(&mut self) {
+        let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
+        let known = tv2.flat_map(|(_, ids)| ids).copied();
+        let waived = known.filter(|id| self.scenario.waiver(*id).is_some());
+        self.runs = vec![(RuleSet::Tv2, waived.collect())];
+        self.fixed = true;
+        fix_routing(&mut self.scenario);
+    }
+
     /// Changes a rule.
     pub fn set(&mut self, setting: Setting) {
         if setting.rule.key == "verification" {
@@ -213,7 +227,8 @@ impl Draft {
         match key {
             "scenario" => self.name = name(value)?,
             "says" => self.says = value.to_owned(),
-            "rules" => self.runs = sets(value)?,
+            "rules" if value.eq_ignore_ascii_case(TV2_FIXED) => self.fix(),
+            "rules" => (self.runs, self.fixed) = (sets(value)?, false),
             "breaks" => self.breaks(value)?,
             "ids" => scenario.ids = usize::from(number(value)?),
             "brokers" => scenario.brokers = number(value)?,

@@ -1,6 +1,7 @@
 //! What happens to coordinators and the transaction-state partition.
 
 use super::{State, World, spending};
+use crate::client::Phase;
 use crate::fault::Fault;
 use crate::step::{Out, Step};
 use crate::types::*;
@@ -26,9 +27,30 @@ impl World {
         out: &mut Out,
     ) -> Step {
         let ctx = self.context(state.version);
-        spending(state, Fault::Timer, |state| {
-            state.coordinators[usize::from(b.0)].timeout(&ctx, id, out)
-        })
+        if !state.budgets.spend(Fault::Timer) && !self.must_time_out(state, b, id) {
+            return Step::NotEnabled;
+        }
+        state.coordinators[usize::from(b.0)].timeout(&ctx, id, out)
+    }
+
+    /// Whether this broker's timer fires even without a budget. Timing out a live producer is a fault, but timing out a
+    /// crashed one is a protocol step, which each new coordinator repeats until it succeeds.
+    pub(in crate::world) fn must_time_out(
+        &self,
+        state: &State,
+        b: BrokerId,
+        id: TransactionalId,
+    ) -> bool {
+        self.is_abandoned(state, id) && state.leader().is_some_and(|it| it.broker == b)
+    }
+
+    /// Whether an instance of `id` has crashed, and no other is left to end its transaction.
+    pub(crate) fn is_abandoned(&self, state: &State, id: TransactionalId) -> bool {
+        let producers = state.producers.iter();
+        let mut instances =
+            producers.filter(|it| self.workload(it.index).transactional_id == Some(id));
+        instances.clone().any(|it| it.phase == Phase::Crashed)
+            && instances.all(|it| it.is_finished())
     }
 
     /// A transactional id expires.

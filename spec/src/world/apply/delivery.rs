@@ -1,10 +1,12 @@
 //! Hands a message to its actor.
 
 use super::super::enabled::is_to_coordinator_role;
+use super::super::rejection::Rejection;
 use super::{State, World};
 use crate::group::Group;
 use crate::message::{Message, Produce, WriteTxnMarkers};
 use crate::partition::{ParkedRequest, Partition};
+use crate::property_id::Id;
 use crate::step::{Context, Out, Step};
 use crate::types::*;
 
@@ -177,7 +179,11 @@ impl World {
         }
         let before = state.producers[usize::from(producer.0)].first_identity;
         let client = self.client_context(state, producer);
+        let rejection = Rejection::of(&state.producers[usize::from(producer.0)], message);
         let step = state.producers[usize::from(producer.0)].handle(&client, message, out);
+        if rejection.is_some_and(|it| it.has_wrong_error(self, state)) {
+            state.ghost_broken |= Id::S7.bit();
+        }
         let after = state.producers[usize::from(producer.0)].first_identity;
         if before.is_none()
             && let Some(issued) = after

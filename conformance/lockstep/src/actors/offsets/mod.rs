@@ -58,6 +58,10 @@ impl Offsets {
         }
     }
 
+    pub(super) fn enable_protocol_fixes(&mut self) {
+        self.core.set_protocol_fixes(true);
+    }
+
     /// The partition under the group.
     pub(super) fn partition(&self) -> &Partition {
         self.core.partition()

@@ -141,20 +141,31 @@ impl Production {
         }
     }
 
+    pub(super) fn no_leader(
+        &mut self,
+        frame: &Frame<'_>,
+        marker: &WriteTxnMarkers,
+        out: &mut Outbox,
+    ) -> Result<(), Difference> {
+        if !is_current(frame.before, &response_to(marker)) {
+            return Ok(());
+        }
+        let (id, partition) = (marker.transactional_id, marker.partition);
+        self.broker(marker.broker)?.marker_outcome(
+            id,
+            partition,
+            MarkerOutcome::LeaderNotAvailable,
+            out,
+        )
+    }
+
     pub(super) fn marker_lost(
         &mut self,
         frame: &Frame<'_>,
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let answer = MarkerAnswer {
-            broker: marker.broker,
-            coordinator_epoch: marker.coordinator_epoch,
-            transactional_id: marker.transactional_id,
-            round: marker.round,
-            partition: marker.partition,
-            error: fencepost_spec::error_code::ErrorCode::None,
-        };
+        let answer = response_to(marker);
         let awaited =
             awaiting(frame.before, &answer).is_some_and(|it| it.contains(answer.partition));
         if !awaited {
@@ -164,5 +175,16 @@ impl Production {
         let (id, partition) = (marker.transactional_id, marker.partition);
         self.broker(marker.broker)?
             .marker_outcome(id, partition, lost, out)
+    }
+}
+
+fn response_to(marker: &WriteTxnMarkers) -> MarkerAnswer {
+    MarkerAnswer {
+        broker: marker.broker,
+        coordinator_epoch: marker.coordinator_epoch,
+        transactional_id: marker.transactional_id,
+        round: marker.round,
+        partition: marker.partition,
+        error: fencepost_spec::error_code::ErrorCode::None,
     }
 }

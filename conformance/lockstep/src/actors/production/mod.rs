@@ -107,12 +107,30 @@ impl Production {
         };
         let clients = initial.producers.iter().zip(&scenario.workloads);
         let clients = clients.map(|(producer, workload)| Client::new(producer, workload));
-        Ok(Self {
+        let mut production = Self {
             brokers: brokers.collect::<Result<_, Difference>>()?,
             replicas: replicas.collect::<Result<_, Difference>>()?,
             offsets,
             clients: clients.map(Arc::new).collect(),
-        })
+        };
+        production.configure(rules);
+        Ok(production)
+    }
+
+    /// Enables the protocol fixes if the model has all that they cover. A mutant with only one of them must still diverge.
+    fn configure(&mut self, rules: &Rules) {
+        if rules.produce.compare_guard || rules.log.refused_completion_clears_pending {
+            return;
+        }
+        for broker in &mut self.brokers {
+            Arc::make_mut(broker).core.set_protocol_fixes(true);
+        }
+        for replica in &mut self.replicas {
+            Arc::make_mut(replica).enable_protocol_fixes();
+        }
+        if let Some(offsets) = &mut self.offsets {
+            Arc::make_mut(offsets).enable_protocol_fixes();
+        }
     }
 
     /// The clients.

@@ -121,6 +121,9 @@ impl Production {
             Action::Stranger { message, broker } => {
                 return self.deliver(frame, &message, broker, out);
             }
+            Action::FindNoLeader(marker) if !frame.rules.markers.drop_leaderless => {
+                self.no_leader(frame, &marker, &mut out)?;
+            }
             Action::FindNoLeader(_) => {
                 return Ok(Took::Excluded(Excluded {
                     what: "marker for a partition without a leader",
@@ -175,6 +178,9 @@ impl Production {
             | Action::TakeBound(_)
             | Action::TakeData(_)
             | Action::TakeAborted(_) => return Ok(Took::Own),
+        }
+        if matches!(action, Action::Recover(_) | Action::CrashCoordinator(_)) {
+            self.configure(frame.rules);
         }
         Ok(Took::Core(out))
     }

@@ -78,6 +78,12 @@ impl Replica {
         Ok(replica)
     }
 
+    pub(super) fn enable_protocol_fixes(&mut self) {
+        if let State::Leading(core) = &mut self.state {
+            core.set_protocol_fixes(true);
+        }
+    }
+
     /// The core, while it leads.
     pub(super) fn core(&self) -> Result<&Partition, Difference> {
         match &self.state {

@@ -3,5 +3,6 @@ mod fetches;
 mod generate;
 mod jobs;
 mod leadership;
+mod protocol_fixes;
 mod storage;
 mod support;

@@ -37,6 +37,12 @@ pub(super) const ALL: &[Definition] = &[
         partition.verification,
         "whether a partition verifies with the coordinator that it belongs to a transaction before appending (KIP-890)"
     ),
+    field!(
+        "transaction.protocol.fixes.enable",
+        BOOLEAN,
+        protocol_fixes,
+        "whether to follow the tv2-fixed rules where Kafka 4.4.0 wrongly rejects a producer"
+    ),
     millis!(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
         INT_FROM_1,

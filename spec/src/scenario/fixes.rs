@@ -1,0 +1,58 @@
+//! `tv2-fixed`: Kafka's TV2 with the changes that remove its known violations. No request or response changes its format.
+
+use super::Scenario;
+use crate::fault::Fault;
+use crate::property_id::Id::{self, *};
+use crate::rules::Rules;
+
+/// The name of the repaired protocol on the command line and in scenario files.
+pub const TV2_FIXED: &str = "tv2-fixed";
+
+/// Applies the fixes that are rules.
+pub(super) fn fix_rules(rules: &mut Rules) {
+    // KAFKA-20734: the marker waits for a leader.
+    rules.markers.drop_leaderless = false;
+    // A deposed coordinator then returns CONCURRENT_TRANSACTIONS instead of PRODUCER_FENCED until it resigns.
+    rules.log.refused_completion_clears_pending = false;
+    // Every TV2 marker bumps the epoch, so the epoch check already rejects a write whose transaction has ended. The guard
+    // adds only wrong rejections, when a marker or batch of an earlier transaction clears it.
+    rules.produce.compare_guard = false;
+}
+
+/// A coordinator does not serve a sender that has seen its successor, directly or through a peer. Kafka does not guarantee
+/// this, though most scenarios assume it. A coordinator that confirms its leadership before responding does.
+pub(super) fn fix_routing(scenario: &mut Scenario) {
+    scenario.stale_routing = false;
+}
+
+/// Violations that a privileged actor or a setting causes, and that no wire-compatible rule change prevents.
+const WAIVERS: [(Fault, &[Id], &str); 3] = [
+    (
+        Fault::OperatorMarker,
+        &[S1, S3, S6],
+        "an operator aborts a transaction on one partition, bypassing the coordinator",
+    ),
+    (
+        Fault::OffsetExpiry,
+        &[S6],
+        "committed offsets expire after offsets.retention.minutes, and the input is processed again",
+    ),
+    (
+        Fault::Stranger,
+        &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4],
+        "another authorized client sends requests or markers with the producer's ID and epoch",
+    ),
+];
+
+impl Scenario {
+    /// Why `tv2-fixed` may still violate a property here; `None` if it must hold.
+    pub fn waiver(&self, property: Id) -> Option<&'static str> {
+        if property == S6 && self.workloads.iter().any(|it| it.reads_on()) {
+            return Some("the application does not rewind to the committed offset after an abort");
+        }
+        let mut waivers = WAIVERS.into_iter();
+        let waiver = waivers
+            .find(|(fault, ids, _)| self.budgets.left(*fault) > 0 && ids.contains(&property));
+        waiver.map(|(.., why)| why)
+    }
+}

@@ -1,0 +1,102 @@
+//! `tv2-fixed`: together the fixes remove TV2's violations, and each of them is necessary.
+
+use super::patched::broken_if;
+use super::search::{broken, search, world};
+use fencepost_spec::properties::Id;
+use fencepost_spec::rules::Setting;
+use fencepost_spec::scenario::RuleSet::Tv2;
+use fencepost_spec::scenario::{CATALOGUE, named};
+use fencepost_spec::world::{Action, State};
+
+/// The line that reverts each fix, a scenario, and the violations that return there.
+const REVERTED: [(&str, &str, &[&str]); 4] = [
+    (
+        "rule: markers.drop_leaderless=on",
+        "leaderless",
+        &["S1", "S2", "S4", "L1"],
+    ),
+    (
+        "rule: log.refused_completion_clears_pending=on",
+        "bump-retry",
+        &["S7"],
+    ),
+    (
+        "rule: produce.compare_guard=on",
+        "two.resent-marker",
+        &["S7"],
+    ),
+    ("routing: stale", "stale-coordinator", &["S7"]),
+];
+
+#[test]
+fn reverting_any_one_fix_brings_a_violation_back() {
+    for (revert, scenario, expected) in REVERTED {
+        let fixed = format!("like: {scenario};rules: tv2-fixed");
+        assert_eq!(broken(&search(&world(&fixed, Tv2))), [""; 0], "{scenario}");
+        let reverted = world(&format!("{fixed};{revert}"), Tv2);
+        assert_eq!(broken(&search(&reverted)), expected, "{revert}");
+    }
+}
+
+#[test]
+fn reverting_all_fixes_gives_kafka() {
+    let reverts = REVERTED.map(|(line, ..)| line).join(";");
+    let reverted = world(
+        &format!("like: stale-coordinator;rules: tv2-fixed;{reverts}"),
+        Tv2,
+    );
+    let kafka = world("stale-coordinator", Tv2);
+    assert_eq!(Setting::between(&kafka.rules, &reverted.rules), []);
+    assert_eq!(reverted.scenario, kafka.scenario);
+}
+
+/// This is how a broker can implement the routing fix without any help from clients.
+#[test]
+fn confirming_leadership_replaces_both_fixes_for_deposed_coordinators() {
+    let is_confirmed = |state: &State, action: &Action| match action {
+        Action::Deliver {
+            broker: Some(broker),
+            ..
+        } => state.leader().is_some_and(|it| it.broker == *broker),
+        _ => true,
+    };
+    let world = world(
+        "like: stale-coordinator;rule: produce.compare_guard=off",
+        Tv2,
+    );
+    assert_eq!(broken_if(&world, |_, _| true), ["S7"]);
+    assert_eq!(broken_if(&world, is_confirmed), [""; 0]);
+}
+
+#[test]
+fn only_waived_violations_remain_known() {
+    let known = |name| named(name).expect("a scenario").fixed().runs;
+    assert_eq!(known("leaderless"), [(Tv2, &[][..])]);
+    assert_eq!(known("operator"), [(Tv2, &[Id::S1, Id::S3][..])]);
+    assert_eq!(
+        known("alone.leaderless-partition.operator-marker"),
+        [(Tv2, &[Id::S1][..])]
+    );
+}
+
+#[test]
+fn a_fixed_scenario_reads_back_from_its_text() {
+    let files = CATALOGUE
+        .iter()
+        .map(|it| named(&it.file()).expect("a scenario"));
+    for fixed in CATALOGUE.iter().chain(files).map(|it| it.fixed()) {
+        // The extra line makes it a new text, which is parsed instead of being found among the known ones.
+        for text in [format!("{};says: Again.", fixed.word()), fixed.file()] {
+            let read = named(&text).expect("a scenario");
+            assert_eq!(
+                (read.runs, read.rules(Tv2)),
+                (fixed.runs, fixed.rules(Tv2)),
+                "{text}"
+            );
+            assert!(
+                read.is_fixed() && !read.scenario(Tv2).stale_routing,
+                "{text}"
+            );
+        }
+    }
+}

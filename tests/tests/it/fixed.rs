@@ -1,0 +1,50 @@
+//! `--rules tv2-fixed` on the command line.
+
+use crate::support::{code, fencepost, json, stderr};
+
+#[test]
+fn the_default_profile_violates_only_what_is_waived() {
+    let output = fencepost(&["check", "--rules", "tv2-fixed", "--json"]);
+    assert_eq!(code(&output), 0, "{}", stderr(&output));
+    let report = json(&output);
+    let runs = report["runs"].as_array().expect("runs");
+    assert!(
+        runs.iter()
+            .filter(|run| run["rules"] == "tv2-fixed")
+            .count()
+            > 50
+    );
+    let violating = runs.iter().filter(|run| run["verdict"] != "holds");
+    assert_eq!(
+        Vec::from_iter(violating.map(|run| &run["scenario"])),
+        [
+            "operator",
+            "fsync-never-power-cut",
+            "group-deleted-topic-by-name"
+        ]
+    );
+}
+
+#[test]
+fn a_reverted_fix_fails_with_a_trace_that_replays() {
+    let traces = tempfile::tempdir().expect("a directory");
+    let directory = traces.path().to_str().expect("a UTF-8 path");
+    let check = [
+        "check",
+        "two-phase",
+        "--rules",
+        "tv2-fixed",
+        "--traces",
+        directory,
+    ];
+    assert_eq!(code(&fencepost(&check)), 0);
+    let reverted = [&check[..], &["--rule", "produce.compare_guard=on"]].concat();
+    assert_eq!(code(&fencepost(&reverted)), 1);
+    let saved = std::fs::read_dir(directory)
+        .expect("a directory")
+        .flatten()
+        .next();
+    let trace = saved.expect("a trace").path();
+    let output = fencepost(&["replay", trace.to_str().expect("a UTF-8 path")]);
+    assert_eq!(code(&output), 0, "{}", stderr(&output));
+}
