@@ -53,58 +53,58 @@ pub struct Row {
 
 properties! {
     S1 Safety "no lost commit"
-        "When the application is told that its transaction is committed, every record and offset that it sent in it is and stays committed, and read_committed readers get it."
+        "Once a commit is acknowledged, every record and offset of the transaction stays committed, and read_committed consumers receive the records."
         "KIP-98, Guarantees",
     S2 Safety "no aborted read"
-        "A record of a transaction that the application did not ask to commit is never returned to a read_committed reader."
+        "A read_committed consumer never receives a record of a transaction that the application did not try to commit."
         "KIP-98, Guarantees",
     S3 Safety "atomicity"
         "A transaction has one outcome over all its partitions and offsets."
         "KIP-98, Guarantees",
-    S4 Safety "a marker decides its own transaction"
-        "A marker decides only records of the transaction that the coordinator decided."
+    S4 Safety "a marker ends its own transaction"
+        "A marker commits or aborts only records of the transaction that the coordinator wrote it for."
         "KIP-890, Motivation",
     S5 Safety "fencing"
-        "Once a newer instance of an id has its producer id and epoch, no record or offset of an older instance is appended."
+        "Once a newer instance of a transactional ID has its producer ID and epoch, no record or offset of an older instance is appended."
         "KIP-98, Zombie fencing",
     S6 Safety "exactly once and in order"
         "In each partition every committed record appears once, in the order in which it was sent; no input is skipped."
         "KIP-98, Idempotent producer guarantees; KIP-447",
-    S7 Safety "honest answers"
+    S7 Safety "accurate responses"
         "A definite error means that the transaction is not committed, and a producer that was not fenced never receives a fatal error or an unjustified rejection."
         "KIP-98; KIP-360; KIP-588; KIP-1050",
-    S8 Safety "identities are issued once"
-        "A producer id and epoch are never given to two instances, never go back, and never overflow."
+    S8 Safety "unique producer epochs"
+        "A producer ID and epoch are never issued to two instances, and an epoch never decreases or overflows."
         "KIP-98; KIP-360",
-    S9 Safety "the log is the truth"
-        "The state in memory is what a replay of the log gives."
+    S9 Safety "state matches the log"
+        "In-memory state equals the result of replaying the log."
         "KIP-98, Transaction log; KAFKA-20310",
-    S10 Safety "the last stable offset never goes back"
-        "A last stable offset that was served never goes back, not over a fail-over either, and nothing that a reader has passed is taken away."
+    S10 Safety "monotonic last stable offset"
+        "The last stable offset never decreases, even across a failover, and no record that a consumer has read is truncated."
         "KIP-98, Last stable offset; KIP-207",
-    S11 Safety "the last stable offset is stable"
-        "The last stable offset is never above the high watermark and never past an undecided record."
+    S11 Safety "bounded last stable offset"
+        "The last stable offset never passes the high watermark or a record of an open transaction."
         "KIP-98, Last stable offset",
     S12 Safety "a decision is durable"
-        "Each record of an id follows from the one before; a decision, once replicated, is never changed."
+        "Each transaction log record is a valid transition from the previous one, and a replicated outcome never changes."
         "KIP-98, Transaction coordinator; TransactionState",
     S13 Safety "two-phase transactions are not timed out"
-        "A transaction with two-phase commit is never ended by the timer."
+        "The coordinator never aborts a two-phase transaction because of a timeout."
         "KIP-939, Timeout",
     S14 Safety "the last epoch is reserved"
-        "No client is handed epoch 32767."
+        "No client receives epoch 32767."
         "KIP-98; KIP-360",
     L1 Liveness "no hanging transaction"
-        "An open transaction on a partition is known to the coordinator, so that it will be decided and the last stable offset moves on."
+        "The coordinator knows every transaction that is open on a partition, and aborts an abandoned one unless it is two-phase, so the last stable offset advances."
         "KIP-890, Motivation; KIP-664",
-    L2 Liveness "a decision is carried out"
+    L2 Liveness "prepared transactions complete"
         "Prepare* leads to Complete*, and a pending transition ends."
         "KIP-98, Transaction coordinator",
-    L3 Liveness "staged offsets are resolved"
-        "Staged offsets are published or dropped, so that OffsetFetch does not answer UNSTABLE_OFFSET_COMMIT for ever."
+    L3 Liveness "pending offsets are resolved"
+        "Pending transactional offsets are eventually committed or discarded, so OffsetFetch stops returning UNSTABLE_OFFSET_COMMIT."
         "KIP-447",
-    L4 Liveness "a live producer goes on"
-        "A live producer finishes what it began and can begin again."
+    L4 Liveness "a live producer makes progress"
+        "A live producer finishes its transaction and can begin another."
         "KIP-98; KIP-890",
 }
 

@@ -57,22 +57,21 @@ pub struct Rules {
 rules! {
     /// InitProducerId, the fence and exhaustion.
     pub struct InitRules in init as INIT {
-        /// The answer waits for the log.
+        /// InitProducerId responds only after its record is durable.
         answer_after_durable: bool = "KIP-98",
-        /// An expected epoch is compared while a transaction is open (Kafka does not: the fence comes first, and the
-        /// bump that would compare it later; docs/DEVIATIONS.md).
+        /// InitProducerId checks the expected epoch before it aborts an ongoing transaction. Kafka does not.
         ongoing_compares_epoch: bool = "KIP-360",
-        /// A fencing abort raises the epoch before it aborts.
+        /// InitProducerId bumps the epoch when it aborts an ongoing transaction.
         fence_bumps_epoch: bool = "KAFKA-5231",
-        /// Under TV2 the fence and the abort share one bump.
+        /// TV2: fencing and the abort share one epoch bump.
         fence_single_bump: bool = "KAFKA-19367",
-        /// A coordinator's own abort at 32766 rotates the producer id.
+        /// A coordinator-initiated abort at epoch 32766 rotates the producer ID.
         fence_rotates: bool = "KAFKA-20090",
-        /// InitProducerId at 32766 rotates the producer id.
+        /// InitProducerId at epoch 32766 rotates the producer ID.
         init_rotates: bool = "KAFKA-7692",
-        /// A failed fence is remembered, so that the next one does not bump again.
+        /// After a failed fencing append, the next attempt does not bump the epoch again.
         remember_failed_fence: bool = "KAFKA-9666",
-        /// Under TV2 a failed fence leaves the epoch in memory alone.
+        /// TV2: a failed fencing append does not change the cached epoch.
         failed_fence_keeps_epoch: bool = "KAFKA-19367",
     }
 }
@@ -80,13 +79,13 @@ rules! {
 rules! {
     /// AddPartitionsToTxn and AddOffsetsToTxn.
     pub struct AddRules in add as ADD {
-        /// "Already there" is answered only in Ongoing.
+        /// Adding a known partition skips the log only in Ongoing.
         shortcut_only_in_ongoing: bool = "KAFKA-5268",
-        /// The answer waits for the log.
+        /// AddPartitionsToTxn responds only after its record is durable.
         answer_after_durable: bool = "KIP-98",
         /// The Ongoing transition is logged.
         ongoing_is_logged: bool = "KIP-98",
-        /// What is pending is asked before the identity is compared.
+        /// A pending transition is checked before the producer ID and epoch.
         pending_before_identity: bool = "KAFKA-18660",
         /// AddOffsetsToTxn opens a transaction as AddPartitionsToTxn does.
         add_offsets_opens: bool = "KIP-98",
@@ -107,20 +106,19 @@ pub enum EpochRule {
 rules! {
     /// EndTxn.
     pub struct EndTxnRules in end_txn as END_TXN {
-        /// First refusal wins; TV1's order.
+        /// The order of EndTxn's checks under TV1. The first that fails determines the error.
         guards_tv1: [EndTxnGuard; 4] = "KIP-98",
-        /// First refusal wins; TV2's order.
+        /// The order of EndTxn's checks under TV2. The first that fails determines the error.
         guards_tv2: [EndTxnGuard; 4] = "KAFKA-18464, KAFKA-18660",
         /// The epoch comparison in Ongoing.
         epoch_rule: EpochRule = "KAFKA-9600",
-        /// TV2: the decision raises the epoch. What KIP-890 ended shows with `strict_marker_epoch` off beside it: else partitions
-        /// refuse the markers.
+        /// TV2: EndTxn bumps the epoch. To see the bugs that KIP-890 fixed, also turn off `strict_marker_epoch`.
         bump_epoch_at_prepare: bool = "KIP-890",
-        /// TV2: the answer names the identity after completion.
+        /// TV2: the EndTxn response carries the producer ID and epoch for the next transaction.
         answer_next_identity: bool = "KAFKA-18660",
-        /// A cell of the decision table that answers otherwise, or several.
+        /// Overrides the response in one or more cells of EndTxn's decision table.
         cell: Option<(EndTxnCell, EndTxnRow)> = "KIP-98",
-        /// TV2: a retry is recognised only for the same verb.
+        /// TV2: an EndTxn is a retry only if it has the same result.
         retry_needs_same_verb: bool = "KIP-890",
     }
 }
@@ -128,17 +126,17 @@ rules! {
 rules! {
     /// Markers and completion.
     pub struct MarkerRules in markers as MARKERS {
-        /// Only the acknowledgement that empties the set completes.
+        /// Only the last marker response appends the completion record.
         completion_owned: bool = "KAFKA-10080",
-        /// Every acknowledgement is followed by the completion test.
+        /// The coordinator checks for completion after every marker response.
         test_after_every_ack: bool = "KAFKA-9777",
-        /// An acknowledgement ticks off only its own partition.
+        /// A marker response counts only for its own partition.
         ack_ticks_own_partition: bool = "KAFKA-17877",
-        /// A marker lost in the sender is sent again.
+        /// A marker that is lost in the sender is retried.
         resend_lost: bool = "KAFKA-6131",
-        /// A deleted partition is dropped from the set.
+        /// The marker for a deleted partition is dropped.
         drop_deleted: bool = "KAFKA-5202",
-        /// A partition without a leader is taken for a deleted one (KAFKA-20734: Kafka 4.4.0 does).
+        /// The marker for a leaderless partition is dropped too. `tv2-fixed` turns this off.
         drop_leaderless: bool = "KAFKA-20734",
         /// Completion clears the partition set.
         completion_clears_partitions: bool = "KAFKA-5268",
@@ -152,22 +150,21 @@ rules! {
         failure_clears_pending: bool = "KAFKA-5351",
         /// A completion whose append failed stays pending while it is retried.
         completion_stays_pending: bool = "KAFKA-5416",
-        /// A completion that the log refuses because another broker leads is no longer pending, as any other refused
-        /// append (Kafka's rule, docs/DEVIATIONS.md).
+        /// A deposed coordinator clears the pending transition if its completion append fails. `tv2-fixed` turns this off.
         refused_completion_clears_pending: bool = "KAFKA-5351",
-        /// The record holds the previous epoch (KAFKA-20357, not in Kafka 4.4.0).
+        /// The transaction log persists LastProducerEpoch. Kafka 4.4.0 does not.
         log_last_epoch: bool = "KAFKA-20357",
-        /// Load resumes what is prepared.
+        /// A new coordinator resumes transactions in PrepareCommit and PrepareAbort.
         resume_prepared: bool = "KIP-98",
-        /// Load replaces what an earlier term left in the cache.
+        /// Loading replaces the cache of an earlier coordinator epoch.
         load_replaces_cache: bool = "KAFKA-9307",
-        /// Nothing is served before load has finished.
+        /// The coordinator serves no request until it has loaded the log.
         serve_only_after_load: bool = "KIP-98",
         /// A clock that steps back does not stop a transition.
         tolerate_clock_back: bool = "KAFKA-5415",
-        /// The timer raises the epoch before it aborts.
+        /// A timeout bumps the epoch before it aborts.
         timer_bumps_epoch: bool = "KAFKA-6119",
-        /// The timer leaves two-phase transactions alone.
+        /// Two-phase transactions never time out.
         timer_skips_2pc: bool = "KIP-939",
     }
 }
@@ -184,15 +181,15 @@ pub enum OpenRule {
 rules! {
     /// Produce and WriteTxnMarkers at a partition leader.
     pub struct ProduceRules in produce as PRODUCE {
-        /// The first batch of a transaction asks the coordinator.
+        /// The leader verifies the first batch of a transaction with the coordinator.
         ask_coordinator: bool = "KIP-890 part 1",
-        /// The verification guard is compared at append.
+        /// The verification guard is compared at append. `tv2-fixed` turns this off.
         compare_guard: bool = "KAFKA-14884",
-        /// TV2: a marker at the epoch of a waiting guard leaves it, for the guard belongs to the next transaction.
+        /// TV2: a marker keeps a verification guard of its own epoch, which belongs to the next transaction.
         marker_keeps_next_guard: bool = "KAFKA-18575",
-        /// What counts as an open transaction.
+        /// Whether a batch must have the epoch of the ongoing transaction to skip verification.
         open_rule: OpenRule = "KAFKA-18575",
-        /// A marker equal to the partition's epoch with nothing open is a repeat.
+        /// A marker at the producer's current epoch is accepted as a duplicate if no transaction is open.
         repeated_marker_ok: bool = "KAFKA-19999",
         /// A marker for a producer without state is accepted.
         unknown_marker_ok: bool = "KIP-98",
@@ -200,13 +197,13 @@ rules! {
         check_coordinator_epoch: bool = "KIP-98",
         /// The first sequence is checked: 0 under TV2, not past the lowest seen under TV1.
         check_first_sequence: bool = "KAFKA-14920",
-        /// How many batches are remembered for duplicates.
+        /// How many batches per producer are retained for deduplication.
         window: u8 = "KAFKA-5494",
-        /// A non-transactional batch inside a transaction is refused.
+        /// A non-transactional batch inside a transaction is rejected.
         refuse_plain_in_txn: bool = "KAFKA-14916",
         /// An abort marker clears every field of the open transaction.
         abort_clears_all: bool = "KIP-98",
-        /// Acknowledged only once replicated.
+        /// A write is acknowledged only after it is replicated.
         ack_after_replication: bool = "KIP-98",
         /// Sequences wrap from `i32::MAX` to 0.
         sequence_wraps: bool = "KIP-98",
@@ -216,7 +213,7 @@ rules! {
 rules! {
     /// Partition logs at rest.
     pub struct StorageRules in storage as STORAGE {
-        /// Producer state is only dropped once nothing old can be in flight.
+        /// Producer state expires only when no earlier request can still arrive.
         evict_only_when_quiet: bool = "KAFKA-9144",
         /// A snapshot holds open transactions.
         snapshot_open_txns: bool = "KIP-98",
@@ -232,11 +229,11 @@ rules! {
 rules! {
     /// Fetch.
     pub struct FetchRules in fetch as FETCH {
-        /// The bound is taken once.
+        /// A fetch reads its upper bound once.
         single_bound: bool = "KAFKA-9807",
-        /// The last stable offset waits for what is applied.
+        /// The last stable offset passes only records that are applied to the producer state.
         bound_by_applied: bool = "KIP-98",
-        /// The first undecided offset itself is not readable.
+        /// The record at the last stable offset is not readable.
         bound_exclusive: bool = "KIP-98",
         /// read_committed is bounded by the last stable offset.
         bound_by_lso: bool = "KIP-98",
@@ -244,9 +241,9 @@ rules! {
         bound_by_high_watermark: bool = "KIP-98",
         /// A new leader serves only once it has recovered.
         serve_after_recovery: bool = "KIP-98",
-        /// A fetch that waited still carries the aborted list.
+        /// A delayed fetch also returns the aborted transactions.
         aborted_list_when_delayed: bool = "KAFKA-5376",
-        /// The aborted list covers the whole range that is returned.
+        /// The aborted transactions cover the whole fetched range.
         aborted_list_full_range: bool = "KIP-98",
     }
 }
@@ -256,27 +253,27 @@ rules! {
     pub struct GroupRules in group as GROUP {
         /// A marker is acknowledged after its offsets are applied.
         ack_after_apply: bool = "KAFKA-17507",
-        /// Staged offsets are told apart by producer id only (Kafka's rule).
+        /// Pending transactional offsets are keyed by producer ID alone.
         staged_by_producer_id: bool = "KIP-98",
-        /// Staging asks the coordinator first.
+        /// TxnOffsetCommit is verified with the transaction coordinator.
         verify_staging: bool = "KAFKA-15449",
-        /// Generation, guard and append are one step.
+        /// TxnOffsetCommit is validated and appended atomically.
         staging_atomic: bool = "KAFKA-15784",
-        /// Staging compares the epoch.
+        /// TxnOffsetCommit checks the producer epoch.
         staging_checks_epoch: bool = "KIP-98",
-        /// OffsetFetch waits for staged offsets.
+        /// OffsetFetch returns UNSTABLE_OFFSET_COMMIT while transactional offsets are pending.
         fetch_waits_for_staged: bool = "KIP-447",
-        /// Staging compares the instance id.
+        /// TxnOffsetCommit checks the group instance ID.
         check_instance: bool = "KIP-345",
-        /// Staging asks whether the member is in the group.
+        /// TxnOffsetCommit checks the member ID.
         check_member: bool = "KIP-447",
-        /// Staging compares the generation.
+        /// TxnOffsetCommit checks the generation.
         check_generation: bool = "KIP-447",
-        /// Nothing is served before the offsets partition is read.
+        /// The group coordinator serves no request until it has loaded the offsets partition.
         serve_after_load: bool = "KIP-98",
         /// Markers are applied in every state of the group.
         marker_in_any_state: bool = "KIP-98",
-        /// Staged offsets pin the group against expiry.
+        /// Offsets do not expire while transactional offsets are pending.
         staged_pin_group: bool = "KAFKA-19163",
     }
 }
@@ -286,24 +283,23 @@ rules! {
     pub struct ClientRules in client as CLIENT {
         /// INVALID_PRODUCER_ID_MAPPING is fatal.
         mapping_error_is_fatal: bool = "KAFKA-18019",
-        /// After a given-up Produce the client bumps its epoch.
+        /// The producer bumps its epoch after a batch expires.
         bump_after_give_up: bool = "KIP-360",
-        /// Batches whose fate is open keep their number.
+        /// The producer resolves its in-flight batches before it bumps the epoch.
         drain_before_bump: bool = "KAFKA-14034",
-        /// A bump restarts the sequences of every partition.
+        /// An epoch bump resets the sequence of every partition.
         bump_resets_all_partitions: bool = "KAFKA-12152",
-        /// The sequence counter outlives everything but an epoch change.
+        /// Only an epoch change resets a sequence.
         keeps_sequence: bool = "KIP-98",
-        /// A failed send forbids the commit.
+        /// After a failed send the transaction can only abort.
         error_latch: bool = "KAFKA-9279",
         /// EndTxn waits for every acknowledgement.
         end_waits_for_acks: bool = "KAFKA-5449",
-        /// EndTxn is not skipped while a registration is in flight. Under TV2 the first batch registers: EndTxn does not
-        /// leave before it (kafka-clients 4.4.0 may do that; docs/DEVIATIONS.md).
+        /// EndTxn waits for AddPartitionsToTxn, or under TV2 for the first batch. kafka-clients 4.4.0 has a race here.
         end_waits_for_registration: bool = "KAFKA-5251",
-        /// An error answer to EndTxn reaches the application.
+        /// An EndTxn error is reported to the application.
         reports_end_error: bool = "KIP-98",
-        /// The first transaction under TV2 is preceded by a bump.
+        /// The producer bumps its epoch before its first TV2 transaction.
         bump_at_upgrade: bool = "KAFKA-18227",
         /// Every batch of a transaction carries the transactional flag.
         batches_are_transactional: bool = "KAFKA-5364",

@@ -48,23 +48,27 @@ pub const EXAMPLES: &[Example] = &[
     ),
     yes(
         "id 0 epoch >= 32766",
-        "the epochs of a producer id come to their end",
+        "a producer ID runs out of epochs",
         "exhaustion",
     ),
     yes(
         "coordinator/0 id 0 Ongoing and id 0 CompleteAbort",
-        "a deposed coordinator is behind",
+        "a deposed coordinator has a stale cache",
         "election",
     ),
-    yes("in the end P Fatal", "a producer may not go on", "zombie"),
+    yes(
+        "in the end P Fatal",
+        "a producer ends with a fatal error",
+        "zombie",
+    ),
     yes(
         "P end_txn answered PRODUCER_FENCED",
-        "a request is refused",
+        "a request is rejected",
         "zombie",
     ),
     yes(
         "timeout happened and P0 told committed",
-        "a transaction is committed in spite of a time-out",
+        "a transaction commits despite a timeout",
         "timer",
     ),
     yes(
@@ -77,15 +81,15 @@ pub const EXAMPLES: &[Example] = &[
         "records in an empty log",
         "timer-once",
     ),
-    never("S2 broken", "a property is broken", "timer-once"),
+    never("S2 broken", "a property is violated", "timer-once"),
     yes(
         "reader/0 position > 0 and not p0 log end > 2",
-        "a reader is quick",
+        "a consumer reads before the third record is written",
         "reader-once",
     ),
     yes(
         "group committed offset > 0 or group generation > 1",
-        "offsets are published",
+        "offsets are committed",
         "offsets-election",
     ),
 ];

@@ -69,8 +69,8 @@ impl FromStr for Condition {
                 }),
             },
             Some(word) => Err(NotUnderstood {
-                what: format!("`{word}` closes nothing"),
-                expected: "as many ( as )".to_owned(),
+                what: format!("`{word}` has no matching ("),
+                expected: "balanced parentheses".to_owned(),
             }),
         }
     }
@@ -128,7 +128,7 @@ impl Reader<'_> {
         self.depth += 1;
         if self.depth > DEEPEST {
             return Err(NotUnderstood {
-                what: "too many conditions inside each other".to_owned(),
+                what: "conditions are nested too deeply".to_owned(),
                 expected: format!("at most {DEEPEST}"),
             });
         }

@@ -130,9 +130,9 @@ fn a_wrong_word_gets_the_nearest_right_ones() {
         ("P0 is lost", "a reader passed P0 by"),
         ("id 0 CompleteCommit and", "a condition is missing"),
         ("(id 0 Ongoing", "not closed"),
-        ("id 0 Ongoing)", "closes nothing"),
+        ("id 0 Ongoing)", "has no matching"),
         ("", "a condition is missing"),
-        (&"not ".repeat(100), "inside each other"),
+        (&"not ".repeat(100), "nested too deeply"),
     ] {
         let said = read(text);
         assert!(

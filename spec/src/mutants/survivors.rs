@@ -19,35 +19,35 @@ impl Survivor {
 }
 
 /// docs/DEVIATIONS.md has the holes.
-const REPAIR: &str = "it repairs a hole in Kafka's own rules";
+const REPAIR: &str = "it fixes a defect in Kafka's rules";
 
-const FEW_IN_FLIGHT: &str = "no producer of any run has four batches in flight; a window of one shows what too small a one breaks";
+const FEW_IN_FLIGHT: &str =
+    "no scenario has four batches in flight; a window of one shows the violation";
 
-const ANY_GUARD: &str = "whoever has another identity is refused for good by either guard, at once or after the pending transition";
+const ANY_GUARD: &str = "either guard gives a stale producer a fatal error, immediately or after the pending transition";
 
 /// `current_epoch` lets nobody else through, and nothing that is Ongoing or Empty has a retry.
-const NO_SUCH_CELL: &str = "no request comes so far: while a decision is carried out only a retry has the right epoch, and before one nothing is a retry";
+const NO_SUCH_CELL: &str = "unreachable: in Prepare* only a retry passes the epoch check, and in Empty or Ongoing no request is a retry";
 
 /// Where a coordinator that leads cannot find it: another broker has opened the transaction, or completed it.
-const DEPOSED: &str = "only a deposed coordinator finds it so: it can write nothing, and whoever still waits asks the new one";
+const DEPOSED: &str = "reachable only on a deposed coordinator, which cannot append, so the client retries at the new one";
 
-const EITHER_ERROR: &str =
-    "the client stops at either error, and at most knows less of what became of its transaction";
+const EITHER_ERROR: &str = "both errors are fatal; at worst the client does not learn the outcome";
 
-const DECIDED: &str = "the decision is on the log, and is carried out whoever is told";
+const DECIDED: &str =
+    "the outcome is already in the log, and the transaction completes whatever the response";
 
-const EITHER_ABORTS: &str =
-    "the client aborts at either error, at once or when it has sent the batch again";
+const EITHER_ABORTS: &str = "the client aborts after either error, immediately or after a retry";
 
 const EITHER_REJOINS: &str =
-    "whichever of them refuses a member, it aborts, joins the group again and goes on";
+    "after either error the member aborts, rejoins the group and continues";
 
-const EMPTY_ABORT: &str =
-    "there are no partitions: an abort of nothing, as version 2 has it, writes no marker";
+const EMPTY_ABORT: &str = "an abort without partitions writes no marker";
 
-const BROKEN_BEFORE: &str = "a late request has ended the transaction the other way (KAFKA-17754): the client is deceived before it asks";
+const BROKEN_BEFORE: &str = "reachable only after a late EndTxn has ended the transaction with the opposite result (KAFKA-17754)";
 
-const ABORTED_BEFORE: &str = "an older instance asks: what it had open was aborted when its successor came, and so it is told the truth";
+const ABORTED_BEFORE: &str =
+    "the sender is a fenced instance whose transaction was aborted, so the response is correct";
 
 /// Every value that survives. Of several rows that speak of a value the first one counts.
 pub const SURVIVORS: &[Survivor] = &[
@@ -57,11 +57,11 @@ pub const SURVIVORS: &[Survivor] = &[
     },
     Survivor {
         value: "add.shortcut_only_in_ongoing=off",
-        why: "only a transaction that is being decided has partitions outside Ongoing, and its pending transition is refused before",
+        why: "outside Ongoing only Prepare* has partitions, and its pending transition rejects the request first",
     },
     Survivor {
         value: "end_txn.guards_tv1=same_producer_id,mapping_exists,current_epoch,no_pending_transition",
-        why: "without a mapping both guards give the same answer",
+        why: "for an unknown transactional ID both guards return the same error",
     },
     Survivor {
         value: "end_txn.guards_tv1=",
@@ -69,7 +69,7 @@ pub const SURVIVORS: &[Survivor] = &[
     },
     Survivor {
         value: "end_txn.guards_tv2=no_pending_transition,mapping_exists,",
-        why: "an id counts as mapped as soon as its first record is being written: nothing is pending without a mapping",
+        why: "a transactional ID with a pending transition always has a producer ID",
     },
     Survivor {
         value: "end_txn.guards_tv2=mapping_exists,no_pending_transition,",
@@ -77,7 +77,7 @@ pub const SURVIVORS: &[Survivor] = &[
     },
     Survivor {
         value: "end_txn.epoch_rule=at_least",
-        why: "nobody has an epoch above the stored one: it is logged before it is given out",
+        why: "no client has an epoch above the stored one, because it is logged before it is returned",
     },
     Survivor {
         value: "end_txn.cell=tv1:empty:",
@@ -361,7 +361,7 @@ pub const SURVIVORS: &[Survivor] = &[
     },
     Survivor {
         value: "produce.refuse_plain_in_txn=off",
-        why: "no client sends a plain batch in a transaction; where one does (M47), the rule is needed",
+        why: "only the client of mutant M47 sends a non-transactional batch in a transaction",
     },
     Survivor {
         value: "group.staged_by_producer_id=off",
@@ -369,11 +369,11 @@ pub const SURVIVORS: &[Survivor] = &[
     },
     Survivor {
         value: "group.check_member=off",
-        why: "the generation of a group that has lost its owner is another one (X14)",
+        why: "reassigning the partition bumps the generation (X14)",
     },
     Survivor {
         value: "group.check_instance=off",
-        why: "a replaced member is no member any more (X15)",
+        why: "a replaced static member loses its member ID (X15)",
     },
 ];
 

@@ -73,7 +73,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-plain-commit",
-        says: "Somebody commits an offset without a transaction while a transaction has staged one.",
+        says: "Another client sends OffsetCommit while a transactional offset is pending.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: Scenario {
             plain_commits: 2,
@@ -83,7 +83,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-deleted-topic",
-        says: "An input topic is deleted and created again while its offsets are staged.",
+        says: "An input topic is deleted and recreated while its transactional offsets are pending.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: Scenario {
             deletions: 2,
@@ -103,7 +103,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "group-refused-partition",
-        says: "The offsets of two topics are staged in one request, and one of them is refused.",
+        says: "One TxnOffsetCommit carries offsets of two topics, and one is rejected.",
         runs: &[(Tv1, &[]), (Tv2, &[])],
         scenario: Scenario {
             topics: 2,

@@ -41,39 +41,39 @@ macro_rules! witnesses {
 
 witnesses! {
     S1 "smoke" Tv2 commit_is_told_and_read
-        "An application was told that its transaction is committed, and its record is read.",
+        "A commit was acknowledged, and its record is readable.",
     S2 "smoke" Tv2 aborted_record_is_passed
         "An aborted record lies below the last stable offset.",
     S3 "smoke" Tv2 one_transaction_is_decided_twice
-        "Records of one transaction are decided in two partitions.",
+        "One transaction has records and markers in two partitions.",
     S4 "smoke" Tv2 second_transaction_is_decided
-        "Two transactions of one producer id are decided in one partition.",
+        "Two transactions of one producer ID have ended in one partition.",
     S5 "zombie" Tv2 older_instance_still_sends
-        "A newer instance has its identity, and a batch of an older one is in flight.",
+        "A newer instance is initialized while a batch of an older one is in flight.",
     S6 "idempotent" Tv2 copy_of_a_written_batch
-        "A copy of a batch that is in the log is in flight.",
+        "A duplicate of an appended batch is in flight.",
     S7 "zombie" Tv2 definite_error
-        "A producer was refused for good.",
+        "A producer received a fatal error.",
     S8 "zombie" Tv2 two_instances_have_identities
-        "Two instances of one id were given identities.",
+        "Two instances of one transactional ID are initialized.",
     S9 "election" Tv2 log_was_replayed
-        "A coordinator serves what it has read from the log.",
+        "A coordinator serves state that it loaded from the log.",
     S10 "reader" Tv2 reader_has_passed
-        "A reader was served up to the last stable offset.",
+        "A consumer has read up to the last stable offset.",
     S11 "smoke" Tv2 stable_below_high_watermark
-        "An undecided record is replicated: the last stable offset is below the high watermark.",
+        "A record of an open transaction is replicated, so the last stable offset is below the high watermark.",
     S12 "smoke" Tv2 decision_is_durable
-        "A decision is replicated.",
+        "A PrepareCommit or PrepareAbort record is replicated.",
     S13 "two-phase" Tv2 two_phase_may_time_out
         "A two-phase transaction is open and the timer may fire.",
     S14 "exhaustion" Tv2 next_epoch_is_decided_at_the_end
         "A coordinator makes a transition from an epoch of 32766 or above.",
     L1 "late" Tv2 given_up_and_open
-        "A producer gave up a send, and a transaction is open on a partition.",
+        "A batch has expired at the producer, and a transaction is open on a partition.",
     L2 "smoke" Tv2 decision_is_durable
-        "A decision is replicated and not complete.",
+        "A transaction is in PrepareCommit or PrepareAbort.",
     L3 "offsets" Tv2 offset_is_staged
-        "An offset is staged.",
+        "A transactional offset is pending.",
     L4 "smoke" Tv2 second_transaction_begins
         "A producer is in its second transaction.",
 }

@@ -61,7 +61,7 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
         rules: Some(RuleSet::Tv1),
         ..reported(
             "bump-retry",
-            "a retried epoch bump is fenced after a fail-over",
+            "a retried epoch bump is fenced after a failover",
             "KAFKA-20357",
         )
     },
@@ -71,7 +71,7 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     reported(
         "upgrade-retry",
-        "a retried epoch bump is fenced after a fail-over",
+        "a retried epoch bump is fenced after a failover",
         "KAFKA-20357",
     ),
     reported(
@@ -89,7 +89,7 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
         "a late EndTxn ends the next transaction",
         "KAFKA-17754",
     ),
-    found("markers", "a late marker decides the next transaction"),
+    found("markers", "a late marker ends the next transaction"),
     reported(
         "rotation",
         "a late EndTxn ends the next transaction",
@@ -106,7 +106,7 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     found(
         "inputs-read-on",
-        "after an abort the application does not go back to the committed offset",
+        "the application does not rewind to the committed offset after an abort",
     ),
     found(
         "late-bump",
@@ -122,27 +122,27 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     ),
     found(
         "any-client",
-        "another client with the same transactional id ends or joins its transactions",
+        "another client with the same transactional ID ends or joins its transactions",
     ),
     found(
         "any-client-last-epoch",
-        "another client with the same transactional id ends or joins its transactions",
+        "another client with the same transactional ID ends or joins its transactions",
     ),
     found(
         "any-client-kept",
-        "another client with the same transactional id ends or joins its transactions",
+        "another client with the same transactional ID ends or joins its transactions",
     ),
     found(
         "any-client-election",
-        "another client with the same transactional id ends or joins its transactions",
+        "another client with the same transactional ID ends or joins its transactions",
     ),
     found(
         "crowd",
-        "another client with the same transactional id ends or joins its transactions",
+        "another client with the same transactional ID ends or joins its transactions",
     ),
     found(
         "crowd-wide",
-        "another client with the same transactional id ends or joins its transactions",
+        "another client with the same transactional ID ends or joins its transactions",
     ),
 ];
 

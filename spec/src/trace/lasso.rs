@@ -12,7 +12,7 @@ use thiserror::Error;
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum NoLasso {
     /// There is no such step to go back to.
-    #[error("the cycle begins after step {0}, which is not there")]
+    #[error("the cycle begins after step {0}, which does not exist")]
     NoSuchStep(usize),
     /// The last state is not the one in which the cycle begins.
     #[error("the last state is not the one after step {0}")]
@@ -26,7 +26,7 @@ pub enum NoLasso {
         step: usize,
     },
     /// A fair run would not stay.
-    #[error("the run is not fair: {0} never again")]
+    #[error("the cycle is not fair: it starves the step in which {0}")]
     NotFair(&'static str),
 }
 

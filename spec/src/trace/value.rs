@@ -116,7 +116,7 @@ impl ValueKind {
                     .chain(["tombstone".to_owned()]),
             ),
             Self::RequestWord => list(REQUESTS.iter().map(|r| request_word(*r).to_owned())),
-            Self::True => "true (or leave it out)".to_owned(),
+            Self::True => "true (or omit the key)".to_owned(),
         }
     }
 }

@@ -78,13 +78,13 @@ pub const VERBS: &[Verb] = &[
     verb(
         Producer,
         "resend_request",
-        "sends its request again, while the first copy may still arrive",
+        "retries its request, although the original may still arrive",
         &[],
     ),
     verb(
         Producer,
         "resend_batch",
-        "sends a batch again, while the first copy may still arrive",
+        "retries a batch, although the original may still arrive",
         AT,
     ),
     verb(
@@ -171,7 +171,7 @@ pub const VERBS: &[Verb] = &[
     verb(
         Coordinator,
         "skip_completion_test",
-        "counts the acknowledgement of a marker and misses the completion test",
+        "receives the WriteTxnMarkers response but misses the completion check",
         MARKER_ANSWER,
     ),
     verb(
@@ -189,20 +189,20 @@ pub const VERBS: &[Verb] = &[
     verb(
         Coordinator,
         "resend_marker",
-        "sends a marker again, while the first copy may still arrive",
+        "resends a marker, although the original may still arrive",
         &[ID, PARTITION],
     ),
     verb(Coordinator, "timeout", "times out a transaction", &[ID]),
     verb(
         Coordinator,
         "expire_id",
-        "expires a transactional id",
+        "expires a transactional ID",
         &[ID],
     ),
     verb(
         Coordinator,
         "learn_elected",
-        "learns that it leads the transaction-state partition",
+        "learns that it leads the transaction log",
         &[],
     ),
     verb(
@@ -261,7 +261,7 @@ pub const VERBS: &[Verb] = &[
     verb(
         Partition,
         "fail_over",
-        "gets a new leader, without what was not replicated",
+        "fails over and truncates its unreplicated records",
         &[],
     ),
     verb(Partition, "restart", "restarts with its whole log", &[]),
@@ -310,19 +310,19 @@ pub const VERBS: &[Verb] = &[
     verb(
         Group,
         "complete_rebalance",
-        "ends the rebalance: a member owns the input",
+        "completes the rebalance and assigns the input partition",
         &[must("member", ProducerName)],
     ),
     verb(
         Group,
         "expire_member",
-        "ends the session of the member that owns the input",
+        "expires the session of the member that owns the input partition",
         &[],
     ),
     verb(
         Group,
         "replace_static_member",
-        "gives the instance id of the member that owns the input to another one",
+        "replaces the static member that owns the input partition",
         &[must("member", ProducerName)],
     ),
     verb(Group, "expire_offsets", "expires the group's offsets", &[]),
@@ -343,14 +343,14 @@ pub const VERBS: &[Verb] = &[
     verb(
         Cluster,
         "elect",
-        "elects another leader of the transaction-state partition; the old one does not know",
+        "elects a new leader of the transaction log; the old one does not know yet",
         &[BROKER],
     ),
     verb(Cluster, "upgrade", "finalizes transaction.version 2", &[]),
     verb(
         Network,
         "lose_marker",
-        "loses a marker with its connection",
+        "loses a marker in a disconnect",
         MARKER,
     ),
     verb(

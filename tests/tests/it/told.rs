@@ -44,7 +44,10 @@ fn a_finding_says_what_the_mutant_changes_and_the_steps_that_matter() {
 #[test]
 fn a_known_break_is_no_finding_and_is_told() {
     let text = told(&["check", "upgrade-retry"], 0);
-    assert!(text.contains("S7 is violated: honest answers"), "{text}");
+    assert!(
+        text.contains("S7 is violated: accurate responses"),
+        "{text}"
+    );
     assert!(text.contains("OK: only known violations."), "{text}");
 }
 

@@ -16,7 +16,7 @@ pub(super) const M09B: Mutant = Mutant {
             Tv2,
             "smoke",
             S7,
-            "a registration is answered at once only in Ongoing",
+            "AddPartitionsToTxn skips the log only in Ongoing",
             |r| r.add.shortcut_only_in_ongoing = false,
         ),
         killed(Tv1, "late", S2),
@@ -34,7 +34,7 @@ pub(super) const M10: Mutant = Mutant {
 pub(super) const M12: Mutant = Mutant {
     id: "M12",
     bug: "B12",
-    says: "The completion test can be missed.",
+    says: "The coordinator can miss the completion check after a marker response.",
     edit: |r| r.markers.test_after_every_ack = false,
     plans: &[
         killed(Tv1, "missed-test", L2),
@@ -45,7 +45,7 @@ pub(super) const M12: Mutant = Mutant {
 pub(super) const M29: Mutant = Mutant {
     id: "M29",
     bug: "B29",
-    says: "An acknowledgement ticks off another partition too.",
+    says: "A marker response also counts for another partition.",
     edit: |r| r.markers.ack_ticks_own_partition = false,
     plans: &[
         killed(Tv1, "lost-marker", L1),
@@ -58,7 +58,7 @@ pub(super) const M29: Mutant = Mutant {
 pub(super) const M61: Mutant = Mutant {
     id: "M61",
     bug: "B61",
-    says: "A marker that is lost in the sender is not sent again.",
+    says: "A marker that is lost in the sender is not retried.",
     edit: |r| r.markers.resend_lost = false,
     plans: &[
         killed(Tv1, "lost-marker", L2),
@@ -82,7 +82,7 @@ pub(super) const M62: Mutant = Mutant {
 pub(super) const M10_M31: Mutant = Mutant {
     id: "M10+M31",
     bug: "B10",
-    says: "Two acknowledgements both complete, and a marker for an unknown producer is refused.",
+    says: "Two acknowledgements both write the completion record, and a marker for an unknown producer is rejected.",
     edit: |r| {
         r.markers.completion_owned = false;
         r.produce.unknown_marker_ok = false;

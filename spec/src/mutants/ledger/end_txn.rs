@@ -12,7 +12,7 @@ use crate::types::{TransactionResult, TransactionVersion};
 pub(super) const M01A: Mutant = Mutant {
     id: "M01a",
     bug: "B01",
-    says: "The decision does not raise the epoch.",
+    says: "EndTxn does not bump the epoch.",
     edit: |r| r.end_txn.bump_epoch_at_prepare = false,
     plans: &[killed(Tv2, "retry", S1)],
 };
@@ -28,7 +28,7 @@ pub(super) const M01B: Mutant = Mutant {
 pub(super) const M01C: Mutant = Mutant {
     id: "M01c",
     bug: "B01",
-    says: "A retry of EndTxn is recognised whichever verb it has.",
+    says: "An EndTxn with the opposite result is treated as a retry.",
     edit: |r| r.end_txn.retry_needs_same_verb = false,
     plans: &[killed(Tv2, "timer", S1)],
 };
@@ -84,7 +84,7 @@ pub(super) const M16A_TV2: Mutant = Mutant {
 pub(super) const M16B: Mutant = Mutant {
     id: "M16b",
     bug: "B16",
-    says: "A commit of an aborted transaction is answered with success.",
+    says: "A commit of an aborted transaction succeeds.",
     edit: |r| {
         r.end_txn.change_cell((
             EndTxnCell {
@@ -100,7 +100,7 @@ pub(super) const M16B: Mutant = Mutant {
         Tv1,
         "timer-once",
         S1,
-        "the timer raises the epoch, so that the commit is fenced",
+        "the timeout bumps the epoch, which fences the commit",
         |r| r.log.timer_bumps_epoch = false,
     )],
 };
@@ -108,7 +108,7 @@ pub(super) const M16B: Mutant = Mutant {
 pub(super) const M16B_TV2: Mutant = Mutant {
     id: "M16b-tv2",
     bug: "B16",
-    says: "A late commit of an aborted transaction is answered with success.",
+    says: "A late commit of an aborted transaction succeeds.",
     edit: |r| {
         r.end_txn.change_cell((
             EndTxnCell {
@@ -126,7 +126,7 @@ pub(super) const M16B_TV2: Mutant = Mutant {
 pub(super) const M17: Mutant = Mutant {
     id: "M17",
     bug: "B17",
-    says: "A repeated commit is answered with a definite error.",
+    says: "A retried commit gets INVALID_TXN_STATE.",
     edit: |r| {
         r.end_txn.change_cell((
             EndTxnCell {
@@ -144,7 +144,7 @@ pub(super) const M17: Mutant = Mutant {
 pub(super) const M17_TV2: Mutant = Mutant {
     id: "M17-tv2",
     bug: "B17",
-    says: "A repeated commit is answered with a definite error.",
+    says: "A retried commit gets INVALID_TXN_STATE.",
     edit: |r| {
         r.end_txn.change_cell((
             EndTxnCell {
@@ -162,7 +162,7 @@ pub(super) const M17_TV2: Mutant = Mutant {
 pub(super) const M19C: Mutant = Mutant {
     id: "M19c",
     bug: "B19",
-    says: "EndTxn at the last epoch answers with the old producer id.",
+    says: "EndTxn at the last epoch returns the old producer ID.",
     edit: |r| r.end_txn.answer_next_identity = false,
     plans: &[killed(Tv2, "exhaustion", S14)],
 };
@@ -170,7 +170,7 @@ pub(super) const M19C: Mutant = Mutant {
 pub(super) const M19D: Mutant = Mutant {
     id: "M19d",
     bug: "B19",
-    says: "EndTxn compares the producer id before it asks what is pending.",
+    says: "EndTxn checks the producer ID before the pending transition.",
     edit: |r| {
         r.add.pending_before_identity = false;
         r.end_txn.guards_tv2 = [
@@ -210,7 +210,7 @@ pub(super) const M16A_COMMIT: Mutant = Mutant {
 pub(super) const M17_M46: Mutant = Mutant {
     id: "M17+M46",
     bug: "B17",
-    says: "A repeated commit is answered with a definite error, which the client reports as success.",
+    says: "A retried commit gets INVALID_TXN_STATE, which the client reports as success.",
     edit: |r| {
         r.end_txn.change_cell((
             EndTxnCell {

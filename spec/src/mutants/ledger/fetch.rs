@@ -16,7 +16,7 @@ pub(super) const M36A: Mutant = Mutant {
 pub(super) const M36B: Mutant = Mutant {
     id: "M36b",
     bug: "B36",
-    says: "The last stable offset is taken from the visible end while application lags.",
+    says: "The last stable offset advances past records that are not yet applied to the producer state.",
     edit: |r| r.fetch.bound_by_applied = false,
     plans: &[
         killed(Tv1, "reader-fail-over", S2),
@@ -27,7 +27,7 @@ pub(super) const M36B: Mutant = Mutant {
 pub(super) const M36C: Mutant = Mutant {
     id: "M36c",
     bug: "B36",
-    says: "The first undecided offset is readable.",
+    says: "The record at the last stable offset is readable.",
     edit: |r| r.fetch.bound_exclusive = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -43,7 +43,7 @@ pub(super) const M36D: Mutant = Mutant {
 pub(super) const M36E: Mutant = Mutant {
     id: "M36e",
     bug: "B36",
-    says: "A new leader serves before it has recovered.",
+    says: "A new leader serves fetches before it has recovered.",
     edit: |r| r.fetch.serve_after_recovery = false,
     plans: &[
         killed(Tv1, "reader-fail-over", S2),
@@ -54,7 +54,7 @@ pub(super) const M36E: Mutant = Mutant {
 pub(super) const M37A: Mutant = Mutant {
     id: "M37a",
     bug: "B37",
-    says: "A fetch that waited omits the aborted list.",
+    says: "A delayed fetch omits the aborted transactions.",
     edit: |r| r.fetch.aborted_list_when_delayed = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -62,7 +62,7 @@ pub(super) const M37A: Mutant = Mutant {
 pub(super) const M37B: Mutant = Mutant {
     id: "M37b",
     bug: "B37",
-    says: "The aborted list covers too short a range.",
+    says: "The aborted transactions cover only part of the fetched range.",
     edit: |r| r.fetch.aborted_list_full_range = false,
     plans: &[killed(Tv1, "reader", S2), killed(Tv2, "reader", S2)],
 };
@@ -70,7 +70,7 @@ pub(super) const M37B: Mutant = Mutant {
 pub(super) const X10: Mutant = Mutant {
     id: "X10",
     bug: "B36",
-    says: "A read is bounded by the log end.",
+    says: "A fetch is bounded by the log end offset instead of the high watermark.",
     edit: |r| r.fetch.bound_by_high_watermark = false,
     plans: &[
         killed(Tv1, "reader-fail-over", S10),

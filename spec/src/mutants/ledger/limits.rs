@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M21: Mutant = Mutant {
     id: "M21",
     bug: "B21",
-    says: "The previous epoch is not in the record.",
+    says: "LastProducerEpoch is not persisted.",
     edit: |_| {},
     // A client at transaction.version 2 asks for a bump only where it comes from 1.
     plans: &[
@@ -30,7 +30,7 @@ pub(super) const M21: Mutant = Mutant {
 pub(super) const M49: Mutant = Mutant {
     id: "M49",
     bug: "B49",
-    says: "An operator writes an abort marker while the coordinator has the transaction.",
+    says: "An operator writes an abort marker while the coordinator still owns the transaction.",
     edit: |_| {},
     plans: &[
         expected(Tv1, "operator", S3, "a documented limitation of KIP-664"),
@@ -41,7 +41,7 @@ pub(super) const M49: Mutant = Mutant {
 pub(super) const M62B: Mutant = Mutant {
     id: "M62b",
     bug: "B62",
-    says: "A partition without a leader is taken for a deleted one.",
+    says: "A leaderless partition is treated as deleted.",
     edit: |_| {},
     plans: &[
         expected(

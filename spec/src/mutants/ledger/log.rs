@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M08: Mutant = Mutant {
     id: "M08",
     bug: "B08",
-    says: "The timer aborts at the current epoch.",
+    says: "A timeout aborts without bumping the epoch.",
     edit: |r| r.log.timer_bumps_epoch = false,
     plans: &[
         killed(Tv1, "late", S1),
@@ -33,7 +33,7 @@ pub(super) const M13A: Mutant = Mutant {
 pub(super) const M13B: Mutant = Mutant {
     id: "M13b",
     bug: "B13",
-    says: "A completion that is retried is no longer pending.",
+    says: "The pending transition is cleared while the completion append is retried.",
     edit: |r| r.log.completion_stays_pending = false,
     plans: &[
         killed(Tv1, "failed-append", S9),
@@ -55,7 +55,7 @@ pub(super) const M57: Mutant = Mutant {
 pub(super) const M60: Mutant = Mutant {
     id: "M60",
     bug: "B60",
-    says: "A clock that steps back stops a transition.",
+    says: "A transition stalls if the clock steps back.",
     edit: |r| r.log.tolerate_clock_back = false,
     plans: &[killed(Tv1, "clock", L2), killed(Tv2, "clock", L2)],
 };
@@ -63,7 +63,7 @@ pub(super) const M60: Mutant = Mutant {
 pub(super) const M70: Mutant = Mutant {
     id: "M70",
     bug: "B70",
-    says: "A coordinator serves while it loads.",
+    says: "The transaction coordinator serves requests while loading.",
     edit: |r| r.log.serve_only_after_load = false,
     plans: &[
         killed(Tv1, "re-election", S9),
@@ -74,7 +74,7 @@ pub(super) const M70: Mutant = Mutant {
 pub(super) const M85: Mutant = Mutant {
     id: "M85",
     bug: "B85",
-    says: "What is prepared is not resumed on load.",
+    says: "A new coordinator does not resume transactions in PrepareCommit or PrepareAbort.",
     edit: |r| r.log.resume_prepared = false,
     plans: &[killed(Tv1, "election", L2), killed(Tv2, "election", L2)],
 };
@@ -82,7 +82,7 @@ pub(super) const M85: Mutant = Mutant {
 pub(super) const X13: Mutant = Mutant {
     id: "X13",
     bug: "-",
-    says: "The timer ends two-phase transactions.",
+    says: "Two-phase transactions time out.",
     edit: |r| r.log.timer_skips_2pc = false,
     plans: &[killed(Tv2, "two-phase", S13)],
 };
@@ -90,7 +90,7 @@ pub(super) const X13: Mutant = Mutant {
 pub(super) const M08_M05: Mutant = Mutant {
     id: "M08+M05",
     bug: "B08",
-    says: "The timer aborts at the current epoch, and a marker at the epoch of the open transaction is accepted.",
+    says: "A timeout aborts without bumping the epoch, and a marker at the epoch of the open transaction is accepted.",
     edit: |r| {
         r.log.timer_bumps_epoch = false;
         r.strict_marker_epoch = false;

@@ -9,7 +9,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M02: Mutant = Mutant {
     id: "M02",
     bug: "B02",
-    says: "The first batch of a transaction is appended without asking the coordinator.",
+    says: "The first batch of a transaction is appended without verification.",
     edit: |r| r.produce.ask_coordinator = false,
     plans: &[
         killed(Tv1, "late", L1),
@@ -40,7 +40,7 @@ pub(super) const M03: Mutant = Mutant {
 pub(super) const M04: Mutant = Mutant {
     id: "M04",
     bug: "B04",
-    says: "A partition counts a transaction as open whatever its epoch.",
+    says: "A partition ignores the epoch when it checks for an ongoing transaction.",
     edit: |r| r.produce.open_rule = OpenRule::AnyEpoch,
     plans: &[killed(Tv2, "smoke", L1), killed(Tv2, "smoke", S1)],
 };
@@ -48,7 +48,7 @@ pub(super) const M04: Mutant = Mutant {
 pub(super) const M04B: Mutant = Mutant {
     id: "M04b",
     bug: "B04",
-    says: "A marker wipes the guard of the next transaction.",
+    says: "A marker clears the verification guard of the next transaction.",
     edit: |r| r.produce.marker_keeps_next_guard = false,
     plans: &[killed(Tv2, "smoke", S7)],
 };
@@ -64,7 +64,7 @@ pub(super) const M05: Mutant = Mutant {
 pub(super) const M06A: Mutant = Mutant {
     id: "M06a",
     bug: "B06",
-    says: "A repeated marker is refused.",
+    says: "A duplicate marker is rejected.",
     edit: |r| r.produce.repeated_marker_ok = false,
     plans: &[killed(Tv2, "markers", L2)],
 };
@@ -80,7 +80,7 @@ pub(super) const M14C: Mutant = Mutant {
 pub(super) const M31: Mutant = Mutant {
     id: "M31",
     bug: "B31",
-    says: "A marker for an unknown producer is refused.",
+    says: "A marker for an unknown producer is rejected.",
     edit: |r| r.produce.unknown_marker_ok = false,
     plans: &[killed(Tv1, "eviction", L2), killed(Tv2, "eviction", L2)],
 };
@@ -105,7 +105,7 @@ pub(super) const M32A: Mutant = Mutant {
 pub(super) const M33: Mutant = Mutant {
     id: "M33",
     bug: "B33",
-    says: "A new epoch is written into an older open transaction, whose marker then decides it.",
+    says: "A batch of a new epoch joins an older open transaction, whose marker then ends it.",
     edit: |r| {
         r.produce.open_rule = OpenRule::AnyEpoch;
         r.strict_marker_epoch = false;
@@ -138,7 +138,7 @@ pub(super) const M66A: Mutant = Mutant {
 pub(super) const M72: Mutant = Mutant {
     id: "M72",
     bug: "B72",
-    says: "Fewer batches are remembered than may be in flight.",
+    says: "The deduplication window is smaller than the number of batches in flight.",
     edit: |r| r.produce.window = 1,
     plans: &[killed(Tv1, "idempotent", S7), killed(Tv2, "pipeline", S7)],
 };

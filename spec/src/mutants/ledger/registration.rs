@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M09A: Mutant = Mutant {
     id: "M09a",
     bug: "B09",
-    says: "A registration is answered from a finished transaction.",
+    says: "AddPartitionsToTxn succeeds without logging if the previous transaction had the partition.",
     edit: |r| r.add.shortcut_only_in_ongoing = false,
     plans: &[
         equivalent(
@@ -31,7 +31,7 @@ pub(super) const M09A: Mutant = Mutant {
 pub(super) const M14A: Mutant = Mutant {
     id: "M14a",
     bug: "B14",
-    says: "AddPartitionsToTxn is answered before its record is durable.",
+    says: "AddPartitionsToTxn responds before its record is durable.",
     edit: |r| r.add.answer_after_durable = false,
     plans: &[
         killed(Tv1, "offsets-election", S1),

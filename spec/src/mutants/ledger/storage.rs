@@ -8,7 +8,7 @@ use crate::scenario::RuleSet::*;
 pub(super) const M32B: Mutant = Mutant {
     id: "M32b",
     bug: "B32",
-    says: "A partition forgets a producer whose old markers may still arrive.",
+    says: "A partition expires a producer whose old markers may still arrive.",
     edit: |r| r.storage.evict_only_when_quiet = false,
     plans: &[
         killed(Tv1, "eviction", S4),
@@ -16,7 +16,7 @@ pub(super) const M32B: Mutant = Mutant {
             Tv2,
             "eviction",
             S4,
-            "a marker must carry a higher epoch than the data that it decides",
+            "a marker must carry a higher epoch than the records of its transaction",
             |r| {
                 r.strict_marker_epoch = false;
                 r.produce.check_coordinator_epoch = false;
@@ -28,7 +28,7 @@ pub(super) const M32B: Mutant = Mutant {
 pub(super) const M35A: Mutant = Mutant {
     id: "M35a",
     bug: "B35",
-    says: "A snapshot leaves open transactions out.",
+    says: "A producer snapshot omits open transactions.",
     edit: |r| r.storage.snapshot_open_txns = false,
     plans: &[killed(Tv1, "storage", S9), killed(Tv2, "storage", S9)],
 };
@@ -36,7 +36,7 @@ pub(super) const M35A: Mutant = Mutant {
 pub(super) const M35B: Mutant = Mutant {
     id: "M35b",
     bug: "B35",
-    says: "A snapshot holds more than its offset says.",
+    says: "A producer snapshot includes state from beyond its offset.",
     edit: |r| r.storage.snapshot_at_its_offset = false,
     plans: &[killed(Tv1, "storage", S9), killed(Tv2, "storage", S9)],
 };

@@ -11,7 +11,7 @@ use crate::types::Sequence;
 
 pub(super) const LATE: Entry = Entry {
     name: "late",
-    says: "A Produce is given up and arrives late, after the abort and in the next transaction.",
+    says: "A batch expires at the producer but arrives after the abort or during the next transaction.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -33,7 +33,7 @@ pub(super) const UPGRADE: Entry = Entry {
 
 pub(super) const PIPELINE: Entry = Entry {
     name: "pipeline",
-    says: "Several batches of one transaction in flight, sent again, with verification failing.",
+    says: "Several batches are in flight, one is retried, and a verification fails.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -46,7 +46,7 @@ pub(super) const PIPELINE: Entry = Entry {
 
 pub(super) const IDEMPOTENT: Entry = Entry {
     name: "idempotent",
-    says: "A producer without an id, several batches in flight on two partitions, one given up.",
+    says: "An idempotent producer has several batches in flight to two partitions, and one expires.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -65,7 +65,7 @@ pub(super) const IDEMPOTENT: Entry = Entry {
 
 pub(super) const HANGING: Entry = Entry {
     name: "hanging",
-    says: "TV1 with verification off: a late Produce opens a transaction that nobody owns (KAFKA-12671).",
+    says: "TV1 without verification: a late Produce opens a hanging transaction (KAFKA-12671).",
     profile: Profile::Default,
     runs: &[(Tv1, &[L1])],
     build: Build::Coded(|_| {
@@ -92,7 +92,7 @@ pub(super) const SEQUENCE_WRAP: Entry = Entry {
 
 pub(super) const PIPELINE_VERIFICATION: Entry = Entry {
     name: "pipeline-verification",
-    says: "Several batches of one transaction in flight, with verification failing.",
+    says: "Several batches are in flight, and a verification fails.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -11,7 +11,7 @@ use crate::types::{Identity, ProducerEpoch, ProducerId};
 
 pub(super) const EXHAUSTION: Entry = Entry {
     name: "exhaustion",
-    says: "Two instances of one id from epoch 32764 on, with a time-out: rotation of the producer id.",
+    says: "Two instances of one transactional ID start at epoch 32764, with a timeout, so the producer ID rotates.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -28,7 +28,7 @@ pub(super) const EXHAUSTION: Entry = Entry {
 
 pub(super) const ROTATION: Entry = Entry {
     name: "rotation",
-    says: "One producer at the last epoch that sends InitProducerId and EndTxn again.",
+    says: "One producer at the last epoch retries InitProducerId and EndTxn.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S2, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -43,7 +43,7 @@ pub(super) const ROTATION: Entry = Entry {
 
 pub(super) const ROTATION_DELETED_TOPIC: Entry = Entry {
     name: "rotation-deleted-topic",
-    says: "A topic is deleted while the transaction at the last epoch is decided: the next one, under a new producer id, is aborted before anything is in it.",
+    says: "A topic is deleted while a transaction at the last epoch completes, so the next one, under a new producer ID, is aborted empty.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -58,7 +58,7 @@ pub(super) const ROTATION_DELETED_TOPIC: Entry = Entry {
 
 pub(super) const TWO_PHASE: Entry = Entry {
     name: "two-phase",
-    says: "An external manager decides what a crashed instance has prepared; the next one carries it out.",
+    says: "An external transaction manager decides a crashed instance's prepared transaction, and the next instance completes it.",
     profile: Profile::Default,
     runs: &[(Tv2, &[S7])],
     build: Build::Coded(|_| {
@@ -78,7 +78,7 @@ pub(super) const TWO_PHASE: Entry = Entry {
 
 pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
     name: "two-phase-rotation",
-    says: "A two-phase transaction at the last epoch; two instances crash before the third carries it out.",
+    says: "A two-phase transaction at the last epoch; two instances crash before the third completes it.",
     profile: Profile::Default,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -102,7 +102,7 @@ pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
 
 pub(super) const TWO_PHASE_DOUBLE_OVERFLOW: Entry = Entry {
     name: "two-phase-double-overflow",
-    says: "Take-overs have driven the client's identity to its last epoch too: three producer ids in one decision.",
+    says: "Takeovers have exhausted the client's epoch too, so one EndTxn involves three producer IDs.",
     profile: Profile::Default,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -127,7 +127,7 @@ pub(super) const TWO_PHASE_DOUBLE_OVERFLOW: Entry = Entry {
 
 pub(super) const FAILED_FENCE: Entry = Entry {
     name: "failed-fence",
-    says: "Fences fail again and again from epoch 32764 on.",
+    says: "Fencing appends fail repeatedly near the last epoch.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

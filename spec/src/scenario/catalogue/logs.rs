@@ -9,7 +9,7 @@ use crate::types::IsolationLevel;
 
 pub(super) const READER: Entry = Entry {
     name: "reader",
-    says: "A read_committed and a read_uncommitted reader that fetch in steps, with the high watermark behind the log end.",
+    says: "A read_committed and a read_uncommitted consumer fetch in steps while the high watermark lags.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -23,7 +23,7 @@ pub(super) const READER: Entry = Entry {
 
 pub(super) const READER_ONCE: Entry = Entry {
     name: "reader-once",
-    says: "A read_committed reader that fetches in steps while one transaction ends, with application behind the log.",
+    says: "A read_committed consumer fetches in steps while one transaction ends and the producer state lags the log.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -38,7 +38,7 @@ pub(super) const READER_ONCE: Entry = Entry {
 
 pub(super) const READER_FAIL_OVER: Entry = Entry {
     name: "reader-fail-over",
-    says: "A read_committed reader over a partition fail-over, with application behind the log.",
+    says: "Consumers fetch across a partition failover while the producer state lags the log.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -54,7 +54,7 @@ pub(super) const READER_FAIL_OVER: Entry = Entry {
 
 pub(super) const STORAGE: Entry = Entry {
     name: "storage",
-    says: "Partition fail-over, restart and snapshot, with the high watermark behind the log end.",
+    says: "Partition failover, restart and snapshot, with the high watermark behind the log end.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -83,7 +83,7 @@ pub(super) const COMPACTION: Entry = Entry {
 
 pub(super) const COMPACTION_REPLICA: Entry = Entry {
     name: "compaction-replica",
-    says: "The cleaner runs while a replica is away; it comes back, catches up and leads.",
+    says: "The cleaner runs while a replica is offline. The replica then catches up and becomes the leader.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -9,7 +9,7 @@ use crate::scenario::Scenario;
 
 pub(super) const MARKERS: Entry = Entry {
     name: "markers",
-    says: "Markers that are sent again, lost, or written with their answer lost, over a fail-over.",
+    says: "Markers are duplicated, lost or unacknowledged during a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -24,7 +24,7 @@ pub(super) const MARKERS: Entry = Entry {
 
 pub(super) const EVICTION: Entry = Entry {
     name: "eviction",
-    says: "Partitions forget an idle producer while a fail-over sends its markers again.",
+    says: "A partition expires an idle producer while a new coordinator resends its markers.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -37,7 +37,7 @@ pub(super) const EVICTION: Entry = Entry {
 
 pub(super) const DELETED_TOPIC: Entry = Entry {
     name: "deleted-topic",
-    says: "A topic is deleted while a decision is pending, and a batch for it arrives again.",
+    says: "A topic is deleted during PrepareCommit or PrepareAbort, and a batch for it is retried.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -59,7 +59,7 @@ pub(super) const OPERATOR: Entry = Entry {
 
 pub(super) const MISSED_TEST: Entry = Entry {
     name: "missed-test",
-    says: "One producer, every acknowledgement of a marker a step of its own.",
+    says: "One producer, with each WriteTxnMarkers response as a separate step.",
     profile: Profile::Named,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -69,7 +69,7 @@ pub(super) const MISSED_TEST: Entry = Entry {
 
 pub(super) const LOST_MARKER: Entry = Entry {
     name: "lost-marker",
-    says: "Markers, or the answers to them, are lost with their connection.",
+    says: "WriteTxnMarkers requests or responses are lost in a disconnect.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -10,7 +10,7 @@ use crate::scenario::Scenario;
 
 pub(super) const OFFSETS: Entry = Entry {
     name: "offsets",
-    says: "Two transactions that send a record and stage an offset; staging is sent again.",
+    says: "Two transactions each send a record and an offset, and TxnOffsetCommit is retried.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S4]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -24,7 +24,7 @@ pub(super) const OFFSETS: Entry = Entry {
 
 pub(super) const REBALANCE: Entry = Entry {
     name: "rebalance",
-    says: "Two members, each with an id of its own, process one input through a rebalance.",
+    says: "Two members with separate transactional IDs process one input record across a rebalance.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -56,7 +56,7 @@ pub(super) const INPUTS: Entry = Entry {
 
 pub(super) const INPUTS_READ_ON: Entry = Entry {
     name: "inputs-read-on",
-    says: "The same of a member that goes on where it has read, after an abort too: an input is lost.",
+    says: "A member does not rewind after an abort, so it skips an input record.",
     profile: Profile::Named,
     runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
     build: Build::Coded(|_| {
@@ -71,7 +71,7 @@ pub(super) const INPUTS_READ_ON: Entry = Entry {
 
 pub(super) const MEMBER_EXPIRY: Entry = Entry {
     name: "member-expiry",
-    says: "The session of a member ends while it processes, and another one goes on.",
+    says: "A member's session expires during processing, and another member takes over.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -86,7 +86,7 @@ pub(super) const MEMBER_EXPIRY: Entry = Entry {
 
 pub(super) const STATIC_MEMBER: Entry = Entry {
     name: "static-member",
-    says: "A member takes over the instance id of another one that still processes.",
+    says: "A static member replaces another that is still processing.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -118,7 +118,7 @@ pub(super) const OFFSETS_RESTART: Entry = Entry {
 
 pub(super) const OFFSETS_LATE: Entry = Entry {
     name: "offsets-late",
-    says: "A TxnOffsetCommit is given up and arrives late, or the transaction times out under it.",
+    says: "A TxnOffsetCommit times out at the producer and arrives late, or its transaction times out.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -130,7 +130,7 @@ pub(super) const OFFSETS_LATE: Entry = Entry {
 
 pub(super) const OFFSETS_ONLY: Entry = Entry {
     name: "offsets-only",
-    says: "A transaction that only stages an offset.",
+    says: "A transaction that contains only an offset.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -143,7 +143,7 @@ pub(super) const OFFSETS_ONLY: Entry = Entry {
 
 pub(super) const OFFSETS_ELECTION: Entry = Entry {
     name: "offsets-election",
-    says: "A transaction with a record and a staged offset over a coordinator fail-over.",
+    says: "A transaction with a record and an offset, across a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

@@ -18,7 +18,7 @@ pub(super) const SMOKE: Entry = Entry {
 
 pub(super) const RETRY: Entry = Entry {
     name: "retry",
-    says: "One producer that sends requests again while their first copies may still arrive.",
+    says: "One producer retries requests whose originals may still arrive.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -28,7 +28,7 @@ pub(super) const RETRY: Entry = Entry {
 
 pub(super) const TIMER: Entry = Entry {
     name: "timer",
-    says: "One producer whose transactions time out while it sends EndTxn again.",
+    says: "One producer retries EndTxn, and a transaction times out.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -41,7 +41,7 @@ pub(super) const TIMER: Entry = Entry {
 
 pub(super) const FAILED_APPEND: Entry = Entry {
     name: "failed-append",
-    says: "Two instances of one id while appends to the transaction-state log fail.",
+    says: "Two instances of one transactional ID while appends to the transaction log fail.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -55,7 +55,7 @@ pub(super) const FAILED_APPEND: Entry = Entry {
 
 pub(super) const ANSWERS: Entry = Entry {
     name: "answers",
-    says: "Two instances of one id; every retriable answer is really sent.",
+    says: "Two instances of one transactional ID, with retriable errors returned instead of delaying the request.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -76,7 +76,7 @@ pub(super) const CLOCK: Entry = Entry {
 
 pub(super) const RETRY_EAGER: Entry = Entry {
     name: "retry-eager",
-    says: "One producer that sends EndTxn again and hears only the answer to the second copy.",
+    says: "One producer retries EndTxn and receives only the response to the retry.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S1, S2, S3, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -90,7 +90,7 @@ pub(super) const RETRY_EAGER: Entry = Entry {
 
 pub(super) const RETRY_ONCE: Entry = Entry {
     name: "retry-once",
-    says: "One transaction whose EndTxn is sent again; only the answer to the second copy is heard.",
+    says: "One transaction whose EndTxn is retried, across a coordinator failover.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {

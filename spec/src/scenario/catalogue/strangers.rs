@@ -11,7 +11,7 @@ use crate::types::{Identity, ProducerEpoch, ProducerId};
 
 pub(super) const ANY_CLIENT: Entry = Entry {
     name: "any-client",
-    says: "Beside one producer somebody sends a request of any kind with any identity: for coverage.",
+    says: "For coverage: beside one producer, an arbitrary client sends any request with any producer ID and epoch.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S7, L1, L2, L3, L4]),
@@ -29,7 +29,7 @@ pub(super) const ANY_CLIENT: Entry = Entry {
 
 pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
     name: "any-client-last-epoch",
-    says: "The same from epoch 32765 on.",
+    says: "An arbitrary client beside one producer that starts at epoch 32765.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S4, S6, S7, L1, L2, L4]),
@@ -49,7 +49,7 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
 
 pub(super) const ANY_CLIENT_KEPT: Entry = Entry {
     name: "any-client-kept",
-    says: "The same beside a transaction that was taken over with a fresh producer id (KIP-939).",
+    says: "An arbitrary client beside a transaction that was taken over with a new producer ID (KIP-939).",
     profile: Profile::Named,
     runs: &[(Tv2, &[S1, S2, S4, S7, L1, L2, L4])],
     build: Build::Coded(|_| {
@@ -73,7 +73,7 @@ pub(super) const ANY_CLIENT_KEPT: Entry = Entry {
 
 pub(super) const ANY_CLIENT_ELECTION: Entry = Entry {
     name: "any-client-election",
-    says: "The same over a coordinator fail-over, with brokers asked that do not lead or still load.",
+    says: "An arbitrary client during a coordinator failover, including requests to followers and loading coordinators.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S7, L2]),
@@ -90,7 +90,7 @@ pub(super) const ANY_CLIENT_ELECTION: Entry = Entry {
 
 pub(super) const CROWD: Entry = Entry {
     name: "crowd",
-    says: "Strangers run transactions of eight ids beside three producers, under many of every fault: to walk at random, too large to search.",
+    says: "For random walks only: three producers, arbitrary clients on eight transactional IDs, and many faults.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4]),
@@ -110,7 +110,7 @@ pub(super) const CROWD: Entry = Entry {
 
 pub(super) const CROWD_WIDE: Entry = Entry {
     name: "crowd-wide",
-    says: "The same on seven data partitions, with their high watermarks in steps of their own, and answers at once.",
+    says: "Like crowd, with seven data partitions, lagging high watermarks and immediate responses.",
     profile: Profile::Named,
     runs: &[
         (Tv1, &[S1, S2, S3, S4, S5, S6, S7, L1, L2, L3, L4]),

@@ -50,10 +50,10 @@ impl Cast {
     /// Who it is, as the beginning of a sentence.
     pub fn says(self) -> &'static str {
         match self {
-            Self::Alone => "One producer that goes on",
-            Self::Gone => "One producer that may never come back",
-            Self::Two => "Two instances of one id",
-            Self::Group => "Members of a group that process its input",
+            Self::Alone => "One producer with two transactions",
+            Self::Gone => "One producer that may crash",
+            Self::Two => "Two instances of one transactional ID",
+            Self::Group => "Consume-transform-produce members of a group",
         }
     }
 

@@ -22,19 +22,19 @@ pub const APART: &[Apart] = &[
         one: Fault::SkippedTest,
         others: &[],
         except: &[],
-        why: "a completion test is skipped only where a mutant allows it",
+        why: "only a mutant can skip the completion check",
     },
     Apart {
         one: Fault::LoseMarker,
         others: &[],
         except: &[Fault::ResendMarker],
-        why: "the coordinator sends a lost marker again: to everybody else it has come late, as it may by itself",
+        why: "the coordinator resends a lost marker, which is indistinguishable from a delay",
     },
     Apart {
         one: Fault::TopicDeletion,
         others: &[Fault::Snapshot, Fault::Compaction],
         except: &[],
-        why: "what was done to a partition's log is gone with its topic",
+        why: "deleting a topic discards its log and snapshots",
     },
 ];
 

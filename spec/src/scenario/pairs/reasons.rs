@@ -30,8 +30,8 @@ const OLD: &[RuleSet] = &[Tv1, Upgrade];
 
 /// The model is coarser than Kafka here: docs/DEVIATIONS.md, "Where the model is not Kafka".
 const SWAPPED: &str =
-    "the answers to two questions about one batch change places, as they cannot in Kafka";
-const RETRY_AFTER_FAIL_OVER: &str = "a retried InitProducerId is fenced after a fail-over";
+    "two verification responses for one batch are swapped, which is impossible in Kafka";
+const RETRY_AFTER_FAIL_OVER: &str = "a retried InitProducerId is fenced after a failover";
 
 const DEPOSED_FENCES: &str = "a deposed coordinator fences the next transaction's EndTxn";
 
@@ -50,7 +50,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S1, S2, S3, S4, S6, L1],
-        says: "an operator's abort marker passes a coordinator that commits",
+        says: "an operator's abort marker bypasses a coordinator that commits",
         reported: Some("KIP-664"),
     },
     Reason {
@@ -58,7 +58,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S1, S2, S3, S4, S6, S7, L1, L2, L3, L4],
-        says: "somebody who may use the id ends or joins its transactions",
+        says: "another client with the same transactional ID ends or joins its transactions",
         reported: None,
     },
     Reason {
@@ -74,7 +74,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S1, S2, S3, S4, S6, S7],
-        says: "a late marker decides the next transaction",
+        says: "a late marker ends the next transaction",
         reported: None,
     },
     Reason {
@@ -82,7 +82,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[Cast::Two],
         rules: &[Tv2],
         breaks: &[S7],
-        says: "a late copy of a fence's marker has the new instance's first batch refused",
+        says: "a duplicate fencing marker clears the new instance's verification guard",
         reported: None,
     },
     Reason {
@@ -170,7 +170,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[Cast::Two],
         rules: &[Upgrade],
         breaks: &[S8],
-        says: "EndTxn v5 of a fenced instance is taken for a retry of what its successor ended by v4, and answered with the successor's identity",
+        says: "a fenced instance's EndTxn v5 passes as a retry of its successor's v4, and returns the successor's producer ID and epoch",
         reported: None,
     },
     Reason {
@@ -178,7 +178,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[Cast::Two],
         rules: &[Upgrade],
         breaks: &[L1],
-        says: "a fenced instance's batch under version 2 has a marker spare the guard of its successor's late batch under version 1",
+        says: "a fenced instance's TV2 verification entry lets its successor's TV1 guard survive a marker",
         reported: None,
     },
     Reason {
@@ -186,7 +186,7 @@ pub const REASONS: &[Reason] = &[
         casts: &[],
         rules: ANY,
         breaks: &[S6],
-        says: "the offsets of a group without a subscription expire while it works, and its input is processed again",
+        says: "the offsets of an active group without a subscription expire, and its input is processed again",
         reported: Some("KIP-211"),
     },
 ];
@@ -199,7 +199,7 @@ pub const CROWDED: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S7],
-        says: "an older instance's late request for a new epoch fences the newest",
+        says: "an older instance's delayed epoch bump fences the newest",
         reported: None,
     },
     Reason {
@@ -207,7 +207,7 @@ pub const CROWDED: &[Reason] = &[
         casts: &[],
         rules: OLD,
         breaks: &[S5],
-        says: "once its id has expired, an older instance that asks for a new epoch is given the newest identity",
+        says: "after its transactional ID expires, an older instance's epoch bump fences the newest",
         reported: None,
     },
 ];

@@ -51,7 +51,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         check(
             sends,
             PRODUCERS,
-            "a producer uses a partition that is not there",
+            "a producer uses a partition that does not exist",
             "p0 to p2, and a group for offsets",
         )?;
         let own = workload
@@ -60,7 +60,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         check(
             own,
             PRODUCERS,
-            "a producer of an id that is not there",
+            "a producer uses a transactional ID that does not exist",
             "id 0 or id 1",
         )?;
         check(
@@ -72,7 +72,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         check(
             workload.items.len() <= 8,
             PRODUCERS,
-            "too long a script",
+            "a transaction has too many steps",
             "at most 8 steps in a transaction",
         )?;
         check(
@@ -95,8 +95,8 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         check(
             known,
             PRODUCERS,
-            "a producer that follows one who is not there",
-            "one of those above it",
+            "a producer refers to an unknown predecessor",
+            "a producer defined before it",
         )?;
     }
     // A stranger is told apart from the producers by the last number.
@@ -115,8 +115,8 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     check(
         read && readers.len() <= 4,
         &["reader"],
-        "a reader of nothing, or too many",
-        "at most 4, of p0 and on",
+        "too many readers, or a reader of a partition that does not exist",
+        "at most 4, each of an existing partition",
     )?;
     let seeded = match seed {
         Seed::Fresh => true,
@@ -128,8 +128,8 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     check(
         seeded,
         &["start"],
-        "a start that no producer goes on from",
-        "an id for id 0, and P without one for a sequence",
+        "no producer matches the initial state",
+        "a transactional producer for `id 0`, or P with `no id` for `sequence`",
     )?;
     check(
         !seed.reissues_an_id(),
@@ -138,7 +138,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         &format!("a next producer id that starts a range of {RESERVED} unused ids"),
     )?;
     for (fault, count) in budgets.iter() {
-        let what = format!("too much of {}", fault.name());
+        let what = format!("the budget of {} is too large", fault.name());
         let expected = format!("at most {}", most_of(fault));
         check(count <= most_of(fault), &["faults"], &what, &expected)?;
     }

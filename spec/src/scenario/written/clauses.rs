@@ -110,7 +110,7 @@ pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
             ["after", "crash", "of", p] => workload.starts_after_crash_of = Some(producer(p)?),
             _ => {
                 let near = nearest(clause, CLAUSES.into_iter()).join(" or ");
-                return Err((format!("`{clause}` is nothing that a producer does"), near));
+                return Err((format!("`{clause}` is not a producer clause"), near));
             }
         }
     }

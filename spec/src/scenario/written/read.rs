@@ -16,7 +16,7 @@ use crate::words::nearest;
 /// The keys of a scenario, each with what it says, as an example.
 pub const KEYS: &[(&str, &str)] = &[
     ("scenario", "two-instances"),
-    ("says", "What it is about, in a sentence."),
+    ("says", "A one-sentence description."),
     ("like", "late"),
     ("rules", "tv1, tv2"),
     ("breaks", "tv1 S2 S4"),

@@ -129,7 +129,12 @@ fn a_saved_trace_opens_at_any_step() {
     let named = Explorer::start(&[&format!("tests/traces/{name}")]);
     assert_eq!(named.opened["steps"], steps);
     let page = explorer.get(end.split('#').next().expect("a page"));
-    assert!(page.status == 200 && page.body.contains("The timer aborts at the current epoch."));
+    assert!(
+        page.status == 200
+            && page
+                .body
+                .contains("A timeout aborts without bumping the epoch.")
+    );
 }
 
 #[test]
