@@ -31,9 +31,9 @@ impl Observable for Cluster {
         }
     }
 
-    fn happens_in(fact: Fact, action: &Action, cell: Option<Cell>) -> bool {
+    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match action {
-            Action::Leader(step) => Node::happens_in(fact, step, cell),
+            Action::Leader(step) => Node::happens_in(fact, &from.leader, step, cell),
             Action::Elect(..) => fact == Fact::Happened("election"),
             Action::Deposed(_) => fact == Fact::Happened("stale-request"),
             Action::Reject(_) => fact == Fact::Happened("rejected-proposal"),

@@ -33,9 +33,9 @@ impl Observable for Node {
         }
     }
 
-    fn happens_in(fact: Fact, action: &Action, cell: Option<Cell>) -> bool {
+    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match action {
-            Action::Step(step) => World::happens_in(fact, step, cell),
+            Action::Step(step) => World::happens_in(fact, &from.world, step, cell),
             Action::CutPower => fact == Fact::Happened("power-cut"),
             Action::Kill(_) => fact == Fact::Happened("kill"),
             Action::Fetch(_) | Action::ReserveProducerIds | Action::Write(_) | Action::Flush(_) => {

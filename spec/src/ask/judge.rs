@@ -5,7 +5,7 @@ use super::observable::Observable;
 use crate::client::Outcome;
 use crate::coverage::{Cell, CellRequest};
 use crate::fault::Fault;
-use crate::partition::{Partition, Record, RecordKind, read_committed_view};
+use crate::partition::{ParkedRequest, Partition, Record, RecordKind, read_committed_view};
 use crate::properties;
 use crate::trace::fault_verb;
 use crate::types::*;
@@ -61,12 +61,12 @@ impl Observable for World {
         is(fact, self, state)
     }
 
-    fn happens_in(fact: Fact, action: &Action, cell: Option<Cell>) -> bool {
+    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match fact {
             Fact::Happened(word) => action.verb().word == word || is_fault(action, word),
             Fact::Answered(who, request, error) => cell.is_some_and(|cell| {
                 cell.answer == error
-                    && who.is_none_or(|who| asker(action) == Some(who))
+                    && who.is_none_or(|who| asker(from, action) == Some(who))
                     && request.is_none_or(|word| word == request_of(cell.request))
             }),
             _ => false,
@@ -94,10 +94,10 @@ fn is_fault(action: &Action, name: &str) -> bool {
     })
 }
 
-/// Who sent the request that a step delivers.
-fn asker(action: &Action) -> Option<ProducerIndex> {
+/// Who sent the request that a step delivers, or resumes after its verification.
+fn asker(from: &State, action: &Action) -> Option<ProducerIndex> {
     use crate::message::Message;
-    let Action::Deliver { message, .. } = action else {
+    let (Action::Deliver { message, .. } | Action::FailVerification(message)) = action else {
         return None;
     };
     match message {
@@ -109,6 +109,19 @@ fn asker(action: &Action) -> Option<ProducerIndex> {
         Message::Produce(m) => Some(m.correlation.producer),
         Message::TxnOffsetCommit(m) => Some(m.correlation.producer),
         Message::OffsetFetch(m) => Some(m.producer),
+        Message::VerifyAnswer {
+            partition,
+            identity,
+            sequence,
+            ..
+        } => {
+            let parked = &from.partitions[usize::from(partition.0)].parked;
+            let mut requests = parked.iter().map(|it| it.request);
+            match requests.find(|it| (it.identity(), it.sequence()) == (*identity, *sequence))? {
+                ParkedRequest::Produce(m) => Some(m.correlation.producer),
+                ParkedRequest::TxnOffsetCommit(m) => Some(m.correlation.producer),
+            }
+        }
         Message::VerifyPartition(_)
         | Message::WriteTxnMarkers(_)
         | Message::AppendTxnRecord(_)
@@ -116,7 +129,6 @@ fn asker(action: &Action) -> Option<ProducerIndex> {
         | Message::ProduceAnswer { .. }
         | Message::TxnOffsetCommitAnswer { .. }
         | Message::OffsetFetchAnswer { .. }
-        | Message::VerifyAnswer { .. }
         | Message::WriteTxnMarkersAnswer(_)
         | Message::AppendTxnRecordAnswer(_) => None,
     }

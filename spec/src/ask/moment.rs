@@ -2,7 +2,6 @@
 
 use super::condition::{Condition, Fact, Txn};
 use super::observable::{Node, Observable, Watch};
-use crate::coverage::Cell;
 use crate::world::{State, World};
 use stateright::Model;
 
@@ -91,17 +90,17 @@ impl<M: Observable> Asked<M> {
             .world
             .step_into(&from.state, action, &mut to.state, &mut cell);
         if taken {
-            to.seen = self.seen(from.seen, Some((action, cell)), &to.state);
+            let notes = |watch: &Watch| watch.notes::<M>(&from.state, action, cell);
+            to.seen = self.seen(from.seen, notes, &to.state);
         }
         taken
     }
 
     /// What was seen, after a step to `state`. A watch reads what those before it have seen.
-    fn seen(&self, before: u64, step: Option<(&M::Action, Option<Cell>)>, state: &M::State) -> u64 {
+    fn seen(&self, before: u64, notes: impl Fn(&Watch) -> bool, state: &M::State) -> u64 {
         let mut seen = before;
         for (bit, watch) in self.watches.iter().enumerate() {
-            let noted = step.is_some_and(|(action, cell)| watch.notes::<M>(action, cell));
-            if noted || watch.sees(&self.world, state, seen) {
+            if notes(watch) || watch.sees(&self.world, state, seen) {
                 seen |= 1 << bit;
             }
         }
@@ -115,7 +114,7 @@ impl<M: Observable> Model for Asked<M> {
 
     fn init_states(&self) -> Vec<Moment<M::State>> {
         let moment = |state| Moment {
-            seen: self.seen(0, None, &state),
+            seen: self.seen(0, |_| false, &state),
             state,
         };
         self.world.init_states().into_iter().map(moment).collect()

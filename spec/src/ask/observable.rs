@@ -16,7 +16,12 @@ pub trait Observable: Model<State: Clone> + Clone {
     fn holds_in(&self, fact: Fact, state: &Self::State) -> bool;
 
     /// Evaluates a fact about a step, which took the decision-table cell `cell`.
-    fn happens_in(fact: Fact, action: &Self::Action, cell: Option<Cell>) -> bool;
+    fn happens_in(
+        fact: Fact,
+        from: &Self::State,
+        action: &Self::Action,
+        cell: Option<Cell>,
+    ) -> bool;
 
     /// Overwrites `to` with the successor and sets `cell` if the step took one. False if the action is not enabled.
     fn step_into(
@@ -107,10 +112,15 @@ impl Watch {
     }
 
     /// Whether a step is what it waits for; `cell` is what it decided.
-    pub fn notes<M: Observable>(&self, action: &M::Action, cell: Option<Cell>) -> bool {
+    pub fn notes<M: Observable>(
+        &self,
+        from: &M::State,
+        action: &M::Action,
+        cell: Option<Cell>,
+    ) -> bool {
         match self {
             Self::State(_) => false,
-            Self::Step(fact) => M::happens_in(*fact, action, cell),
+            Self::Step(fact) => M::happens_in(*fact, from, action, cell),
         }
     }
 }

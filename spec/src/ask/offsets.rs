@@ -31,7 +31,7 @@ impl Observable for Group {
         }
     }
 
-    fn happens_in(fact: Fact, action: &Action, _: Option<Cell>) -> bool {
+    fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
         match action {
             Action::CommitPlainly(..) => fact == Fact::Happened("plain-commit"),
             Action::StageWithout(_) => fact == Fact::Happened("refused-partition"),

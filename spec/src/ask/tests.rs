@@ -312,3 +312,18 @@ fn a_suggestion_is_a_whole_condition_that_parses() {
         assert_eq!(read(suggestion), Ok(read(meant).expect(meant)), "{error}");
     }
 }
+
+#[test]
+fn a_response_after_verification_belongs_to_its_producer() {
+    for response in [
+        "produce answered INVALID_TXN_STATE",
+        "txn_offset_commit answered NONE",
+    ] {
+        let to_anyone = shortest(response, "offsets-late");
+        assert!(to_anyone.is_some(), "{response}");
+        assert_eq!(
+            shortest(&format!("P {response}"), "offsets-late"),
+            to_anyone
+        );
+    }
+}
