@@ -3,7 +3,7 @@
 use include_dir::{Dir, include_dir};
 use std::path::Path;
 
-static TRACES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../tests/traces");
+static TRACES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/$FENCEPOST_TRACES");
 
 /// The paths of all of them, as in `kafka/S1_leaderless_tv2.trace`.
 pub fn names() -> Vec<&'static str> {
