@@ -6,7 +6,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 use std::time::Duration;
 
-use fencepost_conformance::wire::{ClientConfig, Connection, Endpoint, WireError};
+use fencepost_conformance::suite::wire::{ClientConfig, Connection, Endpoint, WireError};
 
 use crate::args::ClientArgs;
 use crate::exit::Failure;

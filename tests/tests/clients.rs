@@ -11,6 +11,8 @@ use fencepost_tests::clients::{
     Broker, CLIENTS, Gap, KNOWN_GAPS, Missing, Outcome, Row, Running, STEPS, early_commit,
     markdown, run, unexpected,
 };
+use fencepost_tests::program::{program, root};
+use fencepost_tests::serve::Serve;
 use fencepost_tests::setup::skip;
 use kafka_protocol::messages::ListGroupsRequest;
 use kafka_protocol::protocol::StrBytes;
@@ -81,6 +83,41 @@ fn every_step_passes_on_apache_kafka() {
 #[test]
 fn our_own_broker_serves_unmodified_clients() {
     every_step_is_as_known(Broker::Ours, KNOWN_GAPS);
+}
+
+/// The broker has no other listener, and authorizes only this user.
+#[test]
+fn every_client_commits_over_sasl_ssl() {
+    let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
+    let stores = root().join("impl/tls/tests/stores").display().to_string();
+    let settings = [
+        "listeners=SASL_SSL://127.0.0.1:0",
+        &format!("ssl.keystore.location={stores}/server-keystore.pem"),
+        "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        "listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=secret;",
+        "sasl.scram.initial.credentials=SCRAM-SHA-256=[name=alice,password=secret],SCRAM-SHA-512=[name=alice,password=secret]",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:alice",
+    ];
+    let broker = Serve::start(program(), settings.map(|it| ["--set", it]).as_flattened()).unwrap();
+    let bootstrap = format!("localhost:{},{}", broker.address().port(), broker.address());
+    let mut failures = Vec::new();
+    for client in &CLIENTS {
+        for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] {
+            let environment = [
+                ("TEST_SASL_MECHANISM", mechanism),
+                ("TEST_SASL_USERNAME", "alice"),
+                ("TEST_SASL_PASSWORD", "secret"),
+                ("TEST_SSL_CA", &format!("{stores}/ca.pem")),
+            ];
+            match client.run_with(&bootstrap, &environment, &["commit"]) {
+                Ok(outcomes) if outcomes == [Outcome::Passed] => {}
+                Ok(outcomes) => failures.push((client.name, mechanism, outcomes)),
+                Err(Missing(what)) => skip(client.name, &what),
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures:#?}");
 }
 
 #[test]

@@ -9,7 +9,11 @@ const { Kafka, logLevel, Partitioners } = kafkajs;
 
 // SASL_SSL, if the environment asks for it (see ../README.md).
 function security() {
-  const { TEST_SASL_MECHANISM: mechanism, TEST_SASL_USERNAME: username, TEST_SASL_PASSWORD: password } = process.env;
+  const {
+    TEST_SASL_MECHANISM: mechanism,
+    TEST_SASL_USERNAME: username,
+    TEST_SASL_PASSWORD: password,
+  } = process.env;
   if (!mechanism) return {};
   return { ssl: { ca: readFileSync(process.env.TEST_SSL_CA) }, sasl: { mechanism, username, password } };
 }

@@ -5,7 +5,7 @@ mod kafka;
 use std::fs;
 use std::process::Output;
 
-use fencepost_conformance::wire::ClientConfig;
+use fencepost_conformance::suite::wire::ClientConfig;
 use tempfile::NamedTempFile;
 
 use crate::support::{code, command, root, stderr};

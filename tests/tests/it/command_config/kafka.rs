@@ -7,8 +7,8 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
-use fencepost_conformance::kafka_server::{KafkaConfig, KafkaServer, StartError};
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError};
+use fencepost_conformance::suite::wire::{
     Batch, ClientConfig, Connection, Endpoint, IsolationLevel, Producer,
 };
 use fencepost_tests::setup::skip;
