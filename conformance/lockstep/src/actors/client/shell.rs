@@ -119,7 +119,8 @@ impl Running {
     /// The item of the script that the model's client would be at.
     pub(super) fn model_item(&self) -> u8 {
         let registers = self.request() == Some(RequestKind::AddPartitionsToTxn);
-        self.item - u8::from(registers)
+        // A mutant can end the transaction, which resets the item, while AddPartitionsToTxn is in flight.
+        self.item.saturating_sub(u8::from(registers))
     }
 
     /// What a batch in flight says.
