@@ -12,7 +12,8 @@ use std::path::Path;
 use std::rc::Rc;
 use std::thread::available_parallelism;
 
-use fencepost_simulation::history::{Property, lines};
+use fencepost_simulation::cluster::{self, ReplicationCounts};
+use fencepost_simulation::history::lines;
 use fencepost_simulation::{Counts, Outcome, Plan, shrink, simulate, simulate_watched};
 use serde::Serialize;
 
@@ -27,6 +28,8 @@ use by_model::{ByModel, Judged};
 /// Seeds of the profiles. The second takes about an hour on two cores.
 const DEFAULT: u64 = 1000;
 const NIGHTLY: u64 = 600_000;
+const CLUSTER_DEFAULT: u64 = 100;
+const CLUSTER_NIGHTLY: u64 = 30_000;
 
 /// Of so many seeds one is put to the model, too: that takes longer than the simulation itself.
 const JUDGED: u64 = 10;
@@ -36,6 +39,9 @@ struct Report {
     seeds: u64,
     #[serde(flatten)]
     counts: Counts,
+    nodes: u8,
+    #[serde(flatten)]
+    replication: ReplicationCounts,
     /// What the model was asked about.
     model: Judged,
     violations: Vec<Violation>,
@@ -54,8 +60,8 @@ struct Seed {
     seed: u64,
     counts: Counts,
     judged: Judged,
-    /// What is broken, with a sentence each.
-    broken: Vec<(Property, String)>,
+    replication: ReplicationCounts,
+    violations: Vec<cluster::Violation>,
 }
 
 /// Runs it.
@@ -66,6 +72,8 @@ pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure>
     let first = args.seed.unwrap_or(0);
     let seeds = args.seeds.unwrap_or(match (args.seed, args.profile) {
         (Some(_), _) => 1,
+        (None, ProfileArg::Default) if args.nodes > 1 => CLUSTER_DEFAULT,
+        (None, ProfileArg::Nightly) if args.nodes > 1 => CLUSTER_NIGHTLY,
         (None, ProfileArg::Default) => DEFAULT,
         (None, ProfileArg::Nightly) => NIGHTLY,
     });
@@ -74,8 +82,17 @@ pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure>
             "{seeds} seeds starting at {first} exceed the largest seed"
         )));
     }
+    if args.nodes > 1 && args.events.is_some() {
+        return Err(Failure::Usage(
+            "--events records a single broker; for a cluster use --history".to_owned(),
+        ));
+    }
     if let Some(path) = &args.history {
-        write(path, &lines(&simulate(&Plan::new(first)).history))?;
+        let history = match args.nodes {
+            1 => simulate(&Plan::new(first)).history,
+            nodes => cluster::simulate(&cluster::Plan::new(first, nodes)).history,
+        };
+        write(path, &lines(&history))?;
     }
     if let Some(path) = &args.events {
         let plan = Plan::new(first);
@@ -83,7 +100,7 @@ pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure>
         let _ = simulate_watched(&plan, model.clone());
         write(path, &model.borrow().recording())?;
     }
-    let report = report(first, seeds, Pace::of(progress))?;
+    let report = report(first, seeds, args.nodes, Pace::of(progress))?;
     let ok = report.violations.is_empty();
     if json {
         say_json(ok, &report)?;
@@ -101,36 +118,38 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     })
 }
 
-fn report(first: u64, seeds: u64, pace: Pace) -> Result<Report, Failure> {
+fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failure> {
     let threads = available_parallelism().map_or(1, usize::from);
     let number = usize::try_from(seeds).map_err(|error| Failure::Usage(error.to_string()))?;
     let work = |at| {
         let seed = first + at as u64;
-        let ran = one(seed);
+        let ran = one(seed, nodes);
         pace.tell(|| format!("seed {seed}"));
         Ok(ran)
     };
     let ran = in_order(threads, number, work, |_| Ok(()));
     let Ok::<Vec<Seed>, Infallible>(ran) = ran;
     let (mut counts, mut model) = (Counts::default(), Judged::default());
+    let mut replication = ReplicationCounts::default();
     let mut violations = Vec::new();
     let mut told = BTreeSet::new();
-    for it in ran {
+    for mut it in ran {
         counts += it.counts;
         model += it.judged;
-        let properties: BTreeSet<Property> =
-            it.broken.iter().map(|(property, _)| *property).collect();
-        for property in properties {
+        replication += it.replication;
+        it.violations.dedup_by_key(|violation| violation.property);
+        for cluster::Violation {
+            property, evidence, ..
+        } in it.violations
+        {
             let steps = if told.insert(property) {
-                let plan = Plan::new(it.seed);
-                shrink(&plan, run_plan(&plan).0, property, |it| run_plan(it).0).lines()
+                explain(it.seed, nodes, property)
             } else {
-                let seen = it.broken.iter().filter(|(broken, _)| *broken == property);
-                seen.take(1).map(|(_, says)| says.clone()).collect()
+                vec![evidence]
             };
             violations.push(Violation {
                 seed: it.seed,
-                property: property.name(),
+                property,
                 steps,
             });
         }
@@ -138,6 +157,8 @@ fn report(first: u64, seeds: u64, pace: Pace) -> Result<Report, Failure> {
     Ok(Report {
         seeds,
         counts,
+        nodes,
+        replication,
         model,
         violations,
     })
@@ -154,19 +175,54 @@ fn run_plan(plan: &Plan) -> (Outcome, Judged) {
     (outcome, judged)
 }
 
-fn one(seed: u64) -> Seed {
+fn one(seed: u64, nodes: u8) -> Seed {
+    if nodes > 1 {
+        let cluster::Outcome {
+            counts,
+            replication,
+            violations,
+            ..
+        } = cluster::simulate(&cluster::Plan::new(seed, nodes));
+        return Seed {
+            seed,
+            counts,
+            judged: Judged::default(),
+            replication,
+            violations,
+        };
+    }
     let (outcome, judged) = run_plan(&Plan::new(seed));
-    let broken = outcome.violations.into_iter();
     Seed {
         seed,
         counts: outcome.counts,
         judged,
-        broken: broken.map(|it| (it.property, it.says)).collect(),
+        replication: ReplicationCounts::default(),
+        violations: outcome.violations.into_iter().map(Into::into).collect(),
     }
+}
+
+/// The minimised run in which a seed violates a property.
+fn explain(seed: u64, nodes: u8, name: &str) -> Vec<String> {
+    if nodes > 1 {
+        return cluster::explain(&cluster::Plan::new(seed, nodes), name);
+    }
+    let plan = Plan::new(seed);
+    let outcome = run_plan(&plan).0;
+    let property = outcome
+        .violations
+        .iter()
+        .map(|it| it.property)
+        .find(|it| it.name() == name);
+    let property = property.expect("a seed determines its violations");
+    shrink(&plan, outcome, property, |it| run_plan(it).0).lines()
 }
 
 fn text(report: &Report) -> String {
     let mut text = String::new();
+    let nodes = match report.nodes {
+        1 => String::new(),
+        nodes => format!(" --nodes {nodes}"),
+    };
     for violation in &report.violations {
         let Violation {
             seed,
@@ -178,9 +234,13 @@ fn text(report: &Report) -> String {
         for step in steps {
             let _ = writeln!(text, "  {step}");
         }
-        let _ = writeln!(text, "Reproduce: fencepost simulate --seed {seed}\n");
+        let _ = writeln!(text, "Reproduce: fencepost simulate{nodes} --seed {seed}\n");
     }
     let it = &report.counts;
+    let truncated = match report.nodes {
+        1 => format!(" ({} truncated from the journal)", count(it.cut_off)),
+        _ => String::new(),
+    };
     let seeds = |number| match number {
         1 => "1 seed".to_owned(),
         _ => format!("{} seeds", count(number)),
@@ -188,9 +248,8 @@ fn text(report: &Report) -> String {
     let _ = writeln!(
         text,
         "{}: {} commits acknowledged, {} of their records lost, {} violations\n\
-         {} crashes, {} power losses, {} torn writes ({} truncated from the journal), {} I/O errors, {} full disks, \
-         {} clock steps, {} dropped connections\n\
-         {} validated against the model: {} responses, markers and records checked, {} transactional IDs inconclusive",
+         {} crashes, {} power losses, {} torn writes{truncated}, {} I/O errors, {} full disks, \
+         {} clock steps, {} dropped connections",
         seeds(report.seeds),
         count(it.commits_acknowledged),
         count(it.lost),
@@ -198,15 +257,34 @@ fn text(report: &Report) -> String {
         count(it.crashes),
         count(it.power_losses),
         count(it.torn_writes),
-        count(it.cut_off),
         count(it.io_errors),
         count(it.full_disks),
         count(it.clock_steps),
         count(it.cuts),
-        seeds(report.model.seeds),
-        count(report.model.judged),
-        count(report.model.given_up),
     );
+    let it = &report.replication;
+    let _ = match report.nodes {
+        1 => writeln!(
+            text,
+            "{} validated against the model: {} responses, markers and records checked, {} transactional IDs inconclusive",
+            seeds(report.model.seeds),
+            count(report.model.judged),
+            count(report.model.given_up)
+        ),
+        nodes => writeln!(
+            text,
+            "{} network partitions, {} pauses, {} corrupted files, {} disks replaced\n\
+             {nodes} nodes: {} elections, {} snapshots installed, {} membership changes, {} migrations",
+            count(it.network_partitions),
+            count(it.pauses),
+            count(it.corruptions),
+            count(it.disks_replaced),
+            count(it.elections),
+            count(it.snapshots_installed),
+            count(it.membership_changes),
+            count(it.migrations)
+        ),
+    };
     text
 }
 
@@ -215,8 +293,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_cluster_report_counts_replication() {
+        let report = report(0, 6, 3, Pace::of(false)).expect("seeds can be run");
+        let json = serde_json::to_value(&report).expect("it can be written");
+        for field in ["elections", "snapshots_installed", "commits_acknowledged"] {
+            assert!(json[field].as_u64() > Some(0), "{field}: {json}");
+        }
+        assert_eq!(json["violations"], serde_json::json!([]));
+    }
+
+    #[test]
     fn a_report_says_what_really_happened() {
-        let report = report(0, 12, Pace::of(false)).expect("seeds can be run");
+        let report = report(0, 12, 1, Pace::of(false)).expect("seeds can be run");
         let json = serde_json::to_value(&report).expect("it can be written");
         for field in ["seeds", "crashes", "power_losses", "commits_acknowledged"] {
             assert!(json[field].as_u64() > Some(0), "{field}: {json}");

@@ -37,6 +37,8 @@ pub(crate) enum Happening {
     Strike(u64),
     /// What a full disk was full of is gone.
     Room,
+    /// The cluster's event with this number.
+    Cluster(u64),
 }
 
 /// The turn of one of a broker's threads.

@@ -1,8 +1,8 @@
-//! The broker on a simulated disk, clock and network, in one thread, with every choice from one seed.
+//! Deterministic simulation of the broker, or of a [`cluster`], on simulated disks, clocks and networks. One seed determines a run.
 //!
-//! [`Node`](fencepost_broker::node::Node) and [`Storage`](fencepost_storage::Storage) are those of the real broker. Clients are
-//! transactional producers with the client core, members of a group that commit their offsets with what they write, and
-//! readers. What they did and saw is a [`history`], and [`history::check`] says what in it must not be.
+//! [`Node`](fencepost_broker::node::Node) and [`Storage`](fencepost_storage::Storage) are the production code. The clients are
+//! transactional producers, consume-transform-produce applications and consumers. They record a [`history`], which
+//! [`history::check`] searches for anomalies.
 //!
 //! ```
 //! let outcome = fencepost_simulation::simulate(&fencepost_simulation::Plan::new(1));
@@ -13,13 +13,16 @@
 mod agenda;
 mod broker;
 mod client;
+pub mod cluster;
 pub mod history;
+mod leaders;
 mod network;
 mod observer;
 mod panics;
 mod plan;
 mod report;
 mod shrink;
+mod workload;
 mod world;
 
 use std::cell::RefCell;
@@ -51,15 +54,15 @@ pub fn simulate_watched(plan: &Plan, observer: SharedObserver) -> Outcome {
 }
 
 fn run(plan: &Plan, observer: SharedObserver, compacts_topics: bool) -> Outcome {
-    panics::caught(|| world::World::new(plan, observer).run(compacts_topics)).unwrap_or_else(
-        |says| Outcome {
+    let workload = workload::Workload::new(plan);
+    panics::caught(|| world::World::new(plan, &workload, observer).run(workload, compacts_topics))
+        .unwrap_or_else(|says| Outcome {
             violations: vec![Violation {
                 property: Property::Panic,
                 says,
             }],
             ..Outcome::default()
-        },
-    )
+        })
 }
 
 #[cfg(test)]

@@ -22,6 +22,8 @@ const SLOW_WAY: u64 = 800_000;
 struct Link {
     /// Who looks when something has come.
     client: TaskId,
+    /// The node that it connects to.
+    node: i32,
     /// The broker's process that accepted it.
     process: Option<u64>,
     /// Answers that the client has not taken yet.
@@ -62,12 +64,18 @@ impl Network {
     }
 
     /// A client connects; whether somebody listens it hears later.
-    pub(crate) fn connect(&mut self, client: TaskId, agenda: &mut Agenda) -> ConnectionId {
+    pub(crate) fn connect(
+        &mut self,
+        client: TaskId,
+        node: i32,
+        agenda: &mut Agenda,
+    ) -> ConnectionId {
         self.next += 1;
         let id = ConnectionId(self.next);
         let arrives = agenda.now() + self.way();
         let link = Link {
             client,
+            node,
             process: None,
             answers: VecDeque::new(),
             is_open: true,
@@ -77,6 +85,10 @@ impl Network {
         self.links.insert(id, link);
         agenda.at(arrives, Happening::Opened(id));
         id
+    }
+
+    pub(crate) fn node_of(&self, id: ConnectionId) -> i32 {
+        self.links[&id].node
     }
 
     /// The broker's process takes a connection.

@@ -136,6 +136,11 @@ pub enum FaultKind {
 }
 
 impl Plan {
+    /// An independent stream of the seed's random numbers.
+    pub(crate) fn random(&self, stream: u64) -> Random {
+        Random::new(self.seed ^ (stream << 40))
+    }
+
     /// The plan of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {

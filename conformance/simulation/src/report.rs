@@ -4,6 +4,8 @@ use std::ops::AddAssign;
 
 use serde::Serialize;
 
+use crate::history::{Event, Kind, Property, Violation, What};
+
 /// How often things really happened. A simulation in which nothing went wrong shows nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
@@ -31,6 +33,25 @@ pub struct Counts {
     pub unknown: u64,
     /// Committed records that were gone.
     pub lost: u64,
+}
+
+impl Counts {
+    /// Counts the transactions of a history by outcome, and its lost records.
+    pub(crate) fn add_outcomes(&mut self, history: &[Event], violations: &[Violation]) {
+        for event in history {
+            if let What::Txn(_) = event.what {
+                match event.kind {
+                    Kind::Invoke => {}
+                    Kind::Ok => self.commits_acknowledged += 1,
+                    Kind::Fail => self.aborts += 1,
+                    Kind::Info => self.unknown += 1,
+                }
+            }
+        }
+        let is_lost =
+            |it: &&Violation| matches!(it.property, Property::LostWrite | Property::UnseenMessage);
+        self.lost = violations.iter().filter(is_lost).count() as u64;
+    }
 }
 
 impl AddAssign for Counts {

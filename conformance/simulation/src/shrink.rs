@@ -1,7 +1,7 @@
 //! Makes a story shorter: what can be left out, while the same property stays broken, is left out.
 
 use crate::Outcome;
-use crate::history::{Kind, Property, What};
+use crate::history::{Event, Kind, Property, What};
 use crate::plan::Plan;
 
 /// The most simulations that a story is worth.
@@ -24,49 +24,57 @@ pub fn shrink(
     property: Property,
     simulate: impl Fn(&Plan) -> Outcome,
 ) -> Story {
-    let mut story = Story {
-        plan: plan.clone(),
-        outcome,
-    };
-    let mut tries = TRIES;
+    let mut outcome = outcome;
+    let plan = minimise(plan.clone(), TRIES, parts, without, |shorter| {
+        let result = simulate(shorter);
+        let fails = result.violations.iter().any(|it| it.property == property);
+        if fails {
+            outcome = result;
+        }
+        fails
+    });
+    Story { plan, outcome }
+}
+
+/// Removes ever smaller ranges of a plan's parts for as long as it still `fails`.
+pub(crate) fn minimise<P>(
+    mut plan: P,
+    mut tries: usize,
+    parts: fn(&P) -> usize,
+    without: fn(&P, std::ops::Range<usize>) -> P,
+    mut fails: impl FnMut(&P) -> bool,
+) -> P {
     loop {
-        let before = tries;
-        let mut is_shorter = false;
-        // Whole halves first, then fewer and fewer parts.
-        let mut size = parts(&story.plan).max(1);
+        let before = parts(&plan);
+        let mut size = before;
         while size > 0 {
             let mut from = 0;
-            while from < parts(&story.plan) && tries > 0 {
+            while from < parts(&plan) && tries > 0 {
                 tries -= 1;
-                let shorter = without(&story.plan, from..from + size);
-                let outcome = simulate(&shorter);
-                if outcome.violations.iter().any(|it| it.property == property) {
-                    story = Story {
-                        plan: shorter,
-                        outcome,
-                    };
-                    is_shorter = true;
+                let shorter = without(&plan, from..from + size);
+                if fails(&shorter) {
+                    plan = shorter;
                 } else {
                     from += size;
                 }
             }
             size /= 2;
         }
-        if !is_shorter || tries == 0 || tries == before {
-            return story;
+        if parts(&plan) == before {
+            return plan;
         }
     }
 }
 
 /// How many parts there are to leave out: faults, readers, watchers, members of the group, producers' transactions.
-fn parts(plan: &Plan) -> usize {
+pub(crate) fn parts(plan: &Plan) -> usize {
     let transactions = plan.producers.iter().map(|it| it.transactions.len());
     let readers = plan.readers + plan.watchers;
     plan.faults.len() + readers + plan.processors.len() + transactions.sum::<usize>()
 }
 
 /// The plan without these parts, counted in the order of [`parts`].
-fn without(plan: &Plan, left_out: std::ops::Range<usize>) -> Plan {
+pub(crate) fn without(plan: &Plan, left_out: std::ops::Range<usize>) -> Plan {
     let mut plan = plan.clone();
     let mut place = 0;
     let mut stays = || {
@@ -95,49 +103,56 @@ impl Story {
             plan.transaction_version.level(),
             plan.held_bytes
         )];
-        for event in &self.outcome.history {
-            let who = event
-                .process
-                .map_or_else(String::new, |it| format!("process {it}"));
-            let what = match (&event.what, event.kind) {
-                (What::Fault(name), _) => format!("-- {name}"),
-                (What::Init { producer_id, epoch }, _) => {
-                    format!("{who} receives producer ID {producer_id} with epoch {epoch}")
-                }
-                (What::Crash, _) => format!("{who} crashes"),
-                (What::Start { leader_epoch }, _) => {
-                    format!("-- leader epoch {leader_epoch} begins")
-                }
-                (What::Txn(txn), Kind::Ok | Kind::Fail | Kind::Info) => {
-                    let values = txn.sent.iter().map(|it| {
-                        let offset = it.offset.map_or("?".to_owned(), |it| it.to_string());
-                        format!("{} at {} {offset}", it.value, it.key)
-                    });
-                    let values: Vec<String> = values.collect();
-                    let how = match event.kind {
-                        Kind::Ok => "commits",
-                        Kind::Fail => "aborts",
-                        Kind::Info | Kind::Invoke => "has an unknown outcome for",
-                    };
-                    format!("{who} {how} {}", values.join(", "))
-                }
-                (
-                    What::Assign {
-                        offsets,
-                        is_committed: true,
-                    },
-                    Kind::Ok,
-                ) => {
-                    format!("{who} fetches the committed offsets {offsets:?}")
-                }
-                (What::Txn(_) | What::Poll(_) | What::Assign { .. }, _) => continue,
-            };
-            lines.push(format!("{:>9.3} s  {what}", event.time.as_secs_f64()));
-        }
+        lines.extend(describe(&self.outcome.history));
         let violations = self.outcome.violations.iter().take(5);
         lines.extend(violations.map(ToString::to_string));
         lines
     }
+}
+
+/// A line for each fault and each completed operation other than a poll.
+pub(crate) fn describe(history: &[Event]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for event in history {
+        let who = event
+            .process
+            .map_or_else(String::new, |it| format!("process {it}"));
+        let what = match (&event.what, event.kind) {
+            (What::Fault(name), _) => format!("-- {name}"),
+            (What::Init { producer_id, epoch }, _) => {
+                format!("{who} receives producer ID {producer_id} with epoch {epoch}")
+            }
+            (What::Crash, _) => format!("{who} crashes"),
+            (What::Start { leader_epoch }, _) => {
+                format!("-- leader epoch {leader_epoch} begins")
+            }
+            (What::Txn(txn), Kind::Ok | Kind::Fail | Kind::Info) => {
+                let values = txn.sent.iter().map(|it| {
+                    let offset = it.offset.map_or("?".to_owned(), |it| it.to_string());
+                    format!("{} at {} {offset}", it.value, it.key)
+                });
+                let values: Vec<String> = values.collect();
+                let how = match event.kind {
+                    Kind::Ok => "commits",
+                    Kind::Fail => "aborts",
+                    Kind::Info | Kind::Invoke => "has an unknown outcome for",
+                };
+                format!("{who} {how} {}", values.join(", "))
+            }
+            (
+                What::Assign {
+                    offsets,
+                    is_committed: true,
+                },
+                Kind::Ok,
+            ) => {
+                format!("{who} fetches the committed offsets {offsets:?}")
+            }
+            (What::Txn(_) | What::Poll(_) | What::Assign { .. }, _) => continue,
+        };
+        lines.push(format!("{:>9.3} s  {what}", event.time.as_secs_f64()));
+    }
+    lines
 }
 
 #[cfg(test)]

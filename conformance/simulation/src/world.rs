@@ -1,35 +1,27 @@
-//! One simulation: clients, network and broker take turns in one thread.
+//! The simulation of a single broker.
 
 use std::cell::RefCell;
-use std::future::Future;
-use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context as Waking, Poll, Waker};
 use std::time::Duration;
 
-use fencepost::types::TransactionVersion;
 use fencepost_broker::node::Event;
-use fencepost_storage::{Fsync, Random};
+use fencepost_storage::{Fsync, Random, SimDisk};
 
-use crate::agenda::{Happening, TaskId, Turn};
+use crate::agenda::{Happening, Turn};
 use crate::broker::{Ending, Machine, NotStarted, Step};
-use crate::client::{self, Context, Shared, TRANSACTION_TIMEOUT};
+use crate::client::{self, Shared};
 use crate::history::{self, Kind, Property, Violation, What};
-use crate::network::Network;
 use crate::observer;
 use crate::plan::{Fault, FaultKind, Plan};
 use crate::report::Counts;
+use crate::workload::{Brokers, Workload};
 
-/// How long clients may take to end what they have begun.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// How long the broker's process is gone, at most.
 const AWAY_MICROS: u64 = 600_000;
 /// How long a fault waits for an operation of the disk.
 const OVERDUE: Duration = Duration::from_millis(400);
 /// How long a disk is full.
 const FULL: Duration = Duration::from_millis(1500);
-
-type Client = Pin<Box<dyn Future<Output = ()>>>;
 
 /// What came of a plan.
 #[derive(Clone, Debug, Default)]
@@ -48,34 +40,52 @@ pub(crate) struct World {
     machine: Machine,
     observer: observer::SharedObserver,
     random: Random,
-    clients: Vec<Option<Client>>,
     refused: Option<Violation>,
 }
 
 impl World {
-    pub(crate) fn new(plan: &Plan, observer: observer::SharedObserver) -> Self {
-        let random = |number: u64| Random::new(plan.seed ^ (number << 40));
-        let late_copies = plan.transaction_version == TransactionVersion::V2;
-        let network = Network::new(random(1), late_copies);
-        let shared = Shared::new(network, Duration::MAX);
+    pub(crate) fn new(
+        plan: &Plan,
+        workload: &Workload,
+        observer: observer::SharedObserver,
+    ) -> Self {
+        workload
+            .shared
+            .borrow_mut()
+            .agenda
+            .after(Duration::ZERO, Happening::Start);
         Self {
             plan: plan.clone(),
-            shared: Rc::new(RefCell::new(shared)),
-            machine: Machine::new(plan, random(2), Rc::clone(&observer)),
+            shared: Rc::clone(&workload.shared),
+            machine: Machine::new(plan, plan.random(2), Rc::clone(&observer)),
             observer,
-            random: random(3),
-            clients: Vec::new(),
+            random: plan.random(3),
             refused: None,
         }
     }
 
-    pub(crate) fn run(mut self, compacts_topics: bool) -> Outcome {
-        let mut shared = self.shared.borrow_mut();
-        shared.agenda.after(Duration::ZERO, Happening::Start);
-        drop(shared);
-        let is_set_up = self.wait_for(|it| client::create_topics(it, compacts_topics), 0);
-        if is_set_up && self.work() {
-            self.look_back();
+    /// Kills the broker and returns its disk.
+    pub(crate) fn into_disk(mut self) -> SimDisk {
+        self.end(Ending::Killed);
+        self.machine.disk
+    }
+
+    pub(crate) fn run(mut self, mut workload: Workload, compacts_topics: bool) -> Outcome {
+        if workload.run_client(
+            &mut self,
+            |it| client::create_topics(it, compacts_topics),
+            0,
+        ) {
+            for (index, fault) in self.plan.faults.iter().enumerate() {
+                self.shared
+                    .borrow_mut()
+                    .agenda
+                    .after(fault.at, Happening::Fault(index));
+            }
+            workload.start();
+            if workload.finish(&mut self) {
+                self.look_back(&mut workload);
+            }
         }
         let history = std::mem::take(&mut self.shared.borrow_mut().history);
         let mut violations = history::check(&history);
@@ -94,19 +104,7 @@ impl World {
             property: Property::NotInModel,
             says,
         }));
-        for event in &history {
-            if let What::Txn(_) = event.what {
-                match event.kind {
-                    Kind::Invoke => {}
-                    Kind::Ok => counts.commits_acknowledged += 1,
-                    Kind::Fail => counts.aborts += 1,
-                    Kind::Info => counts.unknown += 1,
-                }
-            }
-        }
-        let is_lost =
-            |it: &&Violation| matches!(it.property, Property::LostWrite | Property::UnseenMessage);
-        counts.lost = violations.iter().filter(is_lost).count() as u64;
+        counts.add_outcomes(&history, &violations);
         Outcome {
             history,
             counts,
@@ -114,53 +112,12 @@ impl World {
         }
     }
 
-    /// Clients work, and the plan's faults happen. Answers whether the broker still runs.
-    fn work(&mut self) -> bool {
-        let plan = self.plan.clone();
-        let begin = {
-            let mut shared = self.shared.borrow_mut();
-            let begin = shared.agenda.now();
-            shared.until = begin + plan.time;
-            for (index, fault) in plan.faults.iter().enumerate() {
-                shared.agenda.after(fault.at, Happening::Fault(index));
-            }
-            begin
-        };
-        // Each client has a number of its own, which stays when others are left out.
-        for producer in plan.producers {
-            let number = producer.number;
-            self.spawn(|it| client::produce(it, producer), number);
-        }
-        for processor in plan.processors {
-            let number = processor.number;
-            let is_other = plan.changes_protocol && number % 2 == 1;
-            let membership = client::Membership::new(
-                plan.by_consumer_protocol ^ is_other,
-                plan.changes_protocol,
-            );
-            self.spawn(|it| client::process(it, processor, membership), number);
-        }
-        for number in 0..plan.readers {
-            self.spawn(client::follow, 200 + number as u64);
-        }
-        for number in 0..plan.watchers {
-            self.spawn(client::watch, 250 + number as u64);
-        }
-        let last = begin + plan.time + PATIENCE;
-        self.go_on_while(|shared| shared.busy > 0 && shared.agenda.now() < last)
-    }
-
-    /// Once all is quiet, somebody reads everything.
-    fn look_back(&mut self) {
+    /// Ends the faults, then reads every partition and the committed offsets.
+    fn look_back(&mut self, workload: &mut Workload) {
         self.machine.make_room();
         self.machine.mend_clock();
-        let quiet = self.now() + TRANSACTION_TIMEOUT + Duration::from_secs(2);
-        self.shared
-            .borrow_mut()
-            .agenda
-            .at(quiet, Happening::Look(TaskId(usize::MAX)));
-        if self.go_on_while(|shared| shared.agenda.now() < quiet)
-            && !self.wait_for(client::look_back, 301)
+        if workload.quiesce(self)
+            && !workload.run_client(self, client::look_back, 301)
             && self.refused.is_none()
         {
             self.refused = Some(Violation {
@@ -176,59 +133,17 @@ impl World {
     }
 }
 
-impl World {
-    fn spawn<F>(&mut self, client: impl FnOnce(Context) -> F, number: u64) -> TaskId
-    where
-        F: Future<Output = ()> + 'static,
-    {
-        let task = TaskId(self.clients.len());
-        let random = Random::new(self.plan.seed ^ ((number + 16) << 40));
-        let version = self.plan.transaction_version;
-        let context = Context::new(Rc::clone(&self.shared), task, random, version);
-        let client = client::counted(context.clone(), client(context));
-        self.clients.push(Some(Box::pin(client)));
-        let mut shared = self.shared.borrow_mut();
-        shared.busy += 1;
-        shared.agenda.after(Duration::ZERO, Happening::Look(task));
-        task
-    }
-
-    /// Lets one client do its work; whether it has come to its end.
-    fn wait_for<F>(&mut self, client: impl FnOnce(Context) -> F, number: u64) -> bool
-    where
-        F: Future<Output = ()> + 'static,
-    {
-        let last = self.now() + PATIENCE;
-        let TaskId(client) = self.spawn(client, number);
-        while self.clients[client].is_some() && self.now() < last {
-            if !self.next() {
-                return false;
-            }
-        }
-        self.clients[client].is_none()
-    }
-
-    /// Goes on as long as it says; whether there is a broker that could go on.
-    fn go_on_while(&mut self, goes_on: impl Fn(&Shared) -> bool) -> bool {
-        while goes_on(&self.shared.borrow()) {
-            if !self.next() {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// The next thing happens. No, where nothing does, or the broker can never start again.
-    fn next(&mut self) -> bool {
-        let next = self.shared.borrow_mut().agenda.next();
-        let Some(next) = next else { return false };
-        self.happen(next);
-        self.refused.is_none()
+impl Brokers for World {
+    fn has_failed(&self) -> bool {
+        self.refused.is_some()
     }
 
     fn happen(&mut self, what: Happening) {
         match what {
-            Happening::Look(client) => self.look(Some(client)),
+            Happening::Look(_)
+            | Happening::Reply(..)
+            | Happening::ClosedByBroker(_)
+            | Happening::Cluster(_) => {}
             Happening::Opened(connection) => match &self.machine.process {
                 Some(process) => {
                     let number = process.number;
@@ -236,7 +151,11 @@ impl World {
                     let host = std::net::Ipv4Addr::LOCALHOST.into();
                     self.step(Event::Opened { connection, host });
                 }
-                None => self.happen(Happening::ClosedByBroker(connection)),
+                None => self
+                    .shared
+                    .borrow_mut()
+                    .agenda
+                    .after(Duration::ZERO, Happening::ClosedByBroker(connection)),
             },
             Happening::Request(connection, frame) => {
                 let process = self.machine.process.as_ref();
@@ -257,14 +176,6 @@ impl World {
                     drop(shared);
                     self.step(Event::Closed { connection });
                 }
-            }
-            Happening::Reply(connection, reply) => {
-                let client = self.shared.borrow_mut().network.arrived(connection, reply);
-                self.look(client);
-            }
-            Happening::ClosedByBroker(connection) => {
-                let client = self.shared.borrow_mut().network.ended(connection);
-                self.look(client);
             }
             Happening::Start => self.start(),
             Happening::Inside(number, turn) => self.turn(number, turn),
@@ -292,19 +203,9 @@ impl World {
             Happening::Room => self.machine.make_room(),
         }
     }
+}
 
-    /// A client looks whether it can go on.
-    fn look(&mut self, client: Option<TaskId>) {
-        let Some(client) = client.and_then(|it| self.clients.get_mut(it.0)) else {
-            return;
-        };
-        let Some(future) = client else { return };
-        let mut waking = Waking::from_waker(Waker::noop());
-        if future.as_mut().poll(&mut waking) == Poll::Ready(()) {
-            *client = None;
-        }
-    }
-
+impl World {
     fn step(&mut self, event: Event) {
         let clock = self.machine.clock(self.now());
         if let Some(process) = &mut self.machine.process {

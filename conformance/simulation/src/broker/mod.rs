@@ -16,12 +16,12 @@ use crate::client::BEGIN;
 use crate::observer::SharedObserver;
 use crate::plan::Plan;
 use crate::report::Counts;
-pub(crate) use process::{Process, Step};
+pub(crate) use process::{Process, Step, schedule, soon};
 
 /// The machine.
 #[derive(Debug)]
 pub(crate) struct Machine {
-    disk: SimDisk,
+    pub(crate) disk: SimDisk,
     options: Options,
     config: NodeConfig,
     random: Random,
@@ -64,28 +64,10 @@ pub(crate) enum NotStarted {
 
 impl Machine {
     pub(crate) fn new(plan: &Plan, random: Random, observer: SharedObserver) -> Self {
-        let advertised = ("broker".to_owned(), 9092);
-        let mut config = NodeConfig::new(advertised, plan.transaction_version);
-        config.coordinator.transaction_log_partitions = 2;
-        config.coordinator.offsets_partitions = 2;
-        // Nobody waits for longer than a transaction may last.
-        config.timeouts_every = Duration::from_millis(100);
-        config.group.initial_rebalance_delay_ms = 0;
-        config.group.min_session_timeout_ms = 100;
-        config.consumer_groups.session_timeout_ms = 1500;
-        config.consumer_groups.assignment_interval_ms = 50;
-        config.producer_id_block = 3;
-        config.held_bytes = plan.held_bytes;
-        config.tamper = plan.tamper;
         Self {
             disk: SimDisk::new(plan.seed),
-            options: Options {
-                fsync: plan.fsync,
-                journal_file_bytes: 48 << 10,
-                segment_bytes: 4000,
-                ..Options::default()
-            },
-            config,
+            options: options(plan),
+            config: config(plan),
             random,
             starts: 0,
             process: None,
@@ -222,6 +204,32 @@ impl Machine {
     /// The time of day goes on where it was latest: what has a deadline meets it.
     pub(crate) fn mend_clock(&mut self) {
         self.offset.0 = self.offset.1;
+    }
+}
+
+pub(crate) fn config(plan: &Plan) -> NodeConfig {
+    let advertised = ("broker".to_owned(), 9092);
+    let mut config = NodeConfig::new(advertised, plan.transaction_version);
+    config.coordinator.transaction_log_partitions = 2;
+    config.coordinator.offsets_partitions = 2;
+    // Nobody waits for longer than a transaction may last.
+    config.timeouts_every = Duration::from_millis(100);
+    config.group.initial_rebalance_delay_ms = 0;
+    config.group.min_session_timeout_ms = 100;
+    config.consumer_groups.session_timeout_ms = 1500;
+    config.consumer_groups.assignment_interval_ms = 50;
+    config.producer_id_block = 3;
+    config.held_bytes = plan.held_bytes;
+    config.tamper = plan.tamper;
+    config
+}
+
+pub(crate) fn options(plan: &Plan) -> Options {
+    Options {
+        fsync: plan.fsync,
+        journal_file_bytes: 48 << 10,
+        segment_bytes: 4000,
+        ..Options::default()
     }
 }
 

@@ -214,7 +214,7 @@ impl Host for MaintenanceTurn<'_> {
 }
 
 /// Short intervals, so that a run of some seconds has many checkpoints and compactions.
-fn schedule() -> Schedule {
+pub(crate) fn schedule() -> Schedule {
     let mut schedule = Schedule::default();
     schedule.checkpoint_age = Duration::from_millis(100);
     schedule.checkpoint_bytes = 16 << 10;
@@ -223,6 +223,6 @@ fn schedule() -> Schedule {
     schedule
 }
 
-fn soon(random: &mut Random, micros: u64) -> Duration {
+pub(crate) fn soon(random: &mut Random, micros: u64) -> Duration {
     Duration::from_micros(10 + random.below(micros))
 }

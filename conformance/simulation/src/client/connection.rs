@@ -1,5 +1,6 @@
 //! A client's connection: requests out, answers back in their order.
 
+use std::cell::Cell;
 use std::future::poll_fn;
 use std::marker::PhantomData;
 use std::task::Poll;
@@ -7,7 +8,8 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use fencepost_broker::node::ConnectionId;
-use kafka_protocol::messages::RequestHeader;
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::{MetadataRequest, RequestHeader};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 
 use super::Context;
@@ -16,12 +18,17 @@ use crate::network::Cut;
 
 /// How long a client waits for an answer before it gives the connection up: `request.timeout.ms`.
 const PATIENCE: Duration = Duration::from_secs(8);
+/// Lets a client leave a paused leader that still has its request. Only TV2 makes that safe.
+const SHORT_TIMEOUT: Duration = Duration::from_millis(1800);
 
 /// An open connection, as far as its client knows. It ends when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Connection {
     context: Context,
     id: ConnectionId,
+    node: i32,
+    /// [`Asked::term`] of the last response.
+    term: Cell<u64>,
 }
 
 /// A request that was sent; its answer is one of the next.
@@ -29,6 +36,8 @@ pub(crate) struct Connection {
 pub(crate) struct Asked<R> {
     version: i16,
     until: Duration,
+    /// The newest term that had a leader when it was sent.
+    term: u64,
     request: PhantomData<R>,
 }
 
@@ -40,13 +49,24 @@ impl<R> Asked<R> {
 }
 
 impl Connection {
+    /// Connects to the leader, or sometimes to its predecessor, as a client does after metadata from a lagging broker.
     pub(crate) fn open(context: &Context) -> Self {
+        let [leader, previous] = context.leaders.get();
+        let is_stale = leader != previous && context.below(5) == 0;
+        Self::to(context, if is_stale { previous } else { leader })
+    }
+
+    fn to(context: &Context, node: i32) -> Self {
         let mut shared = context.shared.borrow_mut();
         let shared = &mut *shared;
-        let id = shared.network.connect(context.task, &mut shared.agenda);
+        let id = shared
+            .network
+            .connect(context.task, node, &mut shared.agenda);
         Self {
             context: context.clone(),
             id,
+            node,
+            term: Cell::new(0),
         }
     }
 
@@ -69,15 +89,74 @@ impl Connection {
         let shared = &mut *shared;
         let network = &mut shared.network;
         network.send_there(self.id, frame, &mut shared.agenda);
+        let may_overtake = shared.leaders.is_some() && self.context.version.supports_epoch_bump();
+        let timeout = if may_overtake {
+            SHORT_TIMEOUT
+        } else {
+            PATIENCE
+        };
         Asked {
             version,
-            until: shared.agenda.now() + PATIENCE,
+            until: shared.agenda.now() + timeout,
+            term: shared.leaders.as_ref().map_or(0, |it| it.newest().0),
             request: PhantomData,
         }
     }
 
     /// Waits for the answer to the earliest request that has none.
     pub(crate) async fn answer<R: Request>(&self, asked: &Asked<R>) -> Result<R::Response, Cut> {
+        let response = self.receive(asked).await;
+        if response.is_err() {
+            self.refresh_metadata().await;
+        }
+        response
+    }
+
+    /// Takes the error code of a response that only the leader may give. On a redirect the caller must reconnect.
+    pub(crate) async fn expect_leader(&self, code: i16) -> Result<(), Cut> {
+        use ResponseError::*;
+        let error = ResponseError::try_from_code(code);
+        match (&mut self.context.shared.borrow_mut().leaders, error) {
+            (None, _) => return Ok(()),
+            (
+                Some(_),
+                Some(
+                    NotLeaderOrFollower
+                    | NotCoordinator
+                    | NotController
+                    | CoordinatorNotAvailable
+                    | UnknownTopicOrPartition,
+                ),
+            ) => {}
+            (Some(leaders), _) => {
+                leaders.responded(self.node, self.term.get(), code);
+                return Ok(());
+            }
+        }
+        self.refresh_metadata().await;
+        Err(Cut)
+    }
+
+    /// Sends Metadata to a random node of the cluster.
+    async fn refresh_metadata(&self) {
+        let context = &self.context;
+        let Some(nodes) = context.shared.borrow().leaders.as_ref().map(|it| it.nodes) else {
+            return;
+        };
+        let connection = Self::to(context, 1 + context.below(nodes as u64) as i32);
+        let request = MetadataRequest::default().with_topics(None);
+        if let Ok(metadata) = connection.receive(&connection.ask(12, &request)).await {
+            let partition = metadata.topics.iter().flat_map(|it| &it.partitions).next();
+            let leader = partition.map_or(metadata.controller_id, |it| it.leader_id);
+            let [known, _] = context.leaders.get();
+            if leader.0 != known && metadata.brokers.iter().any(|it| it.node_id == leader) {
+                context.leaders.set([leader.0, known]);
+            }
+        }
+    }
+
+    async fn receive<R: Request>(&self, asked: &Asked<R>) -> Result<R::Response, Cut> {
+        self.term.set(asked.term);
         let bytes = self.next(asked.until).await?;
         // The length, the correlation id, and the tagged fields of a flexible header, which this broker leaves empty.
         let head = 8 + usize::from(R::Response::header_version(asked.version) > 0);

@@ -86,6 +86,7 @@ impl Consumer {
             .with_subscribed_topic_names(Some(vec![topic_name(TOPIC)]))
             .with_topic_partitions(Some(owned.into_iter().collect()));
         let answer: ConsumerGroupHeartbeatResponse = connection.call(1, &request).await?;
+        connection.expect_leader(answer.error_code).await?;
         if answer.error_code != 0 {
             // Fenced, or forgotten: it gives everything up, and joins again.
             self.epoch = 0;

@@ -95,6 +95,7 @@ pub(super) async fn join(
             .with_protocol_type(text("consumer"))
             .with_protocols(vec![protocol]);
         let joined = connection.call(7, &request).await?;
+        connection.expect_leader(joined.error_code).await?;
         match joined.error_code {
             0 => {
                 *member_id = joined.member_id.to_string();
@@ -152,7 +153,9 @@ pub(super) async fn is_current(connection: &Connection, member: &Member) -> Resu
         .with_group_id(group())
         .with_generation_id(metadata.generation.map_or(-1, |it| it.get()))
         .with_member_id(text(metadata.member_id.as_str()));
-    Ok(connection.call(4, &request).await?.error_code == 0)
+    let code = connection.call(4, &request).await?.error_code;
+    connection.expect_leader(code).await?;
+    Ok(code == 0)
 }
 
 /// Where the group has come to, once no transaction is open that could change it.
@@ -170,6 +173,7 @@ pub(crate) async fn committed_offsets(
             .with_topics(Some(vec![topic]))
             .with_require_stable(true);
         let answer: OffsetFetchResponse = connection.call(7, &request).await?;
+        connection.expect_leader(answer.error_code).await?;
         let topics = answer.topics.iter();
         let lines = topics.flat_map(|it| &it.partitions).collect_vec();
         let is_settled = lines

@@ -11,7 +11,7 @@ mod reader;
 mod records;
 mod session;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
 use std::rc::Rc;
 use std::task::Poll;
@@ -22,6 +22,7 @@ use fencepost_storage::Random;
 
 use crate::agenda::{Agenda, Happening, TaskId};
 use crate::history::{Event, Kind, Value, What};
+use crate::leaders::Leaders;
 use crate::network::Network;
 pub(crate) use connection::Connection;
 pub(crate) use membership::Membership;
@@ -40,6 +41,8 @@ pub(crate) struct Shared {
     pub(crate) agenda: Agenda,
     pub(crate) network: Network,
     pub(crate) history: Vec<Event>,
+    /// `None` for a single broker.
+    pub(crate) leaders: Option<Leaders>,
     processes: u32,
     values: Value,
     /// Clients that have not ended.
@@ -54,6 +57,7 @@ impl Shared {
             agenda: Agenda::default(),
             network,
             history: Vec::new(),
+            leaders: None,
             processes: 0,
             values: 0,
             busy: 0,
@@ -78,6 +82,8 @@ pub(crate) struct Context {
     shared: Rc<RefCell<Shared>>,
     task: TaskId,
     random: Rc<RefCell<Random>>,
+    /// The leader in its latest metadata, and the one before.
+    leaders: Rc<Cell<[i32; 2]>>,
     /// The cluster's.
     pub(crate) version: TransactionVersion,
 }
@@ -93,6 +99,7 @@ impl Context {
             shared,
             task,
             random: Rc::new(RefCell::new(random)),
+            leaders: Rc::new(Cell::new([1; 2])),
             version,
         }
     }

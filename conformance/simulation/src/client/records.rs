@@ -128,6 +128,11 @@ pub(super) async fn fetch(
         .with_cluster_id(None)
         .with_session_epoch(-1);
     let answer: FetchResponse = connection.call(VERSION, &request).await?;
+    // Committed records need no leader: any replica's are valid.
+    let mut partitions = answer.responses.iter().flat_map(|it| &it.partitions);
+    if let Some(failed) = partitions.find(|it| it.error_code != 0) {
+        connection.expect_leader(failed.error_code).await?;
+    }
     let mut fetched = Fetched {
         is_at_the_end: true,
         has_failed: answer.error_code != 0,

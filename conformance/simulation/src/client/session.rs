@@ -318,9 +318,10 @@ impl Session {
     /// What the client core is told.
     async fn answer(&mut self, flight: &Flight) -> Result<Input, Cut> {
         let connection = self.connection.as_ref().ok_or(Cut)?;
-        Ok(Input::Answered(match flight {
+        let response = match flight {
             Flight::FindCoordinator(asked) => {
-                Response::Code(wire::code(connection.answer(asked).await?.error_code))
+                let code = wire::code(connection.answer(asked).await?.error_code);
+                return Ok(Input::Answered(Response::Code(code)));
             }
             Flight::InitProducerId(asked) => {
                 let answer = connection.answer(asked).await?;
@@ -356,6 +357,7 @@ impl Session {
                     .iter()
                     .flat_map(|it| &it.partition_responses);
                 let line = lines.next().ok_or(Cut)?;
+                connection.expect_leader(line.error_code).await?;
                 let code = wire::code(line.error_code);
                 if code == ErrorCode::None && line.base_offset >= 0 {
                     let records = self.records.get(&batch.batch).into_iter().flatten();
@@ -368,7 +370,14 @@ impl Session {
                     code,
                 });
             }
-        }))
+        };
+        let code = match &response {
+            Response::Code(code) => code.code(),
+            Response::Partitions(codes) => codes.iter().next().map_or(0, |(_, code)| code.code()),
+            Response::Identity(_) => 0,
+        };
+        connection.expect_leader(code).await?;
+        Ok(Input::Answered(response))
     }
 }
 

@@ -1,0 +1,193 @@
+//! Injects a plan's faults into the running cluster.
+
+use std::time::Duration;
+
+use fencepost_broker::cluster::Input;
+
+use super::nodes::{Event, Nodes};
+use super::plan::{Fault, FaultKind, Trigger};
+use super::process::Turn;
+use crate::agenda::Happening;
+use crate::broker::{Ending, soon};
+use crate::workload::Brokers;
+
+pub(super) struct Injector {
+    pub nodes: Nodes,
+    /// The faults that wait for their trigger.
+    armed: Vec<Fault>,
+    latest_clock_ms: i64,
+}
+
+impl Brokers for Injector {
+    fn happen(&mut self, what: Happening) {
+        if let Happening::Fault(index) = what {
+            let (fault, (_, leader)) =
+                (self.nodes.plan.faults[index], self.nodes.leaders().newest());
+            match fault.trigger {
+                Trigger::Leader => self.inject(fault, leader),
+                Trigger::Node(node) => self.inject(fault, node),
+                _ => self.armed.push(fault),
+            }
+        } else {
+            self.nodes.happen(what);
+        }
+        while let Some((trigger, node)) = self.nodes.triggers.pop() {
+            if let Some(index) = self.armed.iter().position(|it| it.trigger == trigger) {
+                let fault = self.armed.remove(index);
+                self.inject(fault, node);
+            }
+        }
+    }
+
+    fn has_failed(&self) -> bool {
+        self.nodes.leaders().violation.is_some()
+    }
+}
+
+impl Injector {
+    pub fn new(nodes: Nodes) -> Self {
+        Self {
+            nodes,
+            armed: Vec::new(),
+            latest_clock_ms: 0,
+        }
+    }
+
+    pub fn start(&self) {
+        for (index, fault) in self.nodes.plan.faults.iter().enumerate() {
+            self.nodes
+                .shared
+                .borrow_mut()
+                .agenda
+                .after(fault.at, Happening::Fault(index));
+        }
+    }
+
+    /// Injects nothing more. Faults in progress run out, and all clocks move to the latest time that any has shown.
+    pub fn stop(&mut self) {
+        self.armed.clear();
+        for machine in &mut self.nodes.machines {
+            machine.clock_offset_ms = self.latest_clock_ms;
+        }
+    }
+
+    fn inject(&mut self, Fault { kind, duration, .. }: Fault, node: i32) {
+        let nodes = &mut self.nodes;
+        let (until, count) = (nodes.now() + duration, nodes.plan.nodes);
+        let is_in_minority = |other: i32| (other - node).rem_euclid(count) < (count - 1) / 2;
+        let can_lose_node =
+            nodes.operator.has_all_voters() && !nodes.machines.iter().any(|it| it.is_corrupt);
+        match kind {
+            FaultKind::Crash(how, 0) => nodes.crash(node, how, duration),
+            FaultKind::Crash(how, operation) => {
+                nodes.machine(node).crash_during(operation, how, duration)
+            }
+            FaultKind::Blackout => {
+                for other in 1..=count {
+                    let downtime = if is_in_minority(other) {
+                        duration
+                    } else {
+                        soon(&mut nodes.random, 50_000)
+                    };
+                    nodes.crash(other, Ending::PowerLoss, downtime);
+                }
+            }
+            FaultKind::Restart => {
+                nodes.record(node, "receives SIGTERM");
+                nodes.turn(node, Turn::Member(Input::ShutDown));
+            }
+            FaultKind::Pause => {
+                nodes.record(node, &format!("pauses for {duration:?}"));
+                nodes.machine(node).paused.get_or_insert_default();
+                nodes.schedule(until, node, Event::Resume);
+                nodes.outcome.replication.pauses += 1;
+            }
+            FaultKind::Partition => {
+                self.partition(node, duration, "is in a minority partition", |from, to| {
+                    is_in_minority(from) != is_in_minority(to)
+                })
+            }
+            FaultKind::OneWay { inbound: true } => {
+                self.partition(node, duration, "cannot receive from peers", |_, to| {
+                    to == node
+                })
+            }
+            FaultKind::OneWay { inbound: false } => {
+                self.partition(node, duration, "cannot send to peers", |from, _| {
+                    from == node
+                })
+            }
+            FaultKind::PartialPartition => {
+                let links = itertools::iproduct!(1..=count, 1..=count);
+                let links = Vec::from_iter(
+                    links.filter(|(from, to)| from != to && nodes.random.chance(35)),
+                );
+                self.partition(
+                    node,
+                    duration,
+                    &format!("the links {links:?} fail"),
+                    |from, to| links.contains(&(from, to)),
+                );
+            }
+            FaultKind::LossyNetwork => {
+                nodes.record(node, &format!("the peer network is lossy for {duration:?}"));
+                nodes.peers.lossy_until = until;
+            }
+            FaultKind::DropConnection => {
+                let shared = &mut *nodes.shared.borrow_mut();
+                nodes.outcome.counts.cuts += u64::from(shared.network.cut(&mut shared.agenda));
+            }
+            FaultKind::ClockStep(millis) => {
+                nodes.record(node, &format!("the clock steps by {millis} ms"));
+                nodes.machine(node).clock_offset_ms += millis;
+                self.latest_clock_ms = self
+                    .latest_clock_ms
+                    .max(nodes.machine(node).clock_offset_ms);
+                nodes.outcome.counts.clock_steps += 1;
+            }
+            FaultKind::IoError(operation) => {
+                nodes.record(node, "a disk operation will fail");
+                nodes.machine(node).fail(operation);
+                nodes.outcome.counts.io_errors += 1;
+            }
+            FaultKind::FullDisk(free) => {
+                nodes.record(node, &format!("the disk is full for {duration:?}"));
+                nodes.machine(node).limit_space(Some(free));
+                nodes.schedule(until, node, Event::FreeSpace);
+                nodes.outcome.counts.full_disks += 1;
+            }
+            FaultKind::Corruption | FaultKind::Wipe | FaultKind::Removal if !can_lose_node => {}
+            // After a crash, corruption of the last append cannot be told from a torn write.
+            FaultKind::Corruption => {
+                if nodes.shut_down(node, duration) {
+                    let location = nodes.machines[node as usize - 1].corrupt(&mut nodes.random);
+                    nodes.record(node, &format!("corruption in {location}"));
+                    nodes.outcome.replication.corruptions += 1;
+                }
+            }
+            FaultKind::Wipe => nodes.replace_disk(node, duration),
+            FaultKind::Removal => {
+                nodes.record(node, "is to be removed");
+                nodes.operator.removing = Some(node);
+            }
+            FaultKind::TransferLeadership => {
+                nodes.operator.preferred_leader = Some(node % count + 1)
+            }
+        }
+    }
+
+    fn partition(
+        &mut self,
+        node: i32,
+        duration: Duration,
+        what: &str,
+        is_blocked: impl Fn(i32, i32) -> bool,
+    ) {
+        let nodes = &mut self.nodes;
+        nodes.record(node, &format!("{what} for {duration:?}"));
+        nodes
+            .peers
+            .block(nodes.plan.nodes, nodes.now() + duration, is_blocked);
+        nodes.outcome.replication.network_partitions += 1;
+    }
+}

@@ -1,0 +1,133 @@
+//! A node's machine: its disk and clock, the faults that they have, and at most one process.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencepost_broker::node::Clock;
+use fencepost_cluster::Status;
+use fencepost_storage::replica::is_replica;
+use fencepost_storage::{Disk, Position, Random, SimDisk};
+
+use super::peers::address;
+use super::plan::{Plan, pick};
+use super::process::{Fatal, Process, Turn};
+use crate::broker::Ending;
+use crate::client::BEGIN;
+
+pub(super) struct Machine {
+    pub node: i32,
+    pub disk: SimDisk,
+    /// Whether its directory is initialised with `--join`.
+    joins: bool,
+    pub process: Option<Process>,
+    /// The turns that wait while the process is paused.
+    pub paused: Option<Vec<Turn>>,
+    pub down_until: Duration,
+    pub clock_offset_ms: i64,
+    /// How the process ends when the disk is cut off, and its downtime.
+    pub armed: (Ending, Duration),
+    pub is_corrupt: bool,
+    /// The number of the disk operation that fails.
+    fails_at: u64,
+    is_full: bool,
+    /// Whether the disk may have returned an error to this process.
+    pub has_disk_fault: bool,
+    /// The engine's last report.
+    pub status: Status,
+    /// The term and the end of the group in flight.
+    pub proposed: Option<(u64, Position)>,
+    /// The last term that it led. Its vote for that term must be durable.
+    pub led: u64,
+}
+
+impl Machine {
+    pub fn new(node: i32, disk: SimDisk, joins: bool) -> Self {
+        Self {
+            node,
+            disk,
+            joins,
+            process: None,
+            paused: None,
+            down_until: Duration::ZERO,
+            clock_offset_ms: 0,
+            armed: (Ending::Killed, Duration::ZERO),
+            is_corrupt: false,
+            fails_at: 0,
+            is_full: false,
+            has_disk_fault: false,
+            status: Status::default(),
+            proposed: None,
+            led: 0,
+        }
+    }
+
+    pub fn clock(&self, now: Duration) -> Clock {
+        Clock {
+            now: BEGIN.plus_millis(now.as_millis() as i64 + self.clock_offset_ms),
+            elapsed: now,
+        }
+    }
+
+    pub fn process_number(&self) -> Option<u64> {
+        self.process.as_ref().map(|it| it.number)
+    }
+
+    /// Starts a process, after `cluster init` if that has not completed on this disk.
+    pub fn start(&mut self, plan: &Plan, number: u64, now: Duration) -> Result<(), Fatal> {
+        self.has_disk_fault = self.is_full || self.fails_at > self.disk.operations();
+        let disk: Arc<dyn Disk> = Arc::new(self.disk.clone());
+        if !is_replica(disk.as_ref())? {
+            let is_alone = self.joins || plan.migrates_after.is_some();
+            let voters = (1..=plan.nodes).filter(|it| !is_alone || *it == self.node);
+            let voters = voters.map(|it| (it, address(it))).collect();
+            fencepost_cluster::init(&disk, "simulated", self.node, &voters, self.joins)?;
+        }
+        self.process = Some(Process::start(
+            plan,
+            self.node,
+            disk,
+            number,
+            self.clock(now),
+        )?);
+        Ok(())
+    }
+
+    pub fn stop(&mut self, how: Ending) {
+        match how {
+            Ending::Killed => self.disk.kill_instead(),
+            Ending::PowerLoss => self.disk.lose_power(),
+        }
+        (self.process, self.paused, self.proposed) = (None, None, None);
+    }
+
+    pub fn crash_during(&mut self, operation: u64, how: Ending, downtime: Duration) {
+        self.armed = (how, downtime);
+        self.disk.cut_power_at(self.disk.operations() + operation);
+    }
+
+    pub fn fail(&mut self, operation: u64) {
+        self.fails_at = self.disk.operations() + operation;
+        self.disk.fail_at(self.fails_at);
+        self.has_disk_fault = true;
+    }
+
+    /// Limits the disk's free space, or lifts the limit.
+    pub fn limit_space(&mut self, free: Option<u64>) {
+        let used: u64 = self.disk.files().iter().map(|(_, length)| length).sum();
+        self.disk
+            .set_capacity(free.map_or(u64::MAX, |it| used + it));
+        self.is_full = free.is_some();
+        self.has_disk_fault |= self.is_full;
+    }
+
+    /// Changes a random byte, and returns where.
+    pub fn corrupt(&mut self, random: &mut Random) -> String {
+        let mut files = self.disk.files();
+        files.retain(|(_, length)| *length > 0);
+        let (path, length) = pick(random, &files);
+        let offset = random.below(length);
+        self.disk.corrupt(&path, offset);
+        self.is_corrupt = true;
+        format!("{path} at byte {offset}")
+    }
+}

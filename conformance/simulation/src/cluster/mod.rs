@@ -1,0 +1,69 @@
+//! A replicated cluster in one thread: each node runs the production Raft engine, storage, commit gate and request routing.
+//!
+//! ```
+//! use fencepost_simulation::cluster::{Plan, simulate};
+//!
+//! let outcome = simulate(&Plan::new(1, 3));
+//! assert_eq!(outcome.violations, []);
+//! assert!(outcome.replication.elections >= 3);
+//! ```
+
+mod injector;
+mod machine;
+mod nodes;
+mod operator;
+mod outcome;
+mod peers;
+mod plan;
+mod process;
+mod run;
+
+pub use outcome::{Outcome, ReplicationCounts, Violation};
+pub use plan::Plan;
+pub use run::simulate;
+
+use crate::shrink::{describe, minimise};
+
+/// The most runs spent on minimising one violation.
+const TRIES: usize = 150;
+
+/// Removes the faults and clients that a violation does not need, and describes the remaining run line by line.
+#[must_use]
+pub fn explain(plan: &Plan, property: &str) -> Vec<String> {
+    let fails = |plan: &Plan| {
+        simulate(plan)
+            .violations
+            .iter()
+            .any(|it| it.property == property)
+    };
+    let outcome = simulate(&minimise(
+        plan.clone(),
+        TRIES,
+        Plan::parts,
+        Plan::without,
+        fails,
+    ));
+    let version = plan.workload.transaction_version.level();
+    let mut lines = vec![format!(
+        "{} nodes, transaction.version {version}",
+        plan.nodes
+    )];
+    lines.extend(describe(&outcome.history));
+    lines.extend(outcome.violations.iter().take(5).map(ToString::to_string));
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_determines_the_run() {
+        for (seed, nodes) in [(0, 3), (1, 3), (2, 3), (3, 5)] {
+            let [first, second] = [(); 2].map(|()| simulate(&Plan::new(seed, nodes)));
+            assert_eq!(first.violations, [], "seed {seed}");
+            assert!(first.counts.commits_acknowledged > 0, "seed {seed}");
+            assert_eq!(first.history, second.history, "seed {seed}");
+        }
+    }
+}

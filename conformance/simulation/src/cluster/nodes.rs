@@ -1,0 +1,404 @@
+//! The running cluster: it starts and stops processes, carries their messages and observes their engines.
+
+use std::cell::{RefCell, RefMut};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use fencepost_broker::cluster::Input;
+use fencepost_broker::node::{self, ConnectionId};
+use fencepost_cluster::{self as engine, Lane, Status};
+use fencepost_storage::{Random, SimDisk};
+
+use super::machine::Machine;
+use super::operator::Operator;
+use super::outcome::Outcome;
+use super::peers::Peers;
+use super::plan::{Plan, Trigger};
+use super::process::{Effect, Fatal, Turn};
+use crate::agenda::Happening;
+use crate::broker::Ending;
+use crate::client::Shared;
+use crate::history::{Kind, What};
+use crate::leaders::Leaders;
+
+/// The interval of the operator's retries, and of restarts after an exit.
+pub(super) const RETRY: Duration = Duration::from_millis(300);
+
+/// Something scheduled for one node.
+pub(super) enum Event {
+    Start,
+    /// For the process with this number.
+    Turn(u64, Box<Turn>),
+    Message(Lane, Bytes),
+    Resume,
+    FreeSpace,
+    Operate,
+}
+
+pub(super) struct Nodes {
+    pub plan: Plan,
+    pub shared: Rc<RefCell<Shared>>,
+    pub machines: Vec<Machine>,
+    pub peers: Peers,
+    pub operator: Operator,
+    pub random: Random,
+    pub outcome: Outcome,
+    /// What has just happened on which node, for the faults that wait for it.
+    pub triggers: Vec<(Trigger, i32)>,
+    events: BTreeMap<u64, (i32, Event)>,
+    last_event: u64,
+}
+
+impl Nodes {
+    /// Founds a cluster, on empty disks or from a single broker's.
+    pub fn new(plan: &Plan, shared: Rc<RefCell<Shared>>, mut migrated: Option<SimDisk>) -> Self {
+        shared.borrow_mut().leaders = Some(Leaders::new(plan.nodes));
+        let mut nodes = Self {
+            plan: plan.clone(),
+            shared,
+            machines: Vec::new(),
+            peers: Peers::default(),
+            operator: Operator::default(),
+            random: plan.workload.random(5),
+            outcome: Outcome::default(),
+            triggers: Vec::new(),
+            events: BTreeMap::new(),
+            last_event: 0,
+        };
+        nodes.outcome.replication.migrations = migrated.is_some().into();
+        for node in 1..=plan.nodes {
+            let disk = migrated
+                .take()
+                .unwrap_or_else(|| SimDisk::new(nodes.random.number()));
+            let joins = plan.migrates_after.is_some() && node > 1;
+            if joins {
+                nodes.operator.add(node);
+            }
+            nodes.machines.push(Machine::new(node, disk, joins));
+            nodes.schedule(nodes.now(), node, Event::Start);
+        }
+        if let Some((how, operation)) = plan.founding_crash {
+            nodes.machine(1).crash_during(operation, how, RETRY);
+        }
+        nodes.schedule(nodes.now(), 1, Event::Operate);
+        nodes
+    }
+
+    pub fn now(&self) -> Duration {
+        self.shared.borrow().agenda.now()
+    }
+
+    pub fn machine(&mut self, node: i32) -> &mut Machine {
+        &mut self.machines[node as usize - 1]
+    }
+
+    pub fn leaders(&self) -> RefMut<'_, Leaders> {
+        RefMut::map(self.shared.borrow_mut(), |it| {
+            it.leaders.as_mut().expect("set by Nodes::new")
+        })
+    }
+
+    pub fn record(&self, node: i32, what: &str) {
+        self.shared.borrow_mut().record(
+            None,
+            Kind::Info,
+            What::Fault(format!("node {node}: {what}")),
+        );
+    }
+
+    pub fn schedule(&mut self, at: Duration, node: i32, event: Event) {
+        self.last_event += 1;
+        self.events.insert(self.last_event, (node, event));
+        self.shared
+            .borrow_mut()
+            .agenda
+            .at(at, Happening::Cluster(self.last_event));
+    }
+
+    pub fn happen(&mut self, what: Happening) {
+        match what {
+            Happening::Opened(connection) => self.client_event(
+                connection,
+                node::Event::Opened {
+                    connection,
+                    host: Ipv4Addr::LOCALHOST.into(),
+                },
+            ),
+            Happening::Request(connection, frame) => self.client_event(
+                connection,
+                node::Event::Request {
+                    connection,
+                    request: frame.into(),
+                },
+            ),
+            Happening::ClosedByClient(connection) => {
+                self.client_event(connection, node::Event::Closed { connection })
+            }
+            Happening::Cluster(number) => {
+                let (node, event) = self.events.remove(&number).expect("an event happens once");
+                self.handle(node, event);
+            }
+            // Left by the single broker before a migration.
+            _ => {}
+        }
+    }
+
+    fn client_event(&mut self, connection: ConnectionId, event: node::Event) {
+        let node = self.shared.borrow().network.node_of(connection);
+        let process = self.machine(node).process_number();
+        let mut shared = self.shared.borrow_mut();
+        match (&event, process) {
+            (node::Event::Opened { .. }, Some(process)) => {
+                shared.network.accept(connection, process)
+            }
+            (node::Event::Opened { .. }, None) => shared
+                .agenda
+                .after(Duration::ZERO, Happening::ClosedByBroker(connection)),
+            (node::Event::Request { .. }, Some(process))
+                if shared.network.reaches(connection, process) => {}
+            (node::Event::Closed { .. }, Some(process))
+                if shared.network.is_of(connection, process) => {}
+            (_, _) => return,
+        }
+        drop(shared);
+        self.turn(node, Turn::Member(Input::Client(event)));
+    }
+
+    fn handle(&mut self, node: i32, event: Event) {
+        match event {
+            Event::Start => self.start(node),
+            Event::Turn(process, turn) if self.machine(node).process_number() == Some(process) => {
+                self.turn(node, *turn)
+            }
+            Event::Turn(..) => {}
+            Event::Message(lane, message) => {
+                // A snapshot has many chunks, and a fault should not always hit the first.
+                if lane == Lane::Snapshot && self.random.chance(25) {
+                    self.triggers.push((Trigger::SnapshotChunk, node));
+                }
+                self.turn(node, Turn::Engine(engine::Input::Message(message)));
+            }
+            Event::Resume => {
+                for turn in self.machine(node).paused.take().unwrap_or_default() {
+                    self.turn(node, turn);
+                }
+            }
+            Event::FreeSpace => self.machine(node).limit_space(None),
+            Event::Operate => {
+                let (number, (_, leader)) = (self.random.number(), self.leaders().newest());
+                if self.machine(leader).paused.is_none()
+                    && let Some(command) = self.operator.command(number, leader, &self.machines)
+                {
+                    self.turn(
+                        leader,
+                        Turn::Engine(engine::Input::Command(number, command)),
+                    );
+                }
+                self.schedule(self.now() + RETRY, node, Event::Operate);
+            }
+        }
+    }
+
+    fn start(&mut self, node: i32) {
+        let (now, machine) = (self.now(), &mut self.machines[node as usize - 1]);
+        if machine.process.is_some() || now < machine.down_until {
+            return;
+        }
+        let started = machine.start(&self.plan, self.random.number(), now);
+        if self.survive(node, started).is_some() {
+            self.record(node, "starts");
+            self.turn(node, Turn::Engine(engine::Input::Wake));
+            self.turn(node, Turn::Maintenance);
+        }
+    }
+
+    /// Ends the node's process, if it has one, and schedules the next start.
+    pub fn stop(&mut self, node: i32, how: Ending, downtime: Duration) {
+        self.close_connections(node);
+        let (until, machine) = (self.now() + downtime, self.machine(node));
+        let torn = machine.disk.torn();
+        machine.stop(how);
+        machine.down_until = until;
+        self.outcome.counts.torn_writes += machine.disk.torn() - torn;
+        self.schedule(until, node, Event::Start);
+    }
+
+    pub fn crash(&mut self, node: i32, how: Ending, downtime: Duration) {
+        let (what, count) = match how {
+            Ending::Killed => ("is killed", &mut self.outcome.counts.crashes),
+            Ending::PowerLoss => ("loses power", &mut self.outcome.counts.power_losses),
+        };
+        *count += 1;
+        self.record(node, what);
+        self.stop(node, how, downtime);
+    }
+
+    /// Returns whether a process ended cleanly.
+    pub fn shut_down(&mut self, node: i32, downtime: Duration) -> bool {
+        self.close_connections(node);
+        let process = self.machine(node).process.take();
+        let is_clean = process.is_some_and(|it| it.engine.shut_down().is_ok());
+        self.record(node, "shuts down");
+        self.stop(node, Ending::Killed, downtime);
+        is_clean
+    }
+
+    fn close_connections(&mut self, node: i32) {
+        if let Some(process) = self.machine(node).process_number() {
+            let shared = &mut *self.shared.borrow_mut();
+            shared.network.process_ended(process, &mut shared.agenda);
+        }
+    }
+
+    pub fn replace_disk(&mut self, node: i32, downtime: Duration) {
+        self.record(node, "gets an empty disk");
+        self.stop(node, Ending::Killed, downtime);
+        // A start-up script may well repeat the founders' `cluster init`.
+        let joins = self.plan.migrates_after.is_some() || self.random.chance(50);
+        let mut machine = Machine::new(node, SimDisk::new(self.random.number()), joins);
+        machine.clock_offset_ms = self.machine(node).clock_offset_ms;
+        *self.machine(node) = machine;
+        self.operator.add(node);
+        self.outcome.replication.disks_replaced += 1;
+    }
+
+    /// Returns the result of a call unless it has ended the process. Only a disk fault justifies an exit.
+    fn survive<T>(&mut self, node: i32, result: Result<T, Fatal>) -> Option<T> {
+        let machine = &self.machines[node as usize - 1];
+        match result {
+            _ if machine.disk.is_off() => self.crash(node, machine.armed.0, machine.armed.1),
+            Ok(value) => return Some(value),
+            Err(error) => {
+                self.record(node, &format!("exits: {error}"));
+                if machine.is_corrupt {
+                    self.replace_disk(node, RETRY);
+                } else if machine.has_disk_fault {
+                    self.stop(node, Ending::Killed, RETRY);
+                } else {
+                    self.leaders()
+                        .violate("unexpected-exit", format!("node {node}: {error}"));
+                    self.stop(node, Ending::Killed, RETRY);
+                }
+            }
+        }
+        None
+    }
+
+    pub fn turn(&mut self, node: i32, turn: Turn) {
+        let (now, machine) = (self.now(), self.machine(node));
+        let clock = machine.clock(now);
+        let Some(process) = &mut machine.process else {
+            return;
+        };
+        if let Some(waiting) = &mut machine.paused {
+            return waiting.push(turn);
+        }
+        let result = process.turn(turn, clock);
+        let (number, has_stopped) = (process.number, process.member.has_stopped());
+        let Some(effects) = self.survive(node, result) else {
+            return;
+        };
+        for effect in effects {
+            match effect {
+                Effect::Schedule(at, turn) => {
+                    self.observe(node, &turn);
+                    self.schedule(at, node, Event::Turn(number, Box::new(turn)));
+                }
+                Effect::Send(to, lane, message) => {
+                    for at in self.peers.arrivals((node, to), now, &mut self.random) {
+                        self.schedule(at, to, Event::Message(lane, message.clone()));
+                    }
+                }
+                Effect::Reply(connection, reply) => {
+                    let shared = &mut *self.shared.borrow_mut();
+                    shared
+                        .network
+                        .send_back(connection, reply, &mut shared.agenda);
+                }
+            }
+        }
+        if has_stopped {
+            self.shut_down(node, RETRY);
+        }
+    }
+
+    /// Watches what the member and the engine send each other.
+    fn observe(&mut self, node: i32, turn: &Turn) {
+        let trigger = match turn {
+            Turn::Engine(engine::Input::Propose { term, group }) => {
+                self.machine(node).proposed = group.as_ref().map(|it| (*term, it.last()));
+                group.is_some().then_some(Trigger::Proposal)
+            }
+            Turn::Member(Input::Engine(event)) => self.observe_engine(node, event),
+            _ => None,
+        };
+        self.triggers.extend(trigger.map(|it| (it, node)));
+    }
+
+    fn observe_engine(&mut self, node: i32, event: &engine::Event) -> Option<Trigger> {
+        match event {
+            engine::Event::Elected(term, state) => {
+                self.record(node, &format!("leads term {term}"));
+                // A paused leader may finish loading after its successor.
+                if *term > self.leaders().newest().0 {
+                    let leader_epoch = state.recovered.leader_epoch.get();
+                    self.shared
+                        .borrow_mut()
+                        .record(None, Kind::Info, What::Start { leader_epoch });
+                }
+                self.leaders().elected(node, *term, state.journal.last());
+                self.machine(node).led = *term;
+                self.outcome.replication.elections += 1;
+                Some(Trigger::Elected)
+            }
+            engine::Event::Committed => {
+                let (term, position) = self.machine(node).proposed.take()?;
+                self.leaders().committed(term, position);
+                Some(Trigger::Commit)
+            }
+            engine::Event::Installed(_) => {
+                self.record(node, "installs a snapshot");
+                self.outcome.replication.snapshots_installed += 1;
+                Some(Trigger::SnapshotInstalled)
+            }
+            engine::Event::Completed(number, result) => {
+                let change = self.operator.completed(*number, result)?;
+                self.record(node, &change);
+                self.outcome.replication.membership_changes += 1;
+                None
+            }
+            engine::Event::Deposed => Some(Trigger::Deposed),
+            engine::Event::Status(status) => self.observe_status(node, status),
+            engine::Event::Applied(_) | engine::Event::Received(..) => None,
+        }
+    }
+
+    fn observe_status(&mut self, node: i32, status: &Status) -> Option<Trigger> {
+        let machine = self.machine(node);
+        let (led, before) = (
+            machine.led,
+            std::mem::replace(&mut machine.status, status.clone()),
+        );
+        if status.term < led {
+            self.leaders().violate(
+                "vote-lost",
+                format!(
+                    "node {node} is in term {} after leading term {led}",
+                    status.term
+                ),
+            );
+        }
+        let members =
+            |status: &Status| Vec::from_iter(status.replicas.iter().map(|it| (it.id, it.is_voter)));
+        if status.term > before.term {
+            Some(Trigger::NewTerm)
+        } else {
+            // One change takes up to three entries, on each node.
+            (members(status) != members(&before) && self.random.chance(30))
+                .then_some(Trigger::MembershipChange)
+        }
+    }
+}

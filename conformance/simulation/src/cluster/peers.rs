@@ -1,0 +1,58 @@
+//! The network between the nodes. Unlike TCP it also reorders and duplicates, as reconnections and retries can.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencepost_storage::Random;
+
+use crate::broker::soon;
+
+pub(super) fn address(node: i32) -> String {
+    format!("node:{node}")
+}
+
+pub(super) fn node_at(address: &str) -> i32 {
+    let port = address.strip_prefix("node:").and_then(|it| it.parse().ok());
+    port.unwrap_or_else(|| panic!("a message for the unknown address {address}"))
+}
+
+#[derive(Default)]
+pub(super) struct Peers {
+    /// Until when each directed link drops everything.
+    blocked: BTreeMap<(i32, i32), Duration>,
+    pub lossy_until: Duration,
+}
+
+impl Peers {
+    pub fn block(
+        &mut self,
+        nodes: i32,
+        until: Duration,
+        mut is_blocked: impl FnMut(i32, i32) -> bool,
+    ) {
+        for link in
+            itertools::iproduct!(1..=nodes, 1..=nodes).filter(|(from, to)| is_blocked(*from, *to))
+        {
+            let end = self.blocked.entry(link).or_default();
+            *end = until.max(*end);
+        }
+    }
+
+    /// The arrival time of each copy of a message.
+    pub fn arrivals(&self, link: (i32, i32), now: Duration, random: &mut Random) -> Vec<Duration> {
+        if self.blocked.get(&link).is_some_and(|until| now < *until) {
+            return Vec::new();
+        }
+        let longest_micros: &[u64] = match (now < self.lossy_until).then(|| random.below(10)) {
+            Some(0 | 1) => &[],
+            Some(2) => &[300_000],
+            Some(3) => &[1000, 20_000],
+            Some(4) => &[1000, 3_000_000],
+            Some(_) | None => &[1000],
+        };
+        longest_micros
+            .iter()
+            .map(|it| now + soon(random, *it))
+            .collect()
+    }
+}

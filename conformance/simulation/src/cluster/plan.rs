@@ -1,0 +1,201 @@
+//! What a seed chooses for a cluster: its workload, settings and faults.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use fencepost_storage::{Fsync, Random};
+
+use crate::broker::Ending;
+use crate::{plan, shrink};
+
+/// The choices of one run.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    pub(super) workload: plan::Plan,
+    pub(super) nodes: i32,
+    /// If set, node 1 serves alone for this long, then migrates its directory and the others join it.
+    pub(super) migrates_after: Option<Duration>,
+    /// Interrupts `cluster init`, the first start or the first election of node 1 after this many disk operations.
+    pub(super) founding_crash: Option<(Ending, u64)>,
+    pub(super) engine: fencepost_cluster::Config,
+    /// The speed of each node's Raft timers, in percent.
+    pub(super) clock_rates: Vec<u32>,
+    pub(super) faults: Vec<Fault>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Fault {
+    /// When it starts to wait for its trigger.
+    pub at: Duration,
+    pub trigger: Trigger,
+    pub kind: FaultKind,
+    pub duration: Duration,
+}
+
+/// Selects the moment and the node. Random times would rarely hit the short windows in which replication bugs show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Trigger {
+    Leader,
+    Node(i32),
+    Proposal,
+    Commit,
+    /// A node sees a higher term, so it is about to vote or to truncate its log.
+    NewTerm,
+    Elected,
+    Deposed,
+    SnapshotChunk,
+    SnapshotInstalled,
+    MembershipChange,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum FaultKind {
+    /// At once, or during the given disk operation from now.
+    Crash(Ending, u64),
+    /// Every node loses power. A minority that includes this node stays off, so the rest must have all committed entries.
+    Blackout,
+    /// SIGTERM, which hands over leadership, and a restart.
+    Restart,
+    Pause,
+    /// Drops peer messages to and from a minority that includes this node. Clients still reach it.
+    Partition,
+    /// Drops peer messages to this node, or from it.
+    OneWay {
+        inbound: bool,
+    },
+    /// Drops the messages on random links.
+    PartialPartition,
+    /// Peer messages are lost, delayed and duplicated.
+    LossyNetwork,
+    DropConnection,
+    ClockStep(i64),
+    IoError(u64),
+    FullDisk(u64),
+    /// Changes one byte of one file while the node is stopped.
+    Corruption,
+    Wipe,
+    /// The operator removes the node and adds it again.
+    Removal,
+    TransferLeadership,
+}
+
+impl Plan {
+    /// The plan of a seed.
+    ///
+    /// # Panics
+    /// With fewer than three nodes, because the faults assume that one may be lost.
+    #[must_use]
+    pub fn new(seed: u64, nodes: u8) -> Self {
+        assert!(nodes >= 3, "a simulated cluster has at least three nodes");
+        let mut workload = plan::Plan::new(seed);
+        let random = &mut workload.random(4);
+        workload.fsync = Fsync::Group;
+        workload.faults.clear();
+        workload.time += Duration::from_secs(3);
+        for producer in &mut workload.producers {
+            producer.transactions = producer
+                .transactions
+                .iter()
+                .cycle()
+                .take(30)
+                .cloned()
+                .collect();
+        }
+        let mut engine = fencepost_broker::cluster::engine_config(seed);
+        engine.election_timeout = Duration::from_millis(240);
+        engine.retention_bytes = pick(random, &[0, 0, 64 << 10, 1 << 30]);
+        engine.message_bytes = pick(random, &[2000, 16 << 10, 1 << 20]);
+        engine.cache_bytes = pick(random, &[0, 8 << 10, 1 << 20]);
+        let skew = pick(random, &[0, 0, 40]);
+        let faults = (0..2 + random.below(12)).map(|_| fault(random, workload.time, nodes));
+        Self {
+            faults: faults.collect(),
+            migrates_after: random
+                .chance(15)
+                .then(|| Duration::from_millis(random.below(1500))),
+            founding_crash: random
+                .chance(40)
+                .then(|| (ending(random), 1 + random.below(150))),
+            clock_rates: (0..nodes)
+                .map(|_| (100 - skew + random.below(2 * skew + 1)) as u32)
+                .collect(),
+            nodes: nodes.into(),
+            engine,
+            workload,
+        }
+    }
+
+    pub(super) fn parts(&self) -> usize {
+        self.faults.len() + shrink::parts(&self.workload)
+    }
+
+    pub(super) fn without(&self, parts: Range<usize>) -> Self {
+        let (mut plan, faults) = (self.clone(), self.faults.len());
+        plan.faults
+            .drain(parts.start.min(faults)..parts.end.min(faults));
+        plan.workload = shrink::without(
+            &self.workload,
+            parts.start.saturating_sub(faults)..parts.end.saturating_sub(faults),
+        );
+        plan
+    }
+}
+
+pub(super) fn pick<T: Clone>(random: &mut Random, choices: &[T]) -> T {
+    choices[random.below(choices.len() as u64) as usize].clone()
+}
+
+fn ending(random: &mut Random) -> Ending {
+    pick(
+        random,
+        &[Ending::Killed, Ending::PowerLoss, Ending::PowerLoss],
+    )
+}
+
+fn fault(random: &mut Random, time: Duration, nodes: u8) -> Fault {
+    use {FaultKind::*, Trigger::*};
+    let trigger = match random.below(100) {
+        0..35 => pick(random, &[Leader, Proposal, Commit]),
+        35..60 => Node(1 + random.below(nodes.into()) as i32),
+        _ => pick(
+            random,
+            &[
+                NewTerm,
+                Elected,
+                Deposed,
+                SnapshotChunk,
+                SnapshotInstalled,
+                MembershipChange,
+            ],
+        ),
+    };
+    let most = pick(random, &[1, 4, 30, 150]);
+    let operations = random.below(most);
+    let kind = match random.below(100) {
+        0..25 => Crash(ending(random), operations),
+        25..33 => Blackout,
+        33..37 => Restart,
+        37..44 => Pause,
+        44..56 => Partition,
+        56..63 => OneWay {
+            inbound: random.chance(50),
+        },
+        63..68 => PartialPartition,
+        68..75 => LossyNetwork,
+        75..77 => DropConnection,
+        77..79 => ClockStep(random.below(2_400_000) as i64 - 1_200_000),
+        79..83 => IoError(1 + operations),
+        83..86 => FullDisk(random.below(40_000)),
+        86..89 => Corruption,
+        89..94 => Wipe,
+        94..97 => Removal,
+        _ => TransferLeadership,
+    };
+    let longest = pick(random, &[20, 1000, 3000, 3000]);
+    Fault {
+        at: Duration::from_micros(random.below(time.as_micros() as u64)),
+        trigger,
+        kind,
+        duration: Duration::from_millis(1 + random.below(longest)),
+    }
+}

@@ -1,0 +1,216 @@
+//! One process of a node: the production engine, member and store, whose threads take turns.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use fencepost_broker::cluster::{self as member, Member, NodeTag};
+use fencepost_broker::maintenance::{Host, Report, Scheduler};
+use fencepost_broker::node::{Clock, ConnectionId, Event, Job, Reply};
+use fencepost_cluster::{self as engine, Engine, Lane, ReplicaId, Task};
+use fencepost_storage::replica::ReplicaStore;
+use fencepost_storage::{Config, Disk, Random};
+
+use super::peers::node_at;
+use super::plan::Plan;
+use crate::broker::{config, options, schedule, soon};
+
+/// An error on which the real process would exit.
+pub(super) type Fatal = Box<dyn Error>;
+
+/// One call that a thread of the server would make.
+#[derive(Debug)]
+pub(super) enum Turn {
+    Engine(engine::Input),
+    Member(member::Input),
+    Job(NodeTag, Job),
+    Task(Task),
+    Maintenance,
+}
+
+pub(super) enum Effect {
+    Schedule(Duration, Turn),
+    Send(i32, Lane, Bytes),
+    Reply(ConnectionId, Reply),
+}
+
+/// A thread's queue and timer.
+#[derive(Default)]
+struct Thread {
+    /// When it takes its last queued input.
+    busy_until: Duration,
+    wakes: Duration,
+}
+
+impl Thread {
+    fn enqueue(&mut self, earliest: Duration, turn: Turn) -> Effect {
+        self.busy_until = self.busy_until.max(earliest);
+        Effect::Schedule(self.busy_until, turn)
+    }
+
+    fn set_timer(&mut self, now: Duration, due: Duration, turn: Turn) -> Option<Effect> {
+        // Time must pass even if the timer is always due.
+        let due = due.max(now) + Duration::from_micros(10);
+        (self.wakes <= now || due < self.wakes).then(|| {
+            self.wakes = due;
+            Effect::Schedule(due, turn)
+        })
+    }
+}
+
+pub(super) struct Process {
+    /// Distinguishes it from all other processes of the run.
+    pub number: u64,
+    pub id: ReplicaId,
+    pub engine: Engine,
+    pub member: Member,
+    store: ReplicaStore,
+    scheduler: Scheduler,
+    engine_thread: Thread,
+    member_thread: Thread,
+    maintenance_thread: Thread,
+    is_flushing: bool,
+    flush_micros: u64,
+    clock_rate: u32,
+    random: Random,
+}
+
+impl Process {
+    pub fn start(
+        plan: &Plan,
+        node: i32,
+        disk: Arc<dyn Disk>,
+        number: u64,
+        clock: Clock,
+    ) -> Result<Self, Fatal> {
+        let (mut node_config, mut engine_config) = (config(&plan.workload), plan.engine);
+        let mut random = Random::new(number);
+        (node_config.seed, engine_config.seed) = (random.number(), random.number());
+        node_config.advertised.0 = format!("node-{node}");
+        let clock_rate = plan.clock_rates[node as usize - 1];
+        let (replica, store, state) =
+            engine::open(disk, options(&plan.workload), Config::new(), engine_config)?;
+        Ok(Self {
+            number,
+            id: replica.identity.id,
+            member: Member::new(node_config, &replica.identity, engine_config, state, clock)?,
+            engine: Engine::new(replica, clock.elapsed * clock_rate / 100)?,
+            store,
+            scheduler: Scheduler::new(schedule(), clock.elapsed),
+            engine_thread: Thread::default(),
+            member_thread: Thread::default(),
+            maintenance_thread: Thread::default(),
+            is_flushing: false,
+            flush_micros: plan.workload.flush.as_micros() as u64,
+            clock_rate,
+            random,
+        })
+    }
+
+    pub fn turn(&mut self, turn: Turn, clock: Clock) -> Result<Vec<Effect>, Fatal> {
+        let now = clock.elapsed;
+        Ok(match turn {
+            Turn::Engine(input) => self.step_engine(input, now)?,
+            Turn::Member(input) => self.step_member(input, clock)?,
+            Turn::Job(tag, job) => {
+                vec![self.post(now, Turn::Member(member::Input::Done(tag, job.run())))]
+            }
+            Turn::Task(task) => {
+                task.run(&mut self.store);
+                vec![self.post(now, Turn::Engine(engine::Input::Wake))]
+            }
+            Turn::Maintenance => {
+                let mut host = Reports(clock, Vec::new());
+                self.scheduler.tick(self.store.background(), &mut host)?;
+                let reports = host
+                    .1
+                    .into_iter()
+                    .map(|it| Turn::Member(member::Input::Maintained(it)));
+                reports
+                    .chain([Turn::Maintenance])
+                    .map(|it| self.post(now, it))
+                    .collect()
+            }
+        })
+    }
+
+    /// Passes a turn to its thread, which occasionally stalls.
+    fn post(&mut self, now: Duration, turn: Turn) -> Effect {
+        let longest_micros = match turn {
+            Turn::Maintenance => 700_000,
+            _ if self.random.below(500) == 0 => 50_000,
+            Turn::Task(_) | Turn::Job(..) => 3000,
+            Turn::Engine(_) | Turn::Member(_) => 200,
+        };
+        let at = now + soon(&mut self.random, longest_micros);
+        match turn {
+            Turn::Engine(_) => self.engine_thread.enqueue(at, turn),
+            Turn::Member(_) => self.member_thread.enqueue(at, turn),
+            Turn::Task(_) => self.maintenance_thread.enqueue(at, turn),
+            Turn::Job(..) | Turn::Maintenance => Effect::Schedule(at, turn),
+        }
+    }
+
+    fn step_engine(&mut self, input: engine::Input, now: Duration) -> Result<Vec<Effect>, Fatal> {
+        self.is_flushing &= !matches!(input, engine::Input::Flush);
+        let outputs = self
+            .engine
+            .step(input, now * self.clock_rate / 100)?
+            .into_iter();
+        let mut effects = Vec::from_iter(outputs.map(|output| match output {
+            engine::Output::Send {
+                address,
+                lane,
+                message,
+            } => Effect::Send(node_at(&address), lane, message),
+            engine::Output::Task(task) => self.post(now, Turn::Task(task)),
+            engine::Output::Event(event) => {
+                self.post(now, Turn::Member(member::Input::Engine(event)))
+            }
+        }));
+        if self.engine.needs_flush() && !std::mem::replace(&mut self.is_flushing, true) {
+            let done = now + soon(&mut self.random, self.flush_micros);
+            effects.push(Effect::Schedule(done, Turn::Engine(engine::Input::Flush)));
+        }
+        let due = self.engine.wakes() * 100 / self.clock_rate;
+        effects.extend(
+            self.engine_thread
+                .set_timer(now, due, Turn::Engine(engine::Input::Wake)),
+        );
+        Ok(effects)
+    }
+
+    fn step_member(&mut self, input: member::Input, clock: Clock) -> Result<Vec<Effect>, Fatal> {
+        self.member.step(input, clock)?;
+        let (now, outputs) = (clock.elapsed, self.member.poll().into_iter());
+        let mut effects = Vec::from_iter(outputs.map(|output| match output {
+            member::Output::Respond(connection, frame) => {
+                Effect::Reply(connection, frame.map_or(Reply::Nothing, Reply::Frame))
+            }
+            member::Output::Close(connection, _) => Effect::Reply(connection, Reply::Close),
+            member::Output::Engine(input) => self.post(now, Turn::Engine(input)),
+            member::Output::Job(tag, job) => self.post(now, Turn::Job(tag, job)),
+        }));
+        let wake = Turn::Member(member::Input::Client(Event::Wake));
+        effects.extend(self.member_thread.set_timer(now, self.member.wakes(), wake));
+        Ok(effects)
+    }
+}
+
+/// Collects the reports of one maintenance tick.
+struct Reports(Clock, Vec<Report>);
+
+impl Host for Reports {
+    fn clock(&self) -> Clock {
+        self.0
+    }
+
+    fn report(&mut self, report: Report) {
+        self.1.push(report);
+    }
+
+    fn is_stopping(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,187 @@
+//! The phases of a run: founding or migration, clients under faults, recovery, and a read of every replica.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::injector::Injector;
+use super::nodes::Nodes;
+use super::outcome::{Outcome, Violation};
+use super::plan::Plan;
+use crate::history::{self, Event, Kind, Property, What};
+use crate::observer::Nobody;
+use crate::plan::{Batch, End, PARTITIONS, Producer, Transaction};
+use crate::workload::{DEADLINE, Workload};
+use crate::world::World;
+use crate::{client, panics};
+
+/// Runs a plan. A panic in a node is reported as a violation.
+#[must_use]
+pub fn simulate(plan: &Plan) -> Outcome {
+    let mut workload = Workload::new(&plan.workload);
+    let mut outcome = Outcome::default();
+    let result = panics::caught(|| {
+        let mut cluster = found(plan, &mut workload)?;
+        let result = exercise(&mut workload, &mut cluster)
+            .and_then(|()| compare_replicas(&mut workload, &mut cluster));
+        outcome = std::mem::take(&mut cluster.nodes.outcome);
+        result
+    });
+    let result = result.unwrap_or_else(|evidence| {
+        Err(Violation {
+            property: Property::Panic.name(),
+            evidence,
+        })
+    });
+    let mut shared = workload.shared.borrow_mut();
+    // A violation that the nodes report ends the run, so it is the cause of any missed deadline.
+    let cause = shared.leaders.take().and_then(|it| it.violation);
+    outcome.violations.extend(
+        cause
+            .map(|(property, evidence)| Violation { property, evidence })
+            .or(result.err()),
+    );
+    outcome.history = std::mem::take(&mut shared.history);
+    // The history checker needs the final reads.
+    let anomalies = if outcome.violations.is_empty() {
+        history::check(&outcome.history)
+    } else {
+        Vec::new()
+    };
+    outcome.counts.add_outcomes(&outcome.history, &anomalies);
+    outcome
+        .violations
+        .extend(anomalies.into_iter().map(Violation::from));
+    outcome
+}
+
+fn progress(is_made: bool, otherwise: &str) -> Result<(), Violation> {
+    is_made.then_some(()).ok_or_else(|| Violation {
+        property: "no-progress",
+        evidence: otherwise.to_owned(),
+    })
+}
+
+/// Creates the topics and starts the clients.
+fn found(plan: &Plan, workload: &mut Workload) -> Result<Injector, Violation> {
+    let create_topics = |it| client::create_topics(it, plan.workload.seed % 4 == 1);
+    let shared = workload.shared.clone();
+    let cluster = |disk| Injector::new(Nodes::new(plan, shared, disk));
+    if let Some(time) = plan.migrates_after {
+        let mut single = World::new(&plan.workload, workload, Rc::new(RefCell::new(Nobody)));
+        let is_ready = workload.run_client(&mut single, create_topics, 0);
+        workload.start();
+        progress(
+            is_ready && workload.run_for(&mut single, time),
+            "the broker fails before its migration",
+        )?;
+        return Ok(cluster(Some(single.into_disk())));
+    }
+    let mut cluster = cluster(None);
+    progress(
+        workload.run_client(&mut cluster, create_topics, 0),
+        "the cluster does not form",
+    )?;
+    workload.start();
+    Ok(cluster)
+}
+
+fn exercise(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
+    cluster.start();
+    workload.run_for(cluster, cluster.nodes.plan.workload.time);
+    cluster.stop();
+    workload.finish(cluster);
+    progress(
+        workload.shared.borrow().busy == 0,
+        "a client does not finish after the faults have ended",
+    )?;
+    workload.quiesce(cluster);
+    workload.shared.borrow_mut().until = Duration::MAX;
+    let from = workload.shared.borrow().history.len();
+    workload.run_client(cluster, |it| client::produce(it, last_producer()), 300);
+    let is_commit = |it: &Event| it.kind == Kind::Ok && matches!(it.what, What::Txn(_));
+    progress(
+        workload.shared.borrow().history[from..]
+            .iter()
+            .any(is_commit),
+        "no transaction commits after the faults have ended",
+    )
+}
+
+/// Writes to every partition. It has two attempts, because a crash may still be waiting for its disk operation.
+fn last_producer() -> Producer {
+    let batches = (0..PARTITIONS).map(|partition| Batch {
+        partition,
+        records: vec![0],
+    });
+    let transaction = Transaction {
+        wait: Duration::ZERO,
+        batches: batches.collect(),
+        pause: Duration::ZERO,
+        end: End::Commit,
+    };
+    Producer {
+        number: 300,
+        transactional_id: "last".to_owned(),
+        transactions: vec![transaction; 2],
+    }
+}
+
+/// Makes each node the leader in turn. Compaction makes their files differ, so what counts is what a consumer reads.
+fn compare_replicas(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
+    let mut first = None;
+    for node in 1..=cluster.nodes.plan.nodes {
+        cluster.nodes.operator.preferred_leader = Some(node);
+        let leads = |it: &Injector| {
+            it.nodes.operator.has_all_voters() && it.nodes.operator.preferred_leader.is_none()
+        };
+        workload.run_until(cluster, workload.now() + DEADLINE, |_, it| leads(it));
+        progress(
+            cluster.nodes.operator.has_all_voters(),
+            "a membership change does not complete",
+        )?;
+        progress(
+            leads(cluster),
+            &format!("leadership cannot be transferred to node {node}"),
+        )?;
+        let from = workload.shared.borrow().history.len();
+        let has_read = workload.run_client(cluster, client::look_back, 300 + node as u64);
+        progress(
+            has_read,
+            &format!(
+                "a consumer of node {node} does not reach the high watermark or stable offsets"
+            ),
+        )?;
+        let contents = contents(&workload.shared.borrow().history[from..]);
+        if let Some(item) = first
+            .get_or_insert_with(|| contents.clone())
+            .symmetric_difference(&contents)
+            .next()
+        {
+            return Err(Violation {
+                property: "replicas-differ",
+                evidence: format!("only one of nodes 1 and {node} has {item}"),
+            });
+        }
+    }
+    Ok(())
+}
+
+fn contents(reads: &[Event]) -> BTreeSet<String> {
+    let mut items = BTreeSet::new();
+    for event in reads {
+        if let What::Poll(polled) = &event.what {
+            for (key, records) in polled {
+                items.extend(
+                    records.iter().map(|(offset, value)| {
+                        format!("record {value} at offset {offset} of {key}")
+                    }),
+                );
+            }
+        } else if let What::Assign { offsets, .. } = &event.what {
+            items.insert(format!("the committed offsets {offsets:?}"));
+        }
+    }
+    items
+}

@@ -1,0 +1,165 @@
+//! The clients of one simulation, and the event loop that runs them against a broker or a cluster.
+
+use std::cell::RefCell;
+use std::future::Future;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context as Waking, Poll, Waker};
+use std::time::Duration;
+
+use fencepost::types::TransactionVersion;
+
+use crate::agenda::{Happening, TaskId};
+use crate::client::{self, Context, Shared, TRANSACTION_TIMEOUT};
+use crate::network::Network;
+use crate::plan::Plan;
+
+/// How long anything may take that must eventually happen.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
+
+/// The server side of a simulation.
+pub(crate) trait Brokers {
+    /// Handles an event that is not for a client.
+    fn happen(&mut self, what: Happening);
+    /// Whether a violation has ended the run.
+    fn has_failed(&self) -> bool;
+}
+
+type Client = Pin<Box<dyn Future<Output = ()>>>;
+
+/// Each method that runs the simulation returns `false` if the brokers have failed.
+pub(crate) struct Workload {
+    pub(crate) shared: Rc<RefCell<Shared>>,
+    plan: Plan,
+    clients: Vec<Option<Client>>,
+}
+
+impl Workload {
+    pub(crate) fn new(plan: &Plan) -> Self {
+        let late_copies = plan.transaction_version == TransactionVersion::V2;
+        let network = Network::new(plan.random(1), late_copies);
+        Self {
+            shared: Rc::new(RefCell::new(Shared::new(network, Duration::MAX))),
+            plan: plan.clone(),
+            clients: Vec::new(),
+        }
+    }
+
+    pub(crate) fn now(&self) -> Duration {
+        self.shared.borrow().agenda.now()
+    }
+
+    /// Starts the plan's clients. Each keeps its number, and so its random choices, when others are removed.
+    pub(crate) fn start(&mut self) {
+        let plan = self.plan.clone();
+        self.shared.borrow_mut().until = self.now() + plan.time;
+        for producer in plan.producers {
+            let number = producer.number;
+            self.spawn(|it| client::produce(it, producer), number);
+        }
+        for processor in plan.processors {
+            let number = processor.number;
+            let is_other = plan.changes_protocol && number % 2 == 1;
+            let membership = client::Membership::new(
+                plan.by_consumer_protocol ^ is_other,
+                plan.changes_protocol,
+            );
+            self.spawn(|it| client::process(it, processor, membership), number);
+        }
+        for number in 0..plan.readers {
+            self.spawn(client::follow, 200 + number as u64);
+        }
+        for number in 0..plan.watchers {
+            self.spawn(client::watch, 250 + number as u64);
+        }
+    }
+
+    /// Runs until the plan's clients have finished or missed the deadline.
+    pub(crate) fn finish(&mut self, brokers: &mut impl Brokers) -> bool {
+        let deadline = self.shared.borrow().until + DEADLINE;
+        self.run_until(brokers, deadline, |it, _| it.shared.borrow().busy == 0)
+    }
+
+    /// Runs until abandoned transactions have timed out.
+    pub(crate) fn quiesce(&mut self, brokers: &mut impl Brokers) -> bool {
+        self.run_for(brokers, TRANSACTION_TIMEOUT + Duration::from_secs(2))
+    }
+
+    pub(crate) fn run_for(&mut self, brokers: &mut impl Brokers, time: Duration) -> bool {
+        self.shared
+            .borrow_mut()
+            .agenda
+            .after(time, Happening::Look(TaskId(usize::MAX)));
+        self.run_until(brokers, self.now() + time, |_, _| false)
+    }
+
+    /// Runs one more client. Returns whether it finished in time.
+    pub(crate) fn run_client<F>(
+        &mut self,
+        brokers: &mut impl Brokers,
+        client: impl FnOnce(Context) -> F,
+        number: u64,
+    ) -> bool
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        let TaskId(task) = self.spawn(client, number);
+        self.run_until(brokers, self.now() + DEADLINE, |it, _| {
+            it.clients[task].is_none()
+        }) && self.clients[task].is_none()
+    }
+
+    pub(crate) fn run_until<B: Brokers>(
+        &mut self,
+        brokers: &mut B,
+        deadline: Duration,
+        is_done: impl Fn(&Self, &B) -> bool,
+    ) -> bool {
+        while !brokers.has_failed() && !is_done(self, brokers) && self.now() < deadline {
+            let next = self.shared.borrow_mut().agenda.next();
+            let client = match next {
+                None => return false,
+                Some(Happening::Look(client)) => Some(client),
+                Some(Happening::Reply(connection, reply)) => {
+                    self.shared.borrow_mut().network.arrived(connection, reply)
+                }
+                Some(Happening::ClosedByBroker(connection)) => {
+                    self.shared.borrow_mut().network.ended(connection)
+                }
+                Some(other) => {
+                    brokers.happen(other);
+                    None
+                }
+            };
+            self.poll(client);
+        }
+        !brokers.has_failed()
+    }
+
+    fn spawn<F>(&mut self, client: impl FnOnce(Context) -> F, number: u64) -> TaskId
+    where
+        F: Future<Output = ()> + 'static,
+    {
+        let task = TaskId(self.clients.len());
+        let random = self.plan.random(number + 16);
+        let version = self.plan.transaction_version;
+        let context = Context::new(Rc::clone(&self.shared), task, random, version);
+        let client = client::counted(context.clone(), client(context));
+        self.clients.push(Some(Box::pin(client)));
+        let mut shared = self.shared.borrow_mut();
+        shared.busy += 1;
+        shared.agenda.after(Duration::ZERO, Happening::Look(task));
+        task
+    }
+
+    fn poll(&mut self, client: Option<TaskId>) {
+        let Some(client) = client.and_then(|it| self.clients.get_mut(it.0)) else {
+            return;
+        };
+        let Some(future) = client else { return };
+        let mut waking = Waking::from_waker(Waker::noop());
+        if future.as_mut().poll(&mut waking) == Poll::Ready(()) {
+            *client = None;
+        }
+    }
+}
