@@ -5,33 +5,48 @@ use std::sync::Mutex;
 use std::thread::{available_parallelism, scope};
 
 use fencepost::fault::{self, Fault};
-use fencepost_simulation::{Plan, simulate};
+use fencepost_simulation::{Plan, cluster, simulate};
 
-/// The most seeds that a fault may take.
-const SEEDS: u64 = 20_000;
+/// Runs a seed and returns its first violation.
+type Run = fn(u64) -> Option<String>;
 
-/// How many seeds it takes, and what is seen then.
-fn seeds_until_found(fault: Fault) -> Option<(u64, String)> {
+/// How many seeds it takes, and the violation.
+fn seeds_until_found(fault: Fault, seeds: u64, run: Run) -> Option<(u64, String)> {
     fault::set(Some(fault));
-    let found = (0..SEEDS).find_map(|seed| {
-        let violations = simulate(&Plan::new(seed)).violations;
-        let first = violations.first().map(ToString::to_string);
-        first.map(|says| (seed + 1, says))
-    });
+    let found = (0..seeds).find_map(|seed| Some((seed + 1, run(seed)?)));
     fault::set(None);
-    found
+    // A seed that fails anyway says nothing about this fault.
+    found.filter(|(count, _)| run(count - 1).is_none())
 }
 
 #[test]
 fn every_fault_is_found() {
+    find_all(Fault::NODE, 20_000, |seed| {
+        simulate(&Plan::new(seed))
+            .violations
+            .first()
+            .map(ToString::to_string)
+    });
+}
+
+#[test]
+#[ignore = "a nightly part"]
+fn every_replication_fault_is_found() {
+    find_all(Fault::CLUSTER, 1000, |seed| {
+        let outcome = cluster::simulate(&cluster::Plan::new(seed, 3));
+        outcome.violations.first().map(ToString::to_string)
+    });
+}
+
+fn find_all(faults: &[Fault], seeds: u64, run: Run) {
     let only = env::var("FAULT").ok();
     let is_sought = |it: &&Fault| only.as_ref().is_none_or(|only| *only == format!("{it:?}"));
-    let sought = Mutex::new(Fault::NODE.iter().copied().filter(|it| is_sought(&it)));
+    let sought = Mutex::new(faults.iter().copied().filter(|it| is_sought(&it)));
     let missed = Mutex::new(Vec::new());
     let next = || sought.lock().expect("nobody panics with it").next();
     let seek = || {
         while let Some(fault) = next() {
-            match seeds_until_found(fault) {
+            match seeds_until_found(fault, seeds, run) {
                 Some((seeds, says)) => {
                     let says: String = says.replace('\n', " ").chars().take(150).collect();
                     println!("{seeds:>6} seeds  {fault:?}: {says}");

@@ -77,7 +77,9 @@ fn is_head(line: &str) -> bool {
         && before
             .split_whitespace()
             // `pub(in crate::node)` has a blank in it.
-            .all(|word| word == "const" || word.starts_with("pub") || word.ends_with(')'))
+            .all(|word| {
+                matches!(word, "const" | "async") || word.starts_with("pub") || word.ends_with(')')
+            })
 }
 
 fn indentation(line: &str) -> usize {

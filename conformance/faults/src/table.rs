@@ -1,5 +1,5 @@
-//! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs, and
-//! `syscalls.txt` for code that only a real process runs.
+//! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs,
+//! `cluster.txt` for replication, and `syscalls.txt` for code that only a real process runs.
 //!
 //! ```text
 //! # A KIND OF FAULT
@@ -13,6 +13,7 @@
 
 const CORES_TABLE: &str = include_str!("../cores.txt");
 const NODE_TABLE: &str = include_str!("../node.txt");
+const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
 const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
 
 /// Where the cores are, below `impl`.
@@ -28,6 +29,10 @@ const UNMODELLED: &str = "src/group/consumer/";
 pub fn all() -> Result<Vec<Fault>, String> {
     let mut faults = read(CORES_TABLE, CORES)?;
     faults.extend(read(NODE_TABLE, "")?);
+    faults.extend(read(CLUSTER_TABLE, "")?.into_iter().map(|fault| Fault {
+        needs_cluster: true,
+        ..fault
+    }));
     faults.extend(read(SYSCALLS_TABLE, "")?.into_iter().map(|fault| Fault {
         needs_process: true,
         ..fault
@@ -50,6 +55,8 @@ pub struct Fault {
     pub edits: Vec<Edit>,
     /// Whether the system-call checks must detect it, rather than lockstep or the simulator.
     pub needs_process: bool,
+    /// Whether only a simulated cluster runs the code.
+    pub needs_cluster: bool,
 }
 
 /// Whole lines of a file, and what stands there instead. Indentation does not count.

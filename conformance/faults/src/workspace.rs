@@ -17,9 +17,10 @@ pub const TESTS: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simula
 
 /// Packages that get faults, and the folders of their copies. None of these folders was ever a link: writing there would
 /// change the sources.
-const COPIES: [(&str, &str); 3] = [
+const COPIES: [(&str, &str); 4] = [
     ("impl", "faulty/cores"),
     ("impl/storage", "faulty/disk"),
+    ("impl/cluster", "faulty/replication"),
     ("impl/broker", "faulty/node"),
 ];
 
@@ -50,6 +51,10 @@ path = "found/cases.rs"
 [[test]]
 name = "syscalls"
 path = "found/syscalls.rs"
+
+[[test]]
+name = "journal"
+path = "found/journal.rs"
 
 [[bin]]
 name = "faulty-broker"
