@@ -163,7 +163,7 @@ fn describe(error: OpenError) -> io::Error {
     }
 }
 
-fn corrupt(problem: &str) -> io::Error {
+pub(crate) fn corrupt(problem: &str) -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
         format!(

@@ -75,6 +75,10 @@ impl StateMachine {
         self.applied.borrow_mut().applier.caught_up();
     }
 
+    pub(crate) fn corruption(&self) -> Option<String> {
+        self.applied.borrow().applier.corruption()
+    }
+
     pub(crate) fn is_low_on_space(&self) -> bool {
         self.applied.borrow().applier.is_low_on_space()
     }

@@ -7,6 +7,7 @@ use openraft::type_config::alias::WatchReceiverOf;
 use openraft_rt::{Instant as _, WatchReceiver};
 
 use crate::api::{Event, ReplicaStatus, Status};
+use crate::directory::corrupt;
 use crate::membership::replicated;
 use crate::rpc::Rpc;
 use crate::runtime::Instant;
@@ -48,6 +49,12 @@ impl Reporter {
                 "replication has failed: {error}"
             )));
         }
+        // Consumers could never pass the corrupt batch here, so an intact replica must take over.
+        if let Some(problem) = self.machine.corruption()
+            && self.is_dispensable(&metrics)
+        {
+            return host.fail(corrupt(&problem));
+        }
         // A new leader's commit index is a lower bound until it reaches that leader's own term.
         if metrics.cluster_committed.is_some_and(|it| {
             it.leader_id.term == metrics.current_term && metrics.last_applied >= Some(it)
@@ -83,6 +90,18 @@ impl Reporter {
             has_caught_up: summary.has_caught_up,
             replicas: replicas.collect(),
         }));
+    }
+
+    /// Whether the other voters that respond are a majority.
+    fn is_dispensable(&self, metrics: &Metrics) -> bool {
+        metrics
+            .membership_config
+            .get_joint_config()
+            .iter()
+            .all(|voters| {
+                let others = voters.iter().filter(|it| **it != metrics.id);
+                others.filter(|it| self.rpc.is_reachable(**it)).count() > voters.len() / 2
+            })
     }
 
     /// An isolated openraft leader does not resign, and its followers keep naming it while they hold pre-votes.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use fencepost::types::Offset;
 use uuid::Uuid;
@@ -25,6 +25,8 @@ pub(crate) struct Logs {
     pub(crate) backlog: Arc<Backlog>,
     pub(crate) doubt: Doubt,
     pub(crate) findings: Findings,
+    /// The first corruption that made a read fail.
+    pub(crate) corruption: OnceLock<String>,
     pub(crate) emptied: Emptied,
     /// Partitions whose segments cannot be written.
     pub(crate) stuck: RwLock<BTreeSet<PartitionId>>,
@@ -65,6 +67,7 @@ impl Logs {
             backlog: Arc::new(Backlog::new(options.journal_file_bytes)),
             doubt: Doubt::default(),
             findings: Findings::default(),
+            corruption: OnceLock::new(),
             emptied: Emptied::default(),
             stuck: RwLock::default(),
             checkpointed: RwLock::default(),

@@ -54,7 +54,12 @@ impl Reader {
 
     /// Reports an I/O error, unless the log was deleted meanwhile. Corruption is reported where it is detected.
     fn failed(&self, at: PartitionId, error: &io::Error) {
-        if error.kind() != io::ErrorKind::InvalidData && self.logs.get(at).is_some() {
+        if error.kind() == io::ErrorKind::InvalidData {
+            let dir = self.logs.disk.display(&segments::dir(at));
+            self.logs
+                .corruption
+                .get_or_init(|| format!("a segment in {dir} is corrupt"));
+        } else if self.logs.get(at).is_some() {
             let dir = self.logs.disk.display(&segments::dir(at));
             let says = format!("{dir} cannot be read: {error}. Check the disk");
             self.logs.findings.add(Finding::new(at, says));

@@ -125,6 +125,11 @@ impl Applier {
         *read(&self.logs.checkpointed)
     }
 
+    /// The corruption that has made a read fail, if any.
+    pub fn corruption(&self) -> Option<String> {
+        self.logs.corruption.get().cloned()
+    }
+
     /// Whether applying must wait for a checkpoint, to bound memory.
     pub fn is_full(&self) -> bool {
         self.logs.backlog.is_full()
