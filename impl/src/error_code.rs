@@ -33,7 +33,7 @@ pub enum ErrorCode {
     CoordinatorLoadInProgress = 14,
     /// The coordinator cannot serve right now.
     CoordinatorNotAvailable = 15,
-    /// The addressed server is not the coordinator of this id.
+    /// The addressed server is not the coordinator of this ID.
     NotCoordinator = 16,
     /// A set of records is larger than one segment.
     RecordListTooLarge = 18,
@@ -47,7 +47,7 @@ pub enum ErrorCode {
     IllegalGeneration = 22,
     /// The member's protocols have nothing in common with the group's.
     InconsistentGroupProtocol = 23,
-    /// The group id is not valid.
+    /// The group ID is not valid.
     InvalidGroupId = 24,
     /// The member is not part of the group.
     UnknownMemberId = 25,
@@ -63,7 +63,7 @@ pub enum ErrorCode {
     ClusterAuthorizationFailed = 31,
     /// The timestamp of a record is out of range.
     InvalidTimestamp = 32,
-    /// The server does not speak this version of the request.
+    /// The broker does not support this request version.
     UnsupportedVersion = 35,
     /// The request contradicts itself.
     InvalidRequest = 42,
@@ -77,15 +77,15 @@ pub enum ErrorCode {
     InvalidProducerEpoch = 47,
     /// The transition is not allowed from the transaction's state.
     InvalidTxnState = 48,
-    /// The producer id is not the one of this transactional id.
+    /// The producer ID is not the one of this transactional ID.
     InvalidProducerIdMapping = 49,
     /// The transaction timeout is not positive or exceeds the server's maximum.
     InvalidTransactionTimeout = 50,
-    /// Another change of the same transaction is still under way.
+    /// Another transition of the transaction is pending.
     ConcurrentTransactions = 51,
     /// A marker came from a coordinator that has been replaced.
     TransactionCoordinatorFenced = 52,
-    /// The caller may not use this transactional id.
+    /// The caller may not use this transactional ID.
     TransactionalIdAuthorizationFailed = 53,
     /// Not tried, because another part of the same request failed.
     OperationNotAttempted = 55,
@@ -97,17 +97,17 @@ pub enum ErrorCode {
     FencedLeaderEpoch = 74,
     /// The leader epoch named by the caller is newer than the current one.
     UnknownLeaderEpoch = 75,
-    /// The member must join again with the member id it has just been given.
+    /// The member must join again with the member ID it has just been given.
     MemberIdRequired = 79,
-    /// Another member holds this static group instance id.
+    /// Another member holds this static group instance ID.
     FencedInstanceId = 82,
     /// A record breaks a rule of the log.
     InvalidRecord = 87,
-    /// A transaction has staged offsets that are not decided yet.
+    /// An open transaction has pending offsets.
     UnstableOffsetCommit = 88,
     /// A newer instance of the producer exists.
     ProducerFenced = 90,
-    /// No such transactional id.
+    /// No such transactional ID.
     TransactionalIdNotFound = 105,
     /// The member epoch (KIP-848) is not the current one.
     StaleMemberEpoch = 113,
@@ -173,8 +173,7 @@ impl ErrorCode {
         Self::TransactionAbortable,
     ];
 
-    /// What a coordinator's client is told when the log of `__transaction_state` or `__consumer_offsets` refuses an
-    /// append: its partitions are nothing to the client.
+    /// Maps the error of an append to `__transaction_state` or `__consumer_offsets` to one for the coordinator's client.
     pub(crate) fn of_state_topic(self) -> Self {
         match self {
             Self::UnknownTopicOrPartition
@@ -182,7 +181,7 @@ impl ErrorCode {
             | Self::NotEnoughReplicasAfterAppend
             | Self::RequestTimedOut => Self::CoordinatorNotAvailable,
             Self::NotLeaderOrFollower | Self::KafkaStorageError => Self::NotCoordinator,
-            // No error is no failure: a log that says both has told nothing.
+            // A failure without an error code has an unknown cause.
             Self::MessageTooLarge | Self::RecordListTooLarge | Self::None => {
                 Self::UnknownServerError
             }

@@ -59,11 +59,11 @@ text_id! {
     TopicName
 }
 text_id! {
-    /// The name that a group coordinator gives to one member of a group; empty until it has given one.
+    /// The ID that a group coordinator assigns to a member; empty until then.
     MemberId
 }
 text_id! {
-    /// The name that a member brings along so that it keeps its place in the group over a restart. KIP-345.
+    /// `group.instance.id`, which identifies a static member across restarts (KIP-345).
     GroupInstanceId
 }
 
@@ -115,7 +115,7 @@ macro_rules! count_from_zero {
 }
 
 count_from_zero! {
-    /// The number that a coordinator gives to a producer. From 0.
+    /// The non-negative ID that a coordinator assigns to a producer.
     ProducerId, i64
 }
 count_from_zero! {
@@ -150,12 +150,12 @@ count_from_zero! {
 pub struct RequestId(pub u64);
 
 impl ProducerEpoch {
-    /// The first epoch of a producer id.
+    /// The first epoch of a producer ID.
     pub const ZERO: Self = Self(0);
-    /// The last epoch that a client may hold: 32766. At or above it the producer id is exhausted.
+    /// The last epoch that a client may hold: 32766. At or above it the producer ID is exhausted.
     pub const LAST_USABLE: Self = Self(i16::MAX - 1);
 
-    /// Whether the next identity must come from a fresh producer id.
+    /// Whether the epoch is exhausted, so that the next bump needs a new producer ID.
     #[must_use]
     pub fn is_exhausted(self) -> bool {
         self >= Self::LAST_USABLE
@@ -216,7 +216,7 @@ impl Sequence {
 /// A producer ID and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerIdAndEpoch {
-    /// The producer id.
+    /// The producer ID.
     pub producer_id: ProducerId,
     /// The epoch.
     pub producer_epoch: ProducerEpoch,
@@ -281,9 +281,9 @@ impl fmt::Display for TopicPartition {
 /// How a transaction ends. On the wire a boolean: `true` is commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionResult {
-    /// What was written stays.
+    /// The records become visible to read_committed consumers.
     Commit,
-    /// What was written is to be skipped by read_committed readers.
+    /// read_committed consumers skip the records.
     Abort,
 }
 
@@ -294,7 +294,7 @@ pub enum TransactionVersion {
     V0,
     /// As [`Self::V0`] for clients, with flexible (version 1) values in the transaction log.
     V1,
-    /// KIP-890 part 2: every prepared transaction raises the producer epoch.
+    /// KIP-890 part 2: every prepared transaction bumps the producer epoch.
     V2,
 }
 
@@ -317,7 +317,7 @@ impl TransactionVersion {
         }
     }
 
-    /// Whether ending a transaction raises the producer epoch.
+    /// Whether ending a transaction bumps the producer epoch.
     #[must_use]
     pub const fn supports_epoch_bump(self) -> bool {
         match self {
@@ -327,7 +327,7 @@ impl TransactionVersion {
     }
 }
 
-/// Which records a reader asks for.
+/// `isolation.level`: which records a consumer receives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum IsolationLevel {
     /// Everything below the high watermark.

@@ -1,10 +1,10 @@
-//! What Apache Kafka 4.4.0 answered, request by request, as `conformance/answers` keeps it.
+//! Responses recorded from Apache Kafka 4.4.0, as stored in `conformance/answers`.
 //!
-//! The files are written and compared again by the test `kafka`, which asks a running Kafka.
+//! The `kafka` test generates the files and checks them against a running Kafka.
 
 use std::fmt::{self, Display, Formatter};
 
-/// The clusters that were asked.
+/// The recorded cluster configurations.
 pub const CLUSTERS: [Cluster; 5] = [
     Cluster {
         transaction_version: 2,
@@ -44,7 +44,7 @@ pub const HEAD: &str = "area\tstate before\trequest\tpromised\tanswered\tstate a
 /// Stands in `before` where the line above has left off.
 const GOES_ON: &str = "…";
 
-/// A cluster and what it answered.
+/// A cluster configuration and its responses.
 #[derive(Clone, Copy, Debug)]
 pub struct Cluster {
     /// Its `transaction.version`.
@@ -57,7 +57,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Its stories, in order. Each has a transactional id and a topic of its own.
+    /// Its request sequences, in order. Each has its own transactional ID and topic.
     #[must_use]
     pub fn stories(&self) -> Vec<Vec<Answer>> {
         let mut stories: Vec<Vec<Answer>> = Vec::new();
@@ -71,24 +71,24 @@ impl Cluster {
     }
 }
 
-/// One request and what Kafka answered. P, Q and R are producer ids in order of appearance.
+/// One request and Kafka's response. P, Q and R are producer IDs in order of appearance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
-    /// What it is about, in a word.
+    /// The area of the protocol.
     pub area: String,
-    /// The transaction's state when the request came; an ellipsis where that is the state after the line above.
+    /// The transaction state before the request; an ellipsis continues from the previous line.
     pub before: String,
     /// The request.
     pub request: String,
-    /// What the KIPs and Kafka's public sources promise; a question mark where they are silent.
+    /// The response that the KIPs and Kafka's sources document; a question mark if they do not.
     pub promised: String,
-    /// What Kafka answered.
+    /// Kafka's response.
     pub answered: String,
-    /// What DescribeTransactions and the log said afterwards.
+    /// The state afterwards, from DescribeTransactions and the log.
     pub after: String,
 }
 
-/// How an answer stands to what was promised.
+/// How a response compares with the documented one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
     /// It is the one that was promised.
@@ -115,7 +115,7 @@ impl Answer {
         cells.next().is_none().then_some(answer)
     }
 
-    /// How it stands to what was promised.
+    /// How it compares with the documented response.
     #[must_use]
     pub fn standing(&self) -> Standing {
         if self.promised == self.answered {

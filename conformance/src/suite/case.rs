@@ -1,4 +1,4 @@
-//! What a case is: a stable id, what it needs, where the rule comes from, and its steps.
+//! A test case: a stable ID, prerequisites, the rule's source, and steps.
 
 use std::panic::RefUnwindSafe;
 
@@ -8,9 +8,9 @@ use super::stage::{Outcome, Stage};
 /// How strongly the rule binds a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Requirement {
-    /// A KIP says so, or clients rely on it.
+    /// Required by a KIP, or relied on by clients.
     Must,
-    /// Kafka does so, and a broker that differs has to say why.
+    /// Kafka's behaviour; a deviation needs a reason.
     Should,
     /// Kafka does so; a difference is reported as inconclusive.
     May,
@@ -31,14 +31,13 @@ impl Requirement {
 /// Which part of the suite a case belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
-    /// What every broker with transactions has to do; quick, leaves nothing behind.
+    /// Required of every transactional broker. Fast, and cleans up after itself.
     Core,
     /// Finer points of Kafka 4.4.0.
     Full,
     /// DescribeTransactions, DescribeProducers, ListTransactions (KIP-664).
     Admin,
-    /// Sends what only a hostile or broken peer sends; leaves ids in Prepare* until the
-    /// coordinator is reloaded. Not for a shared broker.
+    /// Sends requests of a faulty peer, and leaves IDs in Prepare* until the coordinator reloads. Not for a shared broker.
     Fault,
     /// Two-phase commit (KIP-939).
     TwoPhase,
@@ -83,7 +82,7 @@ impl Level {
     }
 }
 
-/// What a broker must have for a case to say anything about it.
+/// A prerequisite of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Need {
     /// A request in this version.
@@ -151,7 +150,7 @@ impl Body {
 /// A case of the suite.
 #[derive(Clone, Copy, Debug)]
 pub struct Case {
-    /// `area/nn`, for ever: never given to another rule.
+    /// `area/nn`. It is permanent and never reused.
     pub id: &'static str,
     /// A short name, words joined by dashes.
     pub name: &'static str,
@@ -159,7 +158,7 @@ pub struct Case {
     pub requirement: Requirement,
     /// Which part of the suite.
     pub level: Level,
-    /// What the broker must have.
+    /// Its prerequisites.
     pub needs: &'static [Need],
     /// The KIP and section, the issue, or "observed on Kafka 4.4.0".
     pub source: &'static str,
@@ -169,7 +168,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// The part of the id before the slash.
+    /// The part of the ID before the slash.
     #[must_use]
     pub fn area(&self) -> &'static str {
         self.id.split('/').next().unwrap_or(self.id)

@@ -1,12 +1,11 @@
 //! A suite that tests any broker's transactions, rule by rule.
 //!
-//! A [`Case`] has a stable id, a level, the rule and its source, and steps. Each step goes to the
-//! broker and to the spec's own actors; what they allow is the oracle. [`run`] judges a broker,
-//! [`probe`] says which levels can run on it, [`list`] prints what there is.
+//! A [`Case`] has a stable ID, a level, a rule with its source, and steps. Each step is sent to the broker and to the
+//! model, which is the oracle. [`run`] tests a broker, [`probe`] reports which levels it supports, and [`list`] lists the
+//! cases.
 //!
-//! Every name that a run creates begins with a random prefix; topics are deleted and open
-//! transactions aborted at the end of each case. Every wait has an end, and a case runs on a thread
-//! of its own, so that no answer of a broker can stop the suite.
+//! Created resources have a random name prefix, and each case deletes its topics and aborts its open transactions. Every
+//! wait has a timeout and every case its own thread, so no broker can hang the suite.
 
 mod case;
 mod error;
@@ -55,8 +54,7 @@ pub use tour::{Command, UNDRIVEN, Undriven, is_toured};
 pub use traced::{NotDrivable, plan, replay, replay_on};
 pub use walk::Walks;
 
-/// Every case that has a fixed place: those written by hand, the tour, then those that restart the
-/// broker.
+/// The fixed cases in order: handwritten ones, the tour, then those that restart the broker.
 #[must_use]
 pub fn all() -> Vec<Case> {
     let mut cases = table::all();

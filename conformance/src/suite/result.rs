@@ -1,25 +1,25 @@
-//! What a run says: a verdict for each case, and the sums.
+//! The results of a run: a verdict for each case, and totals.
 
 use serde::Serialize;
 
 use super::case::Requirement;
 use super::stage::Exchange;
 
-/// What a case found.
+/// The outcome of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// Every answer was allowed.
+    /// The model allows every response.
     Pass,
-    /// An answer was not allowed.
+    /// The model does not allow a response.
     Fail,
-    /// The broker lacks what the case needs, or there was no time left.
+    /// A prerequisite is missing, or the run reached its time limit.
     Skip,
-    /// It failed, as the list of known failures says.
+    /// It failed, and is listed as a known failure.
     Known,
     /// It passed although it is on the list of known failures.
     UnexpectedPass,
-    /// Nothing can be said: a time ran out, or a MAY was not followed.
+    /// It timed out, or optional behaviour (MAY) differs.
     Inconclusive,
 }
 
@@ -58,40 +58,40 @@ pub struct CaseResult {
     pub level: String,
     /// MUST, SHOULD or MAY.
     pub requirement: String,
-    /// Where the rule comes from.
+    /// The rule's source.
     pub source: String,
     /// The rule.
     pub title: String,
-    /// What was found.
+    /// The verdict.
     pub verdict: Verdict,
     /// Why, where it did not simply pass; empty otherwise.
     pub reason: String,
     /// Seconds that it took.
     pub seconds: f64,
-    /// Exchanges with the broker that were judged.
+    /// The number of responses checked.
     pub steps: usize,
     /// The last exchanges, where the case failed or is inconclusive.
     pub exchanges: Vec<Exchange>,
-    /// What of it could not be cleared away, each with the reason.
+    /// Resources that could not be cleaned up, each with the reason.
     pub left: Vec<String>,
     /// One line that runs this case again.
     pub reproduce: String,
 }
 
 impl CaseResult {
-    /// Whether it is known what the broker does, or does not matter: a MAY need not be followed.
+    /// Whether the result is conclusive, or concerns only optional behaviour (MAY).
     #[must_use]
     pub fn is_settled(&self) -> bool {
         self.verdict != Verdict::Inconclusive || self.requirement == Requirement::May.name()
     }
 }
 
-/// What a run found.
+/// The results of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Report {
     /// Version of these fields.
     pub schema_version: u32,
-    /// True where there is no failure, no unexpected pass, and no MUST or SHOULD of which nothing can be said.
+    /// Whether there is no failure, unexpected pass, or inconclusive MUST or SHOULD.
     pub ok: bool,
     /// HOST:PORT.
     pub broker: String,
@@ -105,22 +105,22 @@ pub struct Report {
     pub skipped: usize,
     /// Known failures.
     pub known: usize,
-    /// Cases that say nothing.
+    /// The number of inconclusive cases.
     pub inconclusive: usize,
-    /// Exchanges with the broker that were judged.
+    /// The number of responses checked.
     pub steps: usize,
     /// Seconds of the whole run.
     pub seconds: f64,
-    /// What every name that the run has created begins with.
+    /// The name prefix of all created resources.
     pub prefix: String,
-    /// What of it is still there, each with the reason.
+    /// Resources that remain, each with the reason.
     pub left: Vec<String>,
     /// The cases, in order.
     pub cases: Vec<CaseResult>,
 }
 
 impl Report {
-    /// This report and that of another broker, which was asked the cases that this one cannot have done to it.
+    /// Merges the report of another broker, which ran the cases that this one could not.
     pub(super) fn and(mut self, other: Self) -> Self {
         self.ok &= other.ok;
         self.passed += other.passed;

@@ -1,4 +1,4 @@
-//! Runs cases against a broker and says what each of them found.
+//! Runs cases against a broker and collects their results.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -21,11 +21,11 @@ use super::together::{self, Pace};
 use super::walk::{self, Walks};
 use crate::suite::wire::{ApiVersionsAnswer, Endpoint};
 
-/// What is run, and how long it may take.
+/// Case selection and time limits.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Ids, areas or patterns; empty for every case of the level. With patterns, cases of every
-    /// level that match are run unless a level is given too.
+    /// IDs, areas or patterns; empty for every case of the level. With patterns, cases of every level that match are run
+    /// unless a level is given too.
     pub globs: Vec<String>,
     /// The level; none for `core`, or for every level where there are patterns.
     pub level: Option<Level>,
@@ -39,11 +39,11 @@ pub struct Options {
     pub total_limit: Duration,
     /// The oracle's rules; none for those of Apache Kafka at the cluster's level.
     pub rules: Option<Rules>,
-    /// The judge, where we started the broker ourselves.
+    /// Process control, if the suite started the broker.
     pub judge: Option<Judge>,
     /// Random walks, after the cases; none where their steps are 0.
     pub walks: Walks,
-    /// Whether the run ends with the first case that fails or says nothing.
+    /// Whether to stop at the first failed or inconclusive case.
     pub to_the_first: bool,
 }
 
@@ -64,11 +64,11 @@ impl Default for Options {
     }
 }
 
-/// Runs the chosen cases, one after the other. `progress` is told each result as it comes.
+/// Runs the selected cases sequentially, calling `progress` with each result.
 ///
 /// # Errors
-/// [`SuiteError`] where no case matches or no broker answers; one that goes away later makes a few cases inconclusive,
-/// and the rest are skipped.
+/// [`SuiteError`] if no case matches or no broker responds. If the broker stops responding later, a few cases are
+/// inconclusive and the rest are skipped.
 pub fn run(
     bootstrap: SocketAddr,
     options: &Options,
@@ -77,8 +77,8 @@ pub fn run(
     run_together(bootstrap, options, 1, progress)
 }
 
-/// The same with so many cases at the same time, but for those that halt or kill the broker. `progress` hears of them as they
-/// end; the report has them in their order.
+/// Runs cases concurrently, except those that pause or kill the broker. `progress` gets results in completion order, and
+/// the report in case order.
 ///
 /// # Errors
 /// As [`run`].
@@ -187,13 +187,13 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
         (None, true) => Some(Level::Core),
         (level, _) => level,
     };
-    // Walks alone, where no level is asked for.
+    // Without a level, only the walks run.
     if options.walks.steps > 0 && options.level.is_none() && options.globs.is_empty() {
         return Ok(Vec::new());
     }
     let mut cases = matching(super::all(), &options.globs);
     if cases.is_empty() {
-        // What our own broker is asked is in no list, but whoever names it may ask any broker.
+        // Cases for Fencepost's broker are unlisted, but run on any broker when selected by name.
         cases = matching(ours::all(), &options.globs);
     }
     cases.retain(|case| level.is_none_or(|level| level.includes(case.level)));

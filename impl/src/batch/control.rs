@@ -15,11 +15,11 @@ const COMMIT: i16 = 1;
 pub struct EndTxnMarker {
     /// How the transaction ended.
     pub result: TransactionResult,
-    /// The leadership of the coordinator that says so.
+    /// The epoch of the coordinator that wrote the marker.
     pub coordinator_epoch: CoordinatorEpoch,
 }
 
-/// What a control record says.
+/// A decoded control record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ControlRecord {
     /// A transaction ends.
@@ -60,8 +60,7 @@ impl ControlRecord {
 }
 
 impl EndTxnMarker {
-    /// The key: version, then 0 for abort and 1 for commit (the request's boolean is the other way round in spirit:
-    /// there, true is commit).
+    /// The key: the version, then 0 for abort or 1 for commit.
     #[must_use]
     pub fn key(self) -> Bytes {
         let mut out = Vec::with_capacity(4);

@@ -20,7 +20,7 @@ impl RecordBatch {
     /// The same batch with this horizon. Its records keep their times.
     ///
     /// # Errors
-    /// [`BatchError::Compressed`], or what a malformed record gives.
+    /// [`BatchError::Compressed`], or the error of a malformed record.
     pub fn with_delete_horizon(&self, horizon: Timestamp) -> Result<Self, BatchError> {
         self.check_records()?;
         let rewrite = Rewrite::of(self).delete_horizon(horizon);

@@ -1,4 +1,4 @@
-//! What can be wrong with the bytes of a batch.
+//! Errors in the encoding of a batch.
 
 use thiserror::Error;
 
@@ -12,7 +12,7 @@ pub enum BatchError {
     Truncated {
         /// Bytes that the batch needs, from its first one.
         needed: u64,
-        /// Bytes that are there.
+        /// The bytes available.
         available: u64,
     },
     /// The length field is smaller than a header.
@@ -21,18 +21,18 @@ pub enum BatchError {
     /// Not message format v2.
     #[error("magic {0}, not 2")]
     Magic(i8),
-    /// The CRC-32C of the attributes and all that follows is not the stored one.
+    /// The CRC-32C, which covers everything from the attributes on, does not match.
     #[error("checksum {stored:#010x} stored, {computed:#010x} computed")]
     Crc {
         /// The header's field.
         stored: u32,
-        /// What the bytes give.
+        /// The computed checksum.
         computed: u32,
     },
     /// The base offset or the last offset delta is negative, or their sum is past the largest offset.
     #[error("the offset range is not valid")]
     OffsetRange,
-    /// A producer id without an epoch.
+    /// A producer ID without an epoch.
     #[error("a producer ID without a producer epoch")]
     ProducerEpoch,
     /// A compression codec that format v2 does not have.
@@ -53,19 +53,19 @@ pub enum BatchError {
     /// Bytes remain after the last record.
     #[error("bytes remain after the last record")]
     TrailingBytes,
-    /// A control record whose key or value is not one.
+    /// A control record has a malformed key or value.
     #[error("a control record has a malformed key or value")]
     ControlRecord,
 }
 
 impl BatchError {
-    /// The code that a produce request is answered with.
+    /// The error code for a Produce response.
     #[must_use]
     pub const fn code(self) -> ErrorCode {
         match self {
             Self::Length(_) | Self::Crc { .. } => ErrorCode::CorruptMessage,
-            // Since 4.0 no topic has an older format, and Produce begins with version 3, which knows only this one. A batch
-            // that is cut is none.
+            // Since Kafka 4.0, Produce starts at version 3 and supports only this format. A truncated batch counts as no
+            // batch.
             Self::Truncated { .. }
             | Self::Magic(_)
             | Self::OffsetRange

@@ -9,17 +9,17 @@ use crate::types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Tim
 pub const HEADER_LEN: usize = 61;
 /// Bytes in front of those that the length field counts.
 pub(super) const LOG_OVERHEAD: usize = 12;
-/// Where the leader epoch lies.
+/// The position of the leader epoch.
 pub(super) const LEADER_EPOCH_AT: usize = 12;
 /// Where the bytes begin that the checksum covers: the attributes.
 pub(super) const CRC_COVERS_FROM: usize = 21;
-/// Where the checksum lies.
+/// The position of the checksum.
 pub(super) const CRC_AT: usize = 17;
 pub(super) const MAGIC: i8 = 2;
 
-/// Where the latest record timestamp lies.
+/// The position of the maximum timestamp.
 pub(super) const MAX_TIMESTAMP_AT: usize = 35;
-/// Where the magic lies, in every format.
+/// The position of the magic byte, in every format.
 pub(super) const MAGIC_AT: usize = 16;
 
 pub(super) const BASE_TIMESTAMP_AT: usize = 27;
@@ -66,12 +66,12 @@ impl Compression {
     }
 }
 
-/// Who wrote a batch.
+/// The producer fields of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BatchProducer {
-    /// The producer id.
+    /// The producer ID.
     pub producer_id: ProducerId,
-    /// The epoch of that id.
+    /// The epoch of that ID.
     pub producer_epoch: ProducerEpoch,
     /// The sequence of the first record; none on markers and on a group coordinator's records.
     pub base_sequence: Option<Sequence>,
@@ -82,7 +82,7 @@ pub struct BatchProducer {
 pub struct Header {
     /// The offset of the first record.
     pub base_offset: Offset,
-    /// The leadership under which the batch was appended.
+    /// The partition leader epoch.
     pub leader_epoch: Option<LeaderEpoch>,
     /// How the records are compressed.
     pub compression: Compression,
@@ -92,11 +92,11 @@ pub struct Header {
     pub is_control: bool,
     /// Offsets from the first record to the last one; at least 0.
     pub last_offset_delta: i32,
-    /// The time that record timestamps count from, in milliseconds; -1 says that the producer gave none.
+    /// The base of the record timestamps, in milliseconds; -1 for none.
     pub base_timestamp: Timestamp,
-    /// The latest record timestamp, in milliseconds; -1 says that the producer gave none.
+    /// The maximum record timestamp, in milliseconds; -1 for none.
     pub max_timestamp: Timestamp,
-    /// Who wrote it; none for a producer that is not idempotent.
+    /// The producer, if it is idempotent or transactional.
     pub producer: Option<BatchProducer>,
     /// How many records follow; at least 0.
     pub record_count: i32,
@@ -107,7 +107,7 @@ impl Header {
     /// [`HEADER_LEN`].
     ///
     /// # Errors
-    /// Whatever [`BatchError`] says about a header, the checksum included.
+    /// An invalid header or checksum.
     pub(super) fn read(batch: &[u8]) -> Result<Self, BatchError> {
         let (mut head, _) = batch
             .split_at_checked(HEADER_LEN)

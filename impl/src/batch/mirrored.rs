@@ -1,4 +1,4 @@
-//! For tests: a codec that turns the bytes round, and batches that say lz4 and mean it.
+//! A test codec that reverses its input, and batches that use it under the lz4 attribute.
 
 use bytes::Bytes;
 

@@ -1,4 +1,4 @@
-//! The records of a batch that may be compressed. The codecs are the caller's: this crate reads what they give.
+//! Reads the records of a possibly compressed batch, using the caller's codecs.
 
 use std::io::{self, Read, Write};
 
@@ -10,11 +10,11 @@ use super::header::{Compression, HEADER_LEN};
 use super::record::Records;
 use super::record_batch::RecordBatch;
 
-/// Undoes a compression, which is never [`Compression::None`]; none for bytes that are damaged, or that would take more
-/// memory than the caller allows.
+/// Decompresses; the codec is never [`Compression::None`]. Returns `None` if the input is corrupt or exceeds the caller's
+/// memory limit.
 pub type Decompress<'a> = &'a dyn Fn(Compression, &[u8]) -> Option<Bytes>;
 
-/// The codecs of a caller who has none: compressed records are an error then.
+/// A decompressor that rejects every compressed batch.
 #[must_use]
 pub fn no_codecs(_compression: Compression, _records: &[u8]) -> Option<Bytes> {
     None
@@ -50,7 +50,7 @@ pub struct OpenedRecords<'a> {
 }
 
 impl OpenedRecords<'_> {
-    /// The records, in order. After an error nothing more comes.
+    /// The records, in order. Iteration ends after an error.
     #[must_use]
     pub fn iter(&self) -> Records<'_> {
         self.batch.records_in(&self.plain)

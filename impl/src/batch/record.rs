@@ -8,7 +8,7 @@ use crate::types::{Offset, Timestamp};
 /// One record, borrowing from its batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record<'a> {
-    /// Where it lies in the log.
+    /// Its offset.
     pub offset: Offset,
     /// Its time, in milliseconds.
     pub timestamp: Timestamp,
@@ -23,7 +23,7 @@ pub struct Record<'a> {
 /// One header of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordHeader<'a> {
-    /// The name, as bytes: that it is UTF-8 is the reader's concern.
+    /// The name, not validated as UTF-8.
     pub key: &'a [u8],
     /// The value.
     pub value: Option<&'a [u8]>,
@@ -43,7 +43,7 @@ impl<'a> Iterator for RecordHeaders<'a> {
     }
 }
 
-/// The records of a batch, in order. After an error nothing more comes.
+/// The records, in order. Iteration ends after an error.
 #[derive(Clone, Debug)]
 pub struct Records<'a> {
     header: &'a Header,

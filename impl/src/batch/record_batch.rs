@@ -11,8 +11,8 @@ use super::header::{
 use super::record::Records;
 use crate::types::{LeaderEpoch, Offset, Sequence, Timestamp};
 
-/// A batch whose header and checksum have been found good. The records inside are checked by
-/// [`RecordBatch::check_records`] or while [`RecordBatch::records`] reads them.
+/// A batch with a valid header and checksum. Its records are validated by [`RecordBatch::check_records`], or as
+/// [`RecordBatch::records`] reads them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RecordBatch {
     bytes: Bytes,
@@ -38,7 +38,7 @@ impl RecordBatch {
     /// # Errors
     /// Any [`BatchError`] of a header.
     pub fn parse_first(mut bytes: Bytes) -> Result<(Self, Bytes), BatchError> {
-        // Older formats count their length otherwise, so this comes first.
+        // Checked first, because older formats define the length differently.
         if let Some(magic) = bytes.get(MAGIC_AT).map(|byte| *byte as i8)
             && magic != MAGIC
         {
@@ -97,7 +97,7 @@ impl RecordBatch {
         Offset::new(self.last_offset().get() + 1)
     }
 
-    /// Who wrote it.
+    /// The producer, if it is idempotent or transactional.
     #[must_use]
     pub fn producer(&self) -> Option<BatchProducer> {
         self.header.producer
@@ -127,8 +127,7 @@ impl RecordBatch {
         Records::new(&self.header, plain, append_time)
     }
 
-    /// Whether every record has the time of its append, as `message.timestamp.type=LogAppendTime` says, rather than its
-    /// producer's.
+    /// Whether the timestamp type is LogAppendTime rather than CreateTime.
     #[must_use]
     pub fn has_append_time(&self) -> bool {
         self.bytes[CRC_COVERS_FROM + 1] & LOG_APPEND_TIME_BIT != 0
@@ -163,10 +162,10 @@ impl RecordBatch {
         }
     }
 
-    /// Reads every record of an uncompressed batch once; a compressed batch is left to whoever can open it.
+    /// Validates every record of an uncompressed batch. A compressed batch is not checked.
     ///
     /// # Errors
-    /// The first [`BatchError`] that a record gives.
+    /// The error of the first malformed record.
     pub fn check_records(&self) -> Result<(), BatchError> {
         match self.header.compression {
             Compression::None => self.records()?.try_for_each(|record| record.map(drop)),
@@ -176,8 +175,7 @@ impl RecordBatch {
         }
     }
 
-    /// The control record of a control batch; `None` for a data batch and for a control batch whose record compaction
-    /// has removed (KAFKA-8335: such a batch is legal, and says nothing).
+    /// The control record. `None` for a data batch, or a control batch that compaction has emptied (KAFKA-8335).
     ///
     /// # Errors
     /// A malformed record, or a key or value that is not a control record's.
@@ -191,7 +189,7 @@ impl RecordBatch {
         }
     }
 
-    /// The same batch at another place in the log. The two fields that change are not under the checksum.
+    /// The batch with another base offset and leader epoch, neither of which the checksum covers.
     ///
     /// # Errors
     /// [`BatchError::OffsetRange`] when the last offset would be past the largest one.

@@ -7,12 +7,11 @@ use super::record_batch::RecordBatch;
 use super::rewrite::Rewrite;
 
 impl RecordBatch {
-    /// The batch with only those records that `keep` chooses. Each keeps its bytes and its offset, and the batch keeps its
-    /// range of offsets, its producer and its sequences, also where no record is left: readers go on after it, and the
-    /// producer stays known.
+    /// The batch with only the records that `keep` selects, at their original offsets. Even an empty result keeps its
+    /// offset range, producer and sequences, so that consumers advance and producer state is preserved.
     ///
     /// # Errors
-    /// [`BatchError::Compressed`], or what a malformed record gives.
+    /// [`BatchError::Compressed`], or the error of a malformed record.
     pub fn retain(&self, mut keep: impl FnMut(&Record<'_>) -> bool) -> Result<Self, BatchError> {
         let retained = self.records()?.map(|record| record.map(|it| keep(&it)));
         let retained = retained.collect::<Result<Vec<_>, _>>()?;

@@ -1,4 +1,4 @@
-//! Reads a whole log file: where it is good, and what kind of damage ends it.
+//! Scans a log file for its valid prefix, and distinguishes a torn write from corruption.
 
 use bytes::Bytes;
 
@@ -11,13 +11,13 @@ use crate::types::Offset;
 pub enum ScanEnd {
     /// With the last whole batch.
     Clean,
-    /// With a batch that was not written to its end: nothing that follows is whole, so the log may be cut here.
+    /// A torn write: no valid batch follows, so the log can be truncated here.
     TornTail(BatchError),
-    /// With a damaged batch that whole ones follow: cutting here would lose what was once whole.
+    /// Corruption: valid batches follow, so truncating here would lose data.
     Damaged(BatchError),
 }
 
-/// What a log's bytes hold.
+/// The result of a scan.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Scan {
     /// The whole batches up to the end or to the first bad one.
@@ -28,8 +28,7 @@ pub struct Scan {
     pub end: ScanEnd,
 }
 
-/// Reads batch after batch. Offsets must rise: a batch that does not begin at or after the end of the one before it is
-/// damage.
+/// Reads consecutive batches. A batch that overlaps its predecessor's offsets counts as corrupt.
 #[must_use]
 pub fn scan(bytes: Bytes) -> Scan {
     let mut batches: Vec<RecordBatch> = Vec::new();
@@ -61,9 +60,8 @@ pub fn scan(bytes: Bytes) -> Scan {
     }
 }
 
-/// A write that was cut off has nothing whole after it. A whole batch further on, at a later offset, says that these
-/// bytes were once good (damage in the middle never passes as a torn tail). A record value that happens
-/// to hold such a batch makes a torn tail look like damage: that errs towards asking.
+/// No valid batch follows a torn write, so one with a later offset indicates corruption. A record value that contains such
+/// a batch makes a torn write look like corruption, which is the safe mistake.
 fn is_torn(rest: &Bytes, expected: Option<Offset>) -> bool {
     !(1..rest.len()).any(|at| {
         RecordBatch::parse_first(rest.slice(at..))

@@ -49,9 +49,9 @@ impl NewRecord {
 pub struct NewBatch {
     /// The offset of its first record.
     pub base_offset: Offset,
-    /// The leadership that appends it.
+    /// The partition leader epoch.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// Who writes.
+    /// The producer, if it is idempotent or transactional.
     pub producer: Option<BatchProducer>,
     /// Whether it belongs to a transaction.
     pub is_transactional: bool,

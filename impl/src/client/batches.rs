@@ -1,4 +1,4 @@
-//! The batches of one partition on their way: sequences, retries, what is in flight.
+//! The batches of one partition in flight: sequences, retries, what is in flight.
 
 use super::request::BatchId;
 use crate::types::{ProducerIdAndEpoch, Sequence};
@@ -9,7 +9,7 @@ pub const MAX_IN_FLIGHT: usize = 5;
 /// The number that a batch was sent under.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Numbered {
-    /// The identity.
+    /// The producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The sequence of the first record.
     pub base_sequence: Sequence,
@@ -100,7 +100,7 @@ impl Batches {
         found.is_some_and(|batch| batch.number.is_some_and(|number| number.in_flight))
     }
 
-    /// Whether the broker refuses this batch only because it still misses one before it.
+    /// Whether the broker rejects this batch only because it still misses one before it.
     pub(super) fn waits_for_earlier(&self, id: BatchId) -> bool {
         let expected = self.last_acked.map_or(Sequence::ZERO, |last| last.plus(1));
         let found = self.queue.iter().find(|batch| batch.id == id);
@@ -116,7 +116,7 @@ impl Batches {
         }) = self.remove(id)
         {
             let last = number.base_sequence.plus(count - 1);
-            // A batch whose first answer was lost is acknowledged after those behind it.
+            // A batch whose first response was lost is acknowledged after those behind it.
             if self
                 .last_acked
                 .is_none_or(|known| self.behind(last) < self.behind(known))
@@ -193,7 +193,7 @@ impl Batches {
         std::mem::take(&mut self.queue)
     }
 
-    /// Goes on after the last acknowledged record: for a producer that keeps its epoch although a batch was refused.
+    /// Goes on after the last acknowledged record: for a producer that keeps its epoch although a batch was rejected.
     pub(super) fn rewind(&mut self) {
         self.next_sequence = self.last_acked.map(|last| last.plus(1));
         self.has_gap = false;

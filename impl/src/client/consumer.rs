@@ -1,4 +1,4 @@
-//! What a read_committed consumer keeps of a fetch.
+//! Client-side filtering for a read_committed consumer.
 
 use std::collections::{BTreeSet, btree_set};
 
@@ -83,9 +83,9 @@ impl ReadCommittedFilter {
 /// What a consumer takes from a fetch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Consumed {
-    /// The batches whose records go to the application; those before the position asked for are still in them.
+    /// The batches whose records go to the application; those before the requested position are still in them.
     pub batches: Vec<RecordBatch>,
-    /// Where to go on: past what was skipped as well, or a fetch with nothing to deliver would be asked for ever
+    /// Where to go on: past what was skipped as well, or a fetch with nothing to deliver would be asked forever
     /// (KAFKA-12980).
     pub position: Offset,
 }

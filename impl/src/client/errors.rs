@@ -1,4 +1,4 @@
-//! What an error means to the producer: the table of request and error.
+//! The producer's error handling, by request and error code.
 
 use crate::error_code::ErrorCode;
 
@@ -34,7 +34,7 @@ impl Api {
     ];
 }
 
-/// What to do about an answer.
+/// What to do about a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Class {
     /// It is what was asked for.
@@ -45,7 +45,7 @@ pub enum Class {
     FindAndRetry,
     /// The transaction can only be aborted.
     Abortable,
-    /// Abortable where the epoch can be raised, fatal where it cannot.
+    /// Abortable where the epoch can be bumped, fatal where it cannot.
     AbortableWithBump,
     /// A sequence is not the one that the broker expects: wait for the batches before it, or else abort.
     OutOfOrder,
@@ -138,8 +138,8 @@ const fn meaning(code: ErrorCode) -> Meaning {
     }
 }
 
-/// What an answer means to the producer. Source: the Java producer of Kafka 4.4; KAFKA-18019 for
-/// INVALID_PRODUCER_ID_MAPPING, which is fatal because a forgotten id must not let a zombie back in.
+/// What a response means to the producer. Source: the Java producer of Kafka 4.4; KAFKA-18019 for
+/// INVALID_PRODUCER_ID_MAPPING, which is fatal because a forgotten ID must not let a zombie back in.
 #[must_use]
 pub const fn classify(api: Api, code: ErrorCode) -> Class {
     let meaning = meaning(code);

@@ -1,4 +1,4 @@
-//! What a transactional producer is told, and what it asks for.
+//! The inputs and effects of a transactional producer.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::types::{TopicPartition, TransactionVersion};
 /// A call of the application.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Call {
-    /// Get a producer id and fence earlier producers with the same transactional id.
+    /// Get a producer ID and fence earlier producers with the same transactional ID.
     InitTransactions,
     /// Begin a transaction.
     BeginTransaction,
@@ -38,25 +38,25 @@ pub enum Call {
     AbortTransaction,
 }
 
-/// What a transactional producer is told, one at a time.
+/// An input of a transactional producer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Input {
     /// The application calls.
     Call(Call),
-    /// The request that is in flight was answered.
+    /// The response to the in-flight request.
     Answered(Response),
-    /// The connection broke before the request that is in flight was answered: nobody knows whether it took effect.
+    /// The connection closed before the response, so the request's outcome is unknown.
     Disconnected,
-    /// A batch that is in flight was answered; any other answer is late and says nothing.
+    /// The response for an in-flight batch. Stale responses are ignored.
     BatchAnswered {
         /// Where it was sent.
         partition: TopicPartition,
         /// Which.
         batch: BatchId,
-        /// The answer.
+        /// The response.
         code: ErrorCode,
     },
-    /// A batch was not acknowledged in time and is given up.
+    /// A batch reached its delivery timeout.
     BatchExpired {
         /// Where it was sent.
         partition: TopicPartition,
@@ -67,15 +67,14 @@ pub enum Input {
     Features(TransactionVersion),
 }
 
-/// What must be done, in this order.
+/// An effect that the caller performs, in order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Effect {
-    /// A call is refused; nothing has changed.
+    /// A call is rejected; nothing has changed.
     Refused(CallError),
-    /// Send a request, after a wait, and answer with [`Input::Answered`] or [`Input::Disconnected`]. There is never more
-    /// than one on its way.
+    /// Send a request after a backoff, and report [`Input::Answered`] or [`Input::Disconnected`]. At most one is in flight.
     Send {
-        /// What.
+        /// The request.
         request: Request,
         /// Where to; `None` is any broker.
         to: Option<CoordinatorKey>,

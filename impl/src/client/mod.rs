@@ -1,4 +1,4 @@
-//! The client side of transactions: the producer's transaction manager, and what a read_committed consumer keeps.
+//! The client side of transactions: the producer's transaction manager, and the read_committed consumer's filter.
 
 mod batches;
 mod calls;

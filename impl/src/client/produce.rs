@@ -1,4 +1,4 @@
-//! The batches of a transaction: when they go out, and what their answers lead to.
+//! The batches of a transaction: when they go out, and what their responses lead to.
 
 use thiserror::Error;
 

@@ -1,4 +1,4 @@
-//! What a transactional producer sends, hears and tells its application.
+//! The requests, responses and errors of a transactional producer.
 
 use std::collections::BTreeMap;
 
@@ -11,25 +11,25 @@ use crate::types::{
     Sequence, TopicPartition, TransactionResult, TransactionVersion,
 };
 
-/// Whose coordinator.
+/// The coordinator type.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CoordinatorKey {
-    /// The transactional id's.
+    /// The transactional ID's.
     Transaction,
     /// A group's.
     Group(GroupId),
 }
 
-/// A consumer group as its member knows it. KIP-447.
+/// The consumer group metadata of a member (KIP-447).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConsumerGroupMetadata {
     /// The group.
     pub group: GroupId,
     /// The member's generation, if it has one.
     pub generation: Option<GenerationId>,
-    /// The member's id; empty if it has none.
+    /// The member's ID; empty if it has none.
     pub member_id: MemberId,
-    /// The member's static id.
+    /// The member's static ID.
     pub instance_id: Option<GroupInstanceId>,
 }
 
@@ -44,26 +44,26 @@ pub struct OffsetAndMetadata {
     pub metadata: String,
 }
 
-/// A request to a coordinator. It keeps its content, and so its identity, over retries.
+/// A request to a coordinator. Retries do not change it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Request {
     /// Find a coordinator.
     FindCoordinator(CoordinatorKey),
-    /// Get a producer id, or a higher epoch for the one that is held. KIP-360.
+    /// Get a producer ID, or a higher epoch for the one that is held. KIP-360.
     InitProducerId {
-        /// What is held.
+        /// The current producer ID and epoch.
         expected: Option<ProducerIdAndEpoch>,
     },
     /// TV1: register partitions before anything is sent to them.
     AddPartitionsToTxn {
-        /// Who asks.
+        /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
         /// Which partitions.
         partitions: Vec<TopicPartition>,
     },
     /// TV1: register a group before its offsets are sent.
     AddOffsetsToTxn {
-        /// Who asks.
+        /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
         /// For which member of which group the offsets are, once this is answered.
         member: ConsumerGroupMetadata,
@@ -72,7 +72,7 @@ pub enum Request {
     },
     /// Stage offsets.
     TxnOffsetCommit {
-        /// Who asks.
+        /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
         /// For which member of which group.
         member: ConsumerGroupMetadata,
@@ -83,11 +83,11 @@ pub enum Request {
     },
     /// End the transaction.
     EndTxn {
-        /// Who asks.
+        /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
         /// How.
         result: TransactionResult,
-        /// The protocol of the transaction: in TV2 version 5, whose answer holds the next identity.
+        /// The protocol of the transaction: in TV2 version 5, whose response holds the next producer ID and epoch.
         version: TransactionVersion,
     },
 }
@@ -136,12 +136,12 @@ impl Request {
     }
 }
 
-/// The answer to the request that is in flight.
+/// The response to the request that is in flight.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Response {
-    /// To FindCoordinator, AddOffsetsToTxn, and EndTxn below version 5; and any refusal of InitProducerId or EndTxn.
+    /// To FindCoordinator, AddOffsetsToTxn, and EndTxn below version 5; and any rejection of InitProducerId or EndTxn.
     Code(ErrorCode),
-    /// To InitProducerId and EndTxn version 5: the identity to go on with.
+    /// To InitProducerId and EndTxn version 5: the producer ID and epoch to go on with.
     Identity(ProducerIdAndEpoch),
     /// To AddPartitionsToTxn and TxnOffsetCommit, by partition.
     Partitions(Vec<(TopicPartition, ErrorCode)>),
@@ -169,7 +169,7 @@ pub struct ProduceBatch {
     pub partition: TopicPartition,
     /// Which batch.
     pub batch: BatchId,
-    /// Under which identity.
+    /// The producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The sequence of its first record.
     pub base_sequence: Sequence,
@@ -180,15 +180,15 @@ pub struct ProduceBatch {
 /// Why something failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Error)]
 pub enum Cause {
-    /// A request was answered with this error.
+    /// A request failed with this error.
     #[error("{api:?} failed with {code:?}")]
     Answered {
         /// Which request.
         api: Api,
-        /// The answer.
+        /// The response.
         code: ErrorCode,
     },
-    /// A batch was not acknowledged in time, so nobody knows whether it is in the log.
+    /// A batch timed out, and may or may not be in the log.
     #[error("a batch was not acknowledged in time")]
     BatchExpired,
     /// The transaction was aborted before the batch was sent.
@@ -199,7 +199,7 @@ pub enum Cause {
     Poisoned,
 }
 
-/// What an application asks for, where the answer takes time.
+/// An asynchronous operation of the application.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Operation {
     /// `initTransactions`.
@@ -212,13 +212,13 @@ pub enum Operation {
     Abort,
 }
 
-/// Why a call is refused at once.
+/// Why a call is rejected at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Error)]
 pub enum CallError {
     /// The producer's state does not allow it. The state is kept.
     #[error("not possible in state {0:?}")]
     State(super::State),
-    /// Another operation has no answer yet: it must be waited for first.
+    /// Another operation is still in progress.
     #[error("{0:?} is still in progress")]
     Pending(Operation),
     /// The transaction can only be aborted.

@@ -1,4 +1,4 @@
-//! What the coordinators' answers lead to.
+//! What the coordinators' responses lead to.
 
 use super::errors::{Api, Class, classify};
 use super::input::Effect;
@@ -9,14 +9,14 @@ use crate::error_code::ErrorCode;
 use crate::types::{ProducerIdAndEpoch, TopicPartition, TransactionResult};
 
 impl TransactionManager {
-    /// The answer to the request that is in flight; without one, it is late and says nothing.
+    /// The response to the request that is in flight; without one, it is late and says nothing.
     pub(super) fn answered(&mut self, response: Response) -> Vec<Effect> {
         let mut effects = Vec::new();
         let Some(request) = self.in_flight.take() else {
             return effects;
         };
         if self.state == State::FatalError {
-            // Whatever the answer says, the application was told that the producer is done.
+            // Whatever the response says, the application was told that the producer is done.
             return effects;
         }
         let api = request.api();
@@ -89,7 +89,7 @@ impl TransactionManager {
         self.finish(outcome, effects);
     }
 
-    /// In TV2 the answer holds the identity of the next transaction.
+    /// In TV2 the response holds the producer ID and epoch of the next transaction.
     fn ended(&mut self, identity: Option<ProducerIdAndEpoch>, effects: &mut Vec<Effect>) {
         if let Some(identity) = identity {
             self.adopt(identity);
@@ -101,7 +101,7 @@ impl TransactionManager {
         }
     }
 
-    /// A new identity begins every partition at sequence 0 (KAFKA-14034). Nothing is on its way at that moment.
+    /// A new producer ID and epoch begins every partition at sequence 0 (KAFKA-14034). Nothing is in flight at that moment.
     fn adopt(&mut self, identity: ProducerIdAndEpoch) {
         if self.producer != Some(identity) {
             self.producer = Some(identity);
@@ -235,13 +235,13 @@ impl TransactionManager {
         }
     }
 
-    /// Whether this producer raises its epoch itself: in TV2 the end of the transaction does.
+    /// Whether this producer bumps its epoch itself: in TV2 the end of the transaction does.
     pub(super) fn can_bump(&self) -> bool {
         self.coordinator_can_bump || self.version.supports_epoch_bump()
     }
 
-    /// Asks for a higher epoch after the transaction's end: a batch of this one may still be on its way, and must find
-    /// the epoch too old (KIP-360). An abort that has begun without it gets it too.
+    /// Asks for a higher epoch after the transaction's end: a batch of this one may still be in flight, and must find the
+    /// epoch too old (KIP-360). An abort that has begun without it gets it too.
     pub(super) fn require_bump(&mut self) {
         self.bumps_to_upgrade = false;
         if !self.coordinator_can_bump

@@ -1,11 +1,11 @@
 //! The states of a transactional producer, and which may follow which.
 
-/// What the producer is doing.
+/// The producer's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum State {
-    /// It has no producer id yet.
+    /// It has no producer ID yet.
     Uninitialized,
-    /// It waits for a producer id, or for a higher epoch.
+    /// It waits for a producer ID, or for a higher epoch.
     Initializing,
     /// It may begin a transaction.
     Ready,

@@ -1,4 +1,4 @@
-//! The state of a transactional producer, and the one request that it has on its way.
+//! The state of a transactional producer, with its one in-flight request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,12 +9,12 @@ use super::request::{Backoff, CallError, Cause, CoordinatorKey, Operation, Reque
 use super::state::State;
 use crate::types::{ProducerIdAndEpoch, TopicPartition, TransactionResult, TransactionVersion};
 
-/// What a producer knows when it starts.
+/// The producer's configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerConfig {
     /// The cluster's finalized `transaction.version`.
     pub features: TransactionVersion,
-    /// Whether the coordinator can raise the epoch of a producer that it knows: InitProducerId version 3. KIP-360.
+    /// Whether the coordinator can bump the epoch of a producer that it knows: InitProducerId version 3. KIP-360.
     pub coordinator_can_bump: bool,
 }
 
@@ -30,19 +30,19 @@ pub(super) struct Queued {
 pub struct TransactionManager {
     pub(super) state: State,
     pub(super) coordinator_can_bump: bool,
-    /// What the cluster has finalized, what the current transaction speaks, and what the next one will: a transaction
-    /// ends in the protocol that it began in.
+    /// What the cluster has finalized, what the current transaction uses, and what the next one will: a transaction ends in
+    /// the protocol that it began in.
     pub(super) features: TransactionVersion,
     pub(super) version: TransactionVersion,
     pub(super) next_version: TransactionVersion,
     pub(super) producer: Option<ProducerIdAndEpoch>,
     /// Why the producer is in an error state.
     pub(super) last_error: Option<Cause>,
-    /// The operation that has no answer yet.
+    /// The operation in progress.
     pub(super) operation: Option<Operation>,
     /// Whether the coordinator may know of the transaction.
     pub(super) transaction_started: bool,
-    /// Whether the epoch must be raised after the transaction's end. KIP-360.
+    /// Whether the epoch must be bumped after the transaction's end. KIP-360.
     pub(super) epoch_bump_required: bool,
     /// Whether that is for turning to TV2 alone.
     pub(super) bumps_to_upgrade: bool,
@@ -113,13 +113,13 @@ impl TransactionManager {
         effects
     }
 
-    /// What the producer is doing.
+    /// The producer's state.
     #[must_use]
     pub fn state(&self) -> State {
         self.state
     }
 
-    /// Its identity.
+    /// The producer ID and epoch.
     #[must_use]
     pub fn producer(&self) -> Option<ProducerIdAndEpoch> {
         self.producer
@@ -137,13 +137,13 @@ impl TransactionManager {
         self.last_error
     }
 
-    /// The operation that has no answer yet.
+    /// The operation in progress.
     #[must_use]
     pub fn operation(&self) -> Option<Operation> {
         self.operation
     }
 
-    /// The request that is on its way.
+    /// The in-flight request.
     #[must_use]
     pub fn in_flight(&self) -> Option<&Request> {
         self.in_flight.as_ref()
@@ -172,7 +172,7 @@ impl TransactionManager {
         self.transaction_started
     }
 
-    /// Whether the epoch is raised after the transaction's end.
+    /// Whether the epoch is bumped after the transaction's end.
     #[must_use]
     pub fn epoch_bump_required(&self) -> bool {
         self.epoch_bump_required
@@ -187,7 +187,7 @@ impl TransactionManager {
         self.queue.insert(at, Queued { request, backoff });
     }
 
-    /// Follows an event that is not the application's. Where the table does not allow it, the producer is spoilt.
+    /// Applies an event that is not the application's. Where the table does not allow it, the producer is spoilt.
     pub(super) fn transition(&mut self, next: State) {
         if self.state.may_become(next) {
             self.state = next;
@@ -222,7 +222,7 @@ impl TransactionManager {
         }
     }
 
-    /// The error that refuses calls.
+    /// The error that rejects calls.
     pub(super) fn error(&self) -> Option<CallError> {
         let cause = self.last_error?;
         match self.state {
@@ -275,7 +275,7 @@ impl TransactionManager {
         }
     }
 
-    /// Sends the most urgent request that may go, if none is on its way.
+    /// Sends the most urgent request that may go, if none is in flight.
     fn send_next(&mut self, effects: &mut Vec<Effect>) {
         if self.error().is_some() {
             self.drop_queue(effects);
@@ -345,8 +345,8 @@ impl TransactionManager {
 
     /// The end of a transaction that the coordinator has never heard of.
     ///
-    /// Turning to TV2 waits for one that it has: the coordinator may have forgotten the id, and then it would give a
-    /// fresh identity to whoever asks for a bump, a fenced instance too. An EndTxn before the bump finds that out
+    /// Turning to TV2 waits for one that it has: the coordinator may have forgotten the ID, and then it would give a fresh
+    /// producer ID and epoch to whoever asks for a bump, a fenced instance too. An EndTxn before the bump finds that out
     /// (KAFKA-18019).
     fn end_untold(&mut self, effects: &mut Vec<Effect>) {
         if self.bumps_to_upgrade {

@@ -1,7 +1,7 @@
 //! AddOffsetsToTxn: the offsets of a group become part of a transaction.
 //!
-//! Who sends it: a TV1 client, before TxnOffsetCommit. It is AddPartitionsToTxn for the partition of
-//! `__consumer_offsets` that owns the group, so the marker reaches the staged offsets. Source: KIP-98.
+//! Sent by a TV1 client before TxnOffsetCommit. It adds the group's `__consumer_offsets` partition to the transaction, so
+//! that the marker reaches the pending offsets. Source: KIP-98.
 
 use super::add_partitions_to_txn::Addition;
 use super::effect::{Effect, Effects, ErrorForm, Then};

@@ -1,8 +1,8 @@
 //! AddPartitionsToTxn: partitions become part of a transaction, which is opened by the first of them.
 //!
-//! Who sends it: a client (version 0 to 3), for itself; a partition leader (version 4 and later), before it appends a
-//! client's batch: to add the partition (TV2) or only to ask whether it is in the transaction (`verify_only`, TV1). A
-//! batched request of brokers is one input for each transaction. Source: KIP-98, KIP-890.
+//! Sent by a client (versions 0 to 3), or by a partition leader (from version 4) before it appends a batch, to add the
+//! partition (TV2) or verify it (`verify_only`, TV1). A batched request is one input per transaction. Source: KIP-98,
+//! KIP-890.
 
 use super::Coordinator;
 use super::decision::{
@@ -20,7 +20,7 @@ use super::transaction_metadata::TransactionMetadata;
 use crate::error_code::ErrorCode;
 use crate::types::{Timestamp, TopicPartition, TransactionVersion, TransactionalId};
 
-/// First refusal wins. KAFKA-18660: a pending change hides what the producer's identity will be, so it comes first.
+/// In order of precedence. KAFKA-18660: a pending transition may change the producer ID and epoch, so it comes first.
 pub(super) const ADD_GUARDS: [Guard; 4] = [
     no_pending_transition,
     not_taken_over,
@@ -28,10 +28,10 @@ pub(super) const ADD_GUARDS: [Guard; 4] = [
     current_epoch,
 ];
 
-/// First refusal wins. A pending change is no reason to refuse: the partitions of the state that holds are what counts.
+/// In order of precedence. Verification uses the current state and ignores a pending transition.
 pub(super) const VERIFY_GUARDS: [Guard; 2] = [same_producer_id, current_epoch];
 
-/// KIP-939: the identity that was promised to end a kept transaction with does not write in it.
+/// KIP-939: the epoch issued to end a prepared transaction cannot write to it.
 fn not_taken_over(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current();
     let promised = stored.is_kept()
@@ -40,14 +40,14 @@ fn not_taken_over(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     require(!promised, ErrorCode::InvalidTxnState)
 }
 
-/// What the state of the id makes of the request.
+/// The decision for a transaction state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AddRow {
     /// Log the transaction with the added partitions.
     Begin,
     /// Every partition is in the open transaction: nothing to write.
     AlreadyDone,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
@@ -105,11 +105,11 @@ pub(super) struct Addition<'a> {
     pub(super) id: &'a TransactionalId,
     pub(super) claim: Claim,
     pub(super) partitions: &'a [TopicPartition],
-    /// The client's transaction version, as far as the request tells it.
+    /// The client's transaction version, as implied by the request.
     pub(super) client: TransactionVersion,
 }
 
-/// The id with the partitions added.
+/// The ID with the partitions added.
 fn with_partitions(
     stored: &TransactionMetadata,
     added: &[TopicPartition],
@@ -200,8 +200,7 @@ impl Coordinator {
         effects.push(Effect::Reply(to, Answer::AddPartitionsToTxn(answer)));
     }
 
-    /// Adds partitions for a client, a partition leader or a group's offsets: `Some` when they are in the transaction
-    /// already, `None` when `then` follows an append.
+    /// Adds partitions. Returns `Some` if they are already in the transaction, or `None` if `then` follows an append.
     pub(super) fn add_partitions(
         &mut self,
         addition: Addition<'_>,
@@ -255,8 +254,7 @@ impl Coordinator {
     }
 }
 
-/// What the shell found wrong before the transaction is looked at: the caller has no right, or one partition cannot
-/// be added, and then none is.
+/// Authorization and partition errors, which precede all state checks. If one partition fails, none is added.
 fn refused_outside(
     request: &AddPartitionsToTxn,
 ) -> Option<Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode>> {

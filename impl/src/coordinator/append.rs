@@ -11,7 +11,7 @@ use crate::error_code::ErrorCode;
 use crate::types::{Timestamp, TransactionVersion, TransactionalId};
 
 impl Coordinator {
-    /// Applies the change whose record is durable, or takes it back; then answers whoever waits.
+    /// Completes or rolls back a transition after its append, and sends the response.
     pub(super) fn append_finished(
         &mut self,
         ticket: AppendTicket,
@@ -42,7 +42,7 @@ impl Coordinator {
         let led = self.led_at(partition, coordinator_epoch);
         match (outcome, led) {
             (AppendOutcome::Written, Ok(led)) => led.written(&id, &then, level, now, effects),
-            // The record is in a log that is another's by now: whoever loads it decides.
+            // Leadership has moved, and the new coordinator's load determines the outcome.
             (AppendOutcome::Written, Err(error)) => answer(&then, Err(error), effects),
             (AppendOutcome::Failed(error), led) => {
                 let error = error.of_state_topic();
@@ -67,7 +67,7 @@ impl LedPartition {
         let Some(to) = self.appending(id).map(|(_, to)| to) else {
             return answer(then, Err(ErrorCode::NotCoordinator), effects);
         };
-        // The answer does not wait for the markers: the decision is durable.
+        // The response does not wait for the markers: the decision is durable.
         answer(then, Ok(()), effects);
         match to.state {
             TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
@@ -82,8 +82,8 @@ impl LedPartition {
         }
     }
 
-    /// The id is as it was, but for two things: a completion is tried again where that can help, and a TV1 fence keeps
-    /// the raised epoch, which no client was told (KAFKA-9666).
+    /// The state is rolled back, except that a completion is retried after a retriable error, and TV1 fencing keeps its
+    /// bumped epoch, which no client has received (KAFKA-9666).
     fn not_written(
         &mut self,
         id: &TransactionalId,
@@ -124,7 +124,7 @@ impl LedPartition {
         self.settle(id, from);
     }
 
-    /// The two sides of the change whose append is under way.
+    /// The states before and after the pending transition.
     fn appending(&self, id: &TransactionalId) -> Option<(Metadata, Metadata)> {
         let pending = self.get(id).and_then(Slot::pending)?;
         match pending.stage {
@@ -138,14 +138,14 @@ impl LedPartition {
 
 type Metadata = std::sync::Arc<TransactionMetadata>;
 
-/// Answers whoever waits for a change, now that it is done or has failed.
+/// Responds to the request that awaits a completed or failed transition.
 fn answer(then: &Then, done: Result<(), ErrorCode>, effects: &mut Effects) {
     let (to, answer) = match then {
         Then::AnswerInitProducerId(to, form, producer) => (
             to,
             Answer::InitProducerId(done.map(|()| *producer).map_err(|error| form.tell(error))),
         ),
-        // KIP-98: the client comes again, and gets an epoch of its own then.
+        // KIP-98: the client retries, and then gets its own epoch.
         Then::AnswerFencedInitProducerId(to, form) => {
             let error = done.err().unwrap_or(ErrorCode::ConcurrentTransactions);
             (to, Answer::InitProducerId(Err(form.tell(error))))

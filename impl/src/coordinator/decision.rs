@@ -1,26 +1,26 @@
-//! How requests are judged: guards in a named order, then a row of a table.
+//! Request validation: ordered guards, then a decision table.
 
 use super::requests::Claim;
 use super::transaction_metadata::Slot;
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, TransactionalId};
 
-/// Refuses with `error` unless `holds`.
+/// Rejects with `error` unless `holds`.
 pub(super) fn require(holds: bool, error: ErrorCode) -> Result<(), ErrorCode> {
     if holds { Ok(()) } else { Err(error) }
 }
 
-/// A request that names a producer, beside what is known of its id.
+/// A request's producer ID and epoch, with the stored metadata.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Asked<'a> {
     pub(super) slot: &'a Slot,
     pub(super) claim: Claim,
 }
 
-/// One reason to refuse. Guards stand in lists whose order is the precedence of their errors: the first refusal wins.
+/// One precondition. In a list of guards, the first that fails determines the error.
 pub(super) type Guard = fn(&Asked<'_>) -> Result<(), ErrorCode>;
 
-/// An id that Kafka can keep: not empty, and short enough for the key of a record.
+/// An ID that Kafka can keep: not empty, and short enough for the key of a record.
 pub(super) fn valid_transactional_id(id: &TransactionalId) -> Result<(), ErrorCode> {
     let length = id.as_str().len();
     require(
@@ -29,12 +29,12 @@ pub(super) fn valid_transactional_id(id: &TransactionalId) -> Result<(), ErrorCo
     )
 }
 
-/// An id that the coordinator knows.
+/// A known transactional ID.
 pub(super) fn known(slot: Option<&Slot>) -> Result<&Slot, ErrorCode> {
     slot.ok_or(ErrorCode::InvalidProducerIdMapping)
 }
 
-/// Nothing is under way for the id.
+/// No transition is pending.
 pub(super) fn no_pending_transition(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     require(
         asked.slot.pending().is_none(),
@@ -42,7 +42,7 @@ pub(super) fn no_pending_transition(asked: &Asked<'_>) -> Result<(), ErrorCode> 
     )
 }
 
-/// The producer id is the one in use.
+/// The producer ID is the one in use.
 pub(super) fn same_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current().producer_id;
     require(

@@ -1,6 +1,6 @@
-//! DescribeTransactions and ListTransactions: what an operator may see.
+//! DescribeTransactions and ListTransactions.
 //!
-//! Who sends them: an admin client. A request for several ids is one input for each. Source: KIP-664, KIP-994.
+//! Sent by an admin client. A request for several IDs is one input per ID. Source: KIP-664, KIP-994.
 
 use super::Coordinator;
 use super::decision::valid_transactional_id;
@@ -68,7 +68,7 @@ impl Coordinator {
         })
     }
 
-    /// Serves ListTransactions: it looks at every id, as its answer has to.
+    /// Serves ListTransactions by scanning all IDs.
     pub(super) fn list_transactions(
         &self,
         to: Correlation,

@@ -1,4 +1,4 @@
-//! What the coordinator asks the shell to do, in the order in which it should be begun.
+//! The coordinator's effects, which the caller starts in order.
 
 use super::requests::Correlation;
 use super::responses::{Answer, InitializedProducer};
@@ -10,7 +10,7 @@ use crate::types::{
     TransactionVersion, TransactionalId,
 };
 
-/// Everything that one step asks for.
+/// The effects of one step.
 pub type Effects = Vec<Effect>;
 
 /// One thing to do.
@@ -19,7 +19,7 @@ pub enum Effect {
     /// Append records, as one batch, to a partition of the transaction log, with `acks=all`; then hand the ticket back
     /// in [`super::Input::AppendFinished`].
     Append {
-        /// What to hand back.
+        /// The token to return with the result.
         ticket: AppendTicket,
         /// The time that the records carry.
         timestamp: Timestamp,
@@ -29,68 +29,67 @@ pub enum Effect {
     /// Write the marker to the leader of each partition; then hand the ticket back in
     /// [`super::Input::MarkersAnswered`].
     SendMarkers {
-        /// What to hand back; it says what the marker holds.
+        /// The token to return with the result. It also describes the marker.
         ticket: MarkerTicket,
         /// Where to write it.
         partitions: Vec<TopicPartition>,
     },
-    /// Answer a request.
+    /// Send a response.
     Reply(Correlation, Answer),
-    /// Ask the controller for a block of producer ids.
+    /// Request a block of producer IDs from the controller.
     AllocateProducerIds,
     /// A partition of the log was loaded and is served from now on.
     Loaded {
         /// The partition of the transaction log.
         partition: i32,
-        /// The leadership.
+        /// The coordinator epoch.
         coordinator_epoch: CoordinatorEpoch,
-        /// How many ids it holds.
+        /// How many IDs it holds.
         transactional_ids: usize,
         /// How many records of unknown versions were skipped, as Kafka skips them.
         skipped_records: usize,
     },
-    /// A partition of the log holds a damaged record, so it is not served.
+    /// A partition of the log holds a corrupt record, so it is not served.
     LoadFailed {
         /// The partition of the transaction log.
         partition: i32,
-        /// The leadership that ends with this.
+        /// The coordinator epoch.
         coordinator_epoch: CoordinatorEpoch,
-        /// What is wrong.
+        /// The cause.
         error: RecordError,
     },
-    /// A leader refused a marker in a way that trying again does not mend. The transaction stays prepared until the
-    /// next election.
+    /// A marker failed with a non-retriable error. The transaction stays prepared until the next election.
     MarkerAbandoned {
         /// The marker.
         ticket: MarkerTicket,
-        /// The partition whose leader refused it.
+        /// The partition whose leader rejected it.
         partition: TopicPartition,
-        /// The leader's answer.
+        /// The leader's response.
         error: ErrorCode,
     },
 }
 
-/// What an append is for.
+/// The purpose of an append.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AppendTicket {
-    /// One record: the next state of one id.
+    /// One record: the next state of one ID.
     Transition {
         /// The partition of the transaction log.
         partition: i32,
-        /// The leadership that decided it.
+        /// The coordinator epoch.
         coordinator_epoch: CoordinatorEpoch,
-        /// The id.
+        /// The ID.
         transactional_id: TransactionalId,
-        /// What follows.
+        /// The continuation.
         then: Then,
     },
-    /// Null values for ids that are to be forgotten.
+    /// Tombstones for expired IDs.
     Tombstones {
         /// The partition of the transaction log.
         partition: i32,
-        /// The leadership that decided it.
+        /// The coordinator epoch.
         coordinator_epoch: CoordinatorEpoch,
-        /// The ids.
+        /// The IDs.
         transactional_ids: Vec<TransactionalId>,
     },
 }
@@ -105,26 +104,26 @@ impl AppendTicket {
     }
 }
 
-/// What follows when a transition is durable, or has failed.
+/// The continuation after a transition is durable or has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Then {
-    /// Answer InitProducerId with this.
+    /// Respond to InitProducerId.
     AnswerInitProducerId(Correlation, ErrorForm, InitializedProducer),
-    /// An InitProducerId met an open transaction, which is being aborted: answer that it must come again.
+    /// InitProducerId is aborting an open transaction: respond with CONCURRENT_TRANSACTIONS.
     AnswerFencedInitProducerId(Correlation, ErrorForm),
-    /// Answer AddPartitionsToTxn for these partitions.
+    /// Respond to AddPartitionsToTxn for these partitions.
     AnswerAddPartitionsToTxn(Correlation, ErrorForm, Vec<TopicPartition>),
-    /// Answer AddOffsetsToTxn.
+    /// Respond to AddOffsetsToTxn.
     AnswerAddOffsetsToTxn(Correlation, ErrorForm),
-    /// Answer EndTxn with this identity (none before version 5).
+    /// Respond to EndTxn, from version 5 with this producer ID and epoch.
     AnswerEndTxn(Correlation, ErrorForm, Option<ProducerIdAndEpoch>),
-    /// A transaction was open for too long: nobody waits for an answer.
+    /// A transaction timed out; no response is due.
     AbortTimedOut,
-    /// The transaction is complete: nobody waits for an answer.
+    /// The transaction is complete; no response is due.
     Complete,
 }
 
-/// How a request's version can say that a producer is fenced.
+/// The error code for a fenced producer, which depends on the request version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ErrorForm {
     /// With PRODUCER_FENCED.
@@ -134,7 +133,7 @@ pub enum ErrorForm {
 }
 
 impl ErrorForm {
-    /// The form of a request that knows PRODUCER_FENCED from version `since` on.
+    /// The form for an API that supports PRODUCER_FENCED from version `since`.
     pub(super) fn since(since: i16, version: i16) -> Self {
         if version >= since {
             Self::ProducerFenced
@@ -143,7 +142,7 @@ impl ErrorForm {
         }
     }
 
-    /// The error as the client knows it.
+    /// Maps an error to one that the client supports.
     pub(super) fn tell(self, error: ErrorCode) -> ErrorCode {
         match self {
             Self::InvalidProducerEpoch if error == ErrorCode::ProducerFenced => {
@@ -154,16 +153,16 @@ impl ErrorForm {
     }
 }
 
-/// A marker to write, and whose it is.
+/// A marker to write, and its transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct MarkerTicket {
-    /// The id whose transaction is ended.
+    /// The ID whose transaction is ended.
     pub transactional_id: TransactionalId,
-    /// The partition of the transaction log that owns the id.
+    /// The partition of the transaction log that owns the ID.
     pub partition: i32,
-    /// The leadership that decided the end; the marker carries it.
+    /// The coordinator epoch in the marker.
     pub coordinator_epoch: CoordinatorEpoch,
-    /// The producer id and epoch that the marker carries.
+    /// The producer ID and epoch that the marker carries.
     pub producer: ProducerIdAndEpoch,
     /// How the transaction ends.
     pub result: TransactionResult,

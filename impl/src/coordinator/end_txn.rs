@@ -1,7 +1,7 @@
 //! EndTxn: a producer commits or aborts its transaction; and the coordinator's own abort, which fences the producer.
 //!
-//! Who sends it: a producer; its version chooses the rules, [`super::end_txn_tv1`] up to 4, [`super::end_txn_tv2`]
-//! from 5 on. The coordinator's own aborts follow the cluster's transaction version. Source: KIP-98, KIP-890.
+//! Sent by a producer. The request version selects the rules: [`super::end_txn_tv1`] up to 4, [`super::end_txn_tv2`] from
+//! 5. Coordinator-initiated aborts use the cluster's transaction version. Source: KIP-98, KIP-890.
 
 use super::decision::{known, require, valid_transactional_id};
 use super::effect::{Effect, Effects, ErrorForm, Then};
@@ -14,7 +14,7 @@ use super::{Coordinator, end_txn_tv1, end_txn_tv2, led_mut, markers};
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerIdAndEpoch, Timestamp, TransactionalId};
 
-/// The first version whose answer carries the next identity, and whose decision raises the epoch.
+/// The first version that bumps the epoch and returns the next producer ID and epoch.
 const FIRST_TV2_VERSION: i16 = 5;
 
 impl Coordinator {
@@ -82,7 +82,7 @@ impl Coordinator {
         };
         let next_identity = identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;
         let next = end_txn_tv2::prepared(&stored, state, next_identity, start, now);
-        // KAFKA-18660: the answer is the identity of the completed transaction, also after an overflow.
+        // KAFKA-18660: the response is the producer ID and epoch of the completed transaction, also after an overflow.
         let promised = markers::completed(&next, now).producer();
         let then = Then::AnswerEndTxn(to, ErrorForm::since(2, request.version), promised);
         let write = Write {
@@ -95,12 +95,12 @@ impl Coordinator {
         Ok(Ended::Appending)
     }
 
-    /// The coordinator's own abort of an open transaction, for a new session or because of its timeout: the producer
-    /// that has it open is fenced by an epoch that no client gets.
+    /// Aborts an open transaction for a new producer instance or after a timeout, fencing its producer with an epoch that
+    /// no client receives.
     ///
     /// # Errors
-    /// [`ErrorCode::ConcurrentTransactions`] when a change is under way, [`ErrorCode::InvalidTxnState`] when nothing is
-    /// open, [`ErrorCode::CoordinatorLoadInProgress`] when a fresh producer id is needed and none is at hand.
+    /// [`ErrorCode::ConcurrentTransactions`] if a transition is pending, [`ErrorCode::InvalidTxnState`] if no transaction
+    /// is open, [`ErrorCode::CoordinatorLoadInProgress`] if a new producer ID is needed and unavailable.
     pub(super) fn fence_and_abort(
         &mut self,
         id: &TransactionalId,
@@ -117,10 +117,10 @@ impl Coordinator {
             stored.state == TransactionState::Ongoing,
             ErrorCode::InvalidTxnState,
         )?;
-        // A kept transaction (KIP-939) has promised an identity that only TV2 goes on from.
+        // A resumed prepared transaction (KIP-939) has issued an epoch that only TV2 can continue from.
         let raises = self.transaction_version.supports_epoch_bump() || stored.is_kept();
         let (from, next) = if raises {
-            // KAFKA-19367: the decision's own rise is the fence. KAFKA-20090: at the last epoch it needs a fresh id.
+            // KAFKA-19367: the decision's own rise is the fence. KAFKA-20090: at the last epoch it needs a fresh ID.
             let next_identity =
                 identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;
             let start = stored.start_timestamp;
@@ -151,11 +151,11 @@ impl Coordinator {
     }
 }
 
-/// How a request that was not refused goes on.
+/// The result of an accepted request.
 enum Ended {
-    /// Its answer waits for an append.
+    /// Its response waits for an append.
     Appending,
-    /// It was decided before; the identity that its version may be told.
+    /// A retry, with the producer ID and epoch if its version returns them.
     Before(Option<ProducerIdAndEpoch>),
 }
 

@@ -11,7 +11,7 @@ use super::transaction_metadata::{Slot, TransactionMetadata};
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, Timestamp, TransactionResult, TransactionVersion};
 
-/// First refusal wins.
+/// In order of precedence.
 pub(super) const GUARDS: [Guard; 4] = [
     same_producer_id,
     current_epoch,
@@ -19,19 +19,19 @@ pub(super) const GUARDS: [Guard; 4] = [
     not_kept,
 ];
 
-/// KIP-939: a kept transaction is ended with the identity that was promised for it, which needs version 5.
+/// KIP-939: a resumed prepared transaction ends with its newly issued epoch, which needs version 5.
 fn not_kept(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     require(!asked.slot.current().is_kept(), ErrorCode::InvalidTxnState)
 }
 
-/// What the state of the id makes of the request.
+/// The decision for a transaction state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Row {
     /// Log this decision for the open transaction.
     Begin(TransactionState),
-    /// The decision was made before: a retry.
+    /// A retry of an earlier commit or abort.
     AlreadyDone,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
@@ -68,8 +68,8 @@ pub(super) fn judge(
     Ok(row(slot.current().state, result))
 }
 
-/// The decided transaction: its epoch is the one that it was written with, which the markers carry. There is no next
-/// identity: only a kept transaction has one, and that is not ended here.
+/// The Prepare* state. The markers carry the data's epoch. Only a resumed prepared transaction has a next epoch, and TV1
+/// cannot end one.
 pub(super) fn prepared(
     stored: &TransactionMetadata,
     state: TransactionState,
@@ -81,9 +81,8 @@ pub(super) fn prepared(
     }
 }
 
-/// The open transaction with the epoch that fences its producer. It counts from here on, before it is logged: nobody
-/// with the old epoch can end the transaction while it is being aborted. When an earlier fence could not be logged its
-/// epoch is taken again, so that failing appends do not use epochs up (KAFKA-9666).
+/// The open transaction with the fencing epoch. It applies before it is logged, so the old epoch cannot end the transaction
+/// during the abort. The epoch of a failed fencing append is reused, so that failures do not exhaust epochs (KAFKA-9666).
 pub(super) fn fenced(stored: &TransactionMetadata) -> TransactionMetadata {
     let epoch = stored.producer_epoch;
     let raised = if stored.has_failed_epoch_fence {

@@ -1,7 +1,7 @@
-//! EndTxn from version 5 on: every decision raises the epoch, so a retry is known by the epoch that it names.
+//! EndTxn from version 5: every commit or abort bumps the epoch, so the request's epoch identifies a retry.
 //!
-//! Source: KIP-890; KAFKA-18464 and KAFKA-18660 (a pending change comes before any identity), KIP-939 (the identity
-//! that counts is the last one that a client was given).
+//! Source: KIP-890; KAFKA-18464 and KAFKA-18660 (a pending transition is checked first), KIP-939 (requests are checked
+//! against the last epoch issued to a client).
 
 use super::decision::{Asked, Guard, is_next_epoch, no_pending_transition, raised, require};
 use super::requests::Claim;
@@ -10,16 +10,16 @@ use super::transaction_metadata::{Slot, TransactionMetadata};
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, ProducerId, Timestamp, TransactionResult, TransactionVersion};
 
-/// Whether the request names the identity of now, or the one from which the last decision led here.
+/// Whether the request has the current producer ID and epoch, or those from before the last bump.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Attempt {
-    /// The current identity.
+    /// The current producer ID and epoch.
     Current,
-    /// The identity before the last decision.
+    /// The producer ID and epoch before the last decision.
     Retry,
 }
 
-/// First refusal wins.
+/// In order of precedence.
 pub(super) const GUARDS: [Guard; 3] = [no_pending_transition, same_producer_id, valid_epoch];
 
 fn same_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
@@ -52,8 +52,7 @@ fn valid_epoch(asked: &Asked<'_>) -> Result<(), ErrorCode> {
 }
 
 impl Asked<'_> {
-    /// The client's identity is now at epoch 0 of another producer id, and the request names the last epoch of the id
-    /// that the client used before.
+    /// The producer ID has rotated, and the request has the last epoch of the previous one.
     fn retry_after_overflow(&self) -> bool {
         let stored = self.slot.current();
         self.claim.producer_id.is_some()
@@ -78,17 +77,17 @@ impl Asked<'_> {
     }
 }
 
-/// What the state of the id makes of the request.
+/// The decision for a transaction state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Row {
     /// Log this decision for the open transaction.
     Begin(TransactionState),
-    /// KIP-890: there is no open transaction, but the client could not know; log an abort of nothing, which raises
-    /// the epoch and so refuses whatever is still on its way.
+    /// KIP-890: no transaction is open, but the client cannot know that. An empty abort bumps the epoch, which fences
+    /// requests still in flight.
     EmptyAbort,
-    /// The decision was made before: a retry.
+    /// A retry of an earlier commit or abort.
     AlreadyDone,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
@@ -151,8 +150,7 @@ pub(super) fn judge(
     Ok(row(slot.current().state, result, asked.attempt()))
 }
 
-/// The decided transaction: the epoch after the one that it was written with, which the markers carry, and what the
-/// client gets next where that is another identity.
+/// The Prepare* state, with the bumped epoch for the markers, and the client's next producer ID and epoch if they differ.
 pub(super) fn prepared(
     stored: &TransactionMetadata,
     state: TransactionState,
@@ -162,15 +160,15 @@ pub(super) fn prepared(
 ) -> TransactionMetadata {
     let (next_id, next_epoch) = next_identity;
     let rotated = next_id != stored.producer_id;
-    // A fence may have left an id at 32767: Kafka 4.4 aborts there at the same epoch and has no commit.
+    // A fence may have left an ID at 32767: Kafka 4.4 aborts there at the same epoch and has no commit.
     let at_the_end = stored
         .producer_epoch
         .filter(|_| state == TransactionState::PrepareAbort);
     TransactionMetadata {
-        // KIP-939: what a retrying client will name.
+        // KIP-939: the values that a retry will carry.
         previous_producer_id: Some(stored.client_producer_id()),
         next_producer_id: (rotated || stored.is_kept()).then_some(next_id),
-        // Without a kept transaction a next producer id begins at 0, and Kafka 4.4 does not log that.
+        // Without a kept transaction a next producer ID begins at 0, and Kafka 4.4 does not log that.
         next_producer_epoch: next_epoch.filter(|_| stored.is_kept()),
         producer_epoch: raised(stored.producer_epoch).or(at_the_end),
         last_producer_epoch: stored.client_producer_epoch(),

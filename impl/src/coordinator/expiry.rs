@@ -1,7 +1,7 @@
-//! Forgets ids that were not used for long enough.
+//! Expires idle transactional IDs.
 //!
-//! What it is: the coordinator's own sweep. It writes null values for the ids and drops them when those are durable.
-//! Source: KIP-98; KAFKA-13099 (batches have a limit), KAFKA-14880 (an id that was never logged expires too).
+//! A periodic task writes tombstones, and removes the IDs once those are durable. Source: KIP-98; KAFKA-13099 (batch size
+//! limit), KAFKA-14880 (an ID that was never logged expires too).
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::types::{Timestamp, TransactionalId};
 const RECORD_OVERHEAD: usize = 32;
 
 impl Coordinator {
-    /// Begins to forget every id whose last change lies at least the expiration back and which has nothing open.
+    /// Starts to expire every ID that has no open transaction and has been idle for the expiration time.
     pub(super) fn remove_expired_transactional_ids(
         &mut self,
         now: Timestamp,
@@ -37,7 +37,7 @@ impl Coordinator {
     }
 }
 
-/// Splits ids into batches of at most `limit` bytes, with at least one id each.
+/// Splits IDs into batches of at most `limit` bytes, with at least one ID each.
 fn batches(ids: Vec<TransactionalId>, limit: usize) -> Vec<Vec<TransactionalId>> {
     let mut batches: Vec<Vec<TransactionalId>> = Vec::new();
     let mut room = 0;
@@ -81,7 +81,7 @@ impl LedPartition {
         });
     }
 
-    /// Drops the ids whose null values are durable; keeps the ids when they are not.
+    /// Removes the IDs if their tombstones are durable, and otherwise keeps them.
     pub(super) fn tombstones_finished(&mut self, ids: &[TransactionalId], outcome: AppendOutcome) {
         for id in ids {
             let Some(pending) = self.get(id).and_then(Slot::pending) else {

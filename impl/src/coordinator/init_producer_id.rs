@@ -1,7 +1,7 @@
-//! InitProducerId: a producer begins a session, and whoever held the id before it is fenced.
+//! InitProducerId: initialises a producer and fences earlier instances of its transactional ID.
 //!
-//! Who sends it: a producer, to the coordinator of its transactional id; without an id, to any broker. Source: KIP-98,
-//! KIP-360 (a producer raises its own epoch), KIP-588 (error forms), KIP-939 (two-phase commit, version 6).
+//! Sent by a producer to its transaction coordinator, or without a transactional ID to any broker. Source: KIP-98, KIP-360
+//! (client-requested epoch bump), KIP-588 (error codes), KIP-939 (two-phase commit, version 6).
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ impl InitProducerId {
     }
 }
 
-/// The request beside what decides whether it is served at all.
+/// The request, with the context for stateless validation.
 struct Received<'a> {
     request: &'a InitProducerId,
     config: &'a Config,
@@ -49,14 +49,14 @@ struct Received<'a> {
 
 type ReceivedGuard = fn(&Received<'_>) -> Result<(), ErrorCode>;
 
-/// Before anything is looked up. First refusal wins.
+/// Stateless checks, in order of precedence.
 const RECEIVED_GUARDS: [ReceivedGuard; 3] = [
     authorized,
     two_phase_commit_authorized,
     whole_expected_identity,
 ];
 
-/// For a request with a transactional id, after [`RECEIVED_GUARDS`]. First refusal wins.
+/// For a request with a transactional ID, after [`RECEIVED_GUARDS`], in order of precedence.
 const TRANSACTIONAL_GUARDS: [ReceivedGuard; 5] = [
     valid_id,
     two_phase_commit_enabled,
@@ -125,11 +125,11 @@ fn valid_timeout(received: &Received<'_>) -> Result<(), ErrorCode> {
     )
 }
 
-/// First refusal wins.
+/// In order of precedence.
 pub(super) const GUARDS: [Guard; 2] = [no_pending_transition, expected_producer_id];
 
-/// A new id expects nothing; otherwise the expected producer id is the one in use, or the previous one at its last
-/// epoch: then the producer may not have heard of its new id.
+/// Unless the transactional ID is new, the expected producer ID must be the current one, or the previous one at its last
+/// epoch, because the producer may have missed the rotation.
 fn expected_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current();
     let Some(expected) = asked.claim.producer_id else {
@@ -143,20 +143,20 @@ fn expected_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     require(valid, ErrorCode::ProducerFenced)
 }
 
-/// What the state of the id makes of the request.
+/// The decision for a transaction state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InitRow {
-    /// Give the producer its next identity.
+    /// Issue the next producer ID and epoch.
     NextIdentity,
-    /// Fence whoever has the transaction open, abort it, and let the client come again.
+    /// Fence the current producer, abort its transaction, and have the client retry.
     AbortOngoing,
-    /// Keep the open transaction and promise another identity to end it with (KIP-939).
+    /// Keep the open transaction and issue a new epoch to end it with (KIP-939).
     KeepOngoing,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
-/// The table. `keep` is the request's `keep_prepared_txn`: without an open transaction it asks for nothing special.
+/// The decision table. `keep` is `keep_prepared_txn`, which matters only with an open transaction.
 pub(super) fn init_row(state: TransactionState, keep: bool) -> InitRow {
     match (state, keep) {
         (TransactionState::Empty, true | false) => InitRow::NextIdentity,
@@ -177,20 +177,20 @@ pub(super) fn init_row(state: TransactionState, keep: bool) -> InitRow {
     }
 }
 
-/// The next identity of a producer with nothing open.
+/// The next producer ID and epoch of a producer with nothing open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NextIdentity {
-    /// A fresh producer id at epoch 0.
+    /// A fresh producer ID at epoch 0.
     Rotated,
     /// The next epoch.
     Raised,
-    /// The same again: the producer repeats a request whose answer it has not seen.
+    /// Unchanged: the request is a retry.
     Repeated,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
-/// Which identity is next, by the epoch in use, the one before it, and the one that the producer expects.
+/// Selects the next epoch from the current, previous and expected epochs.
 pub(super) fn next_identity(
     stored: &TransactionMetadata,
     expected: Option<ProducerEpoch>,
@@ -202,7 +202,7 @@ pub(super) fn next_identity(
     match (exhausted, expected) {
         (true, None) => NextIdentity::Rotated,
         (true, Some(_)) if current => NextIdentity::Rotated,
-        // Kafka 4.4 has no way from here: it fails rather than compare with the last epoch.
+        // Kafka 4.4 fails here instead of comparing with the last epoch.
         (true, Some(_)) => NextIdentity::Refuse(ErrorCode::UnknownServerError),
         (false, None) => NextIdentity::Raised,
         (false, Some(_)) if current => NextIdentity::Raised,
@@ -211,7 +211,7 @@ pub(super) fn next_identity(
     }
 }
 
-/// The id with its next identity and nothing open.
+/// The Empty state with the next producer ID and epoch.
 fn initialized(
     stored: &TransactionMetadata,
     timeout: TransactionTimeout,
@@ -252,7 +252,7 @@ impl Coordinator {
         }
     }
 
-    /// Without an id: a fresh producer id, of which nothing is kept.
+    /// Without an ID: a fresh producer ID, of which nothing is kept.
     fn init_idempotent(
         &mut self,
         to: Correlation,
@@ -323,7 +323,7 @@ impl Coordinator {
         }
     }
 
-    /// A new id is known from here on, in memory: also when its first record cannot be written.
+    /// A new ID is known from here on, in memory: also when its first record cannot be written.
     fn create_if_unknown(
         &mut self,
         id: &TransactionalId,

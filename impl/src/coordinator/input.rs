@@ -14,8 +14,8 @@ pub enum Input {
     Request(Correlation, Request),
     /// An append has completed or failed. Report each ticket once.
     AppendFinished(AppendTicket, AppendOutcome),
-    /// WriteTxnMarkers responses. Each partition of a [`super::Effect::SendMarkers`] has one
-    /// outcome; they may come apart and in any order.
+    /// WriteTxnMarkers responses. Each partition of a [`super::Effect::SendMarkers`] has one outcome; they may arrive
+    /// separately and in any order.
     MarkersAnswered(MarkerTicket, Vec<(TopicPartition, MarkerOutcome)>),
     /// Aborts timed-out transactions. Kafka: every 10 seconds.
     AbortTimedOutTransactions,
@@ -34,27 +34,27 @@ pub enum Input {
 /// How an append to the transaction log ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AppendOutcome {
-    /// The records are replicated as `acks=all` asks.
+    /// The records are replicated, as with `acks=all`.
     Written,
     /// The log returned this error. Whether the records are in the log may be unknown.
     Failed(ErrorCode),
 }
 
-/// What became of the marker for one partition.
+/// The outcome of a marker for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MarkerOutcome {
     /// The leader responded; [`ErrorCode::None`] says that the marker is replicated.
     Answered(ErrorCode),
     /// The connection was lost before the response.
     Disconnected,
-    /// The partition has no reachable leader now, so nothing was sent. (Kafka 4.4 takes a partition whose leader is
-    /// unknown for a deleted one and loses its marker.)
+    /// The partition has no reachable leader, so nothing was sent. Kafka 4.4 treats such a partition as deleted and loses
+    /// its marker.
     LeaderNotAvailable,
-    /// The cluster's metadata knows no such partition: it was deleted, and nothing was sent.
+    /// The partition was deleted, so nothing was sent.
     NoSuchPartition,
 }
 
-/// A change of who leads a partition of the transaction log. Epochs of one partition rise.
+/// A leadership change of a transaction log partition. Its epochs increase.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Leadership {
     /// This coordinator was elected. Until [`Self::Loaded`] it returns COORDINATOR_LOAD_IN_PROGRESS.

@@ -1,8 +1,7 @@
-//! Transactions kept for another session: their identity stays, and the client gets another one to end them with.
+//! Prepared transactions that a new producer instance resumes, with a new epoch to end them.
 //!
-//! What it is: InitProducerId version 6 with `keep_prepared_txn` on an open transaction. Whoever wrote the transaction
-//! is fenced from its end by the new identity; its records and markers keep their own. Source: KIP-939. Kafka 4.4 does
-//! not serve it yet, so where the KIP is silent the rule here is ours.
+//! InitProducerId version 6 with `keep_prepared_txn` fences the original producer, while the records and markers keep their
+//! producer ID. Source: KIP-939. Kafka 4.4 does not support it, so cases that the KIP leaves open are decided here.
 
 use std::sync::Arc;
 
@@ -18,7 +17,7 @@ use super::transaction_metadata::TransactionMetadata;
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionalId};
 
-/// The identity after the one that the client has: the next epoch, or a fresh producer id when epochs are exhausted.
+/// The client's next epoch, or a new producer ID if epochs are exhausted.
 pub(super) fn identity_after_clients(
     stored: &TransactionMetadata,
     producer_ids: &mut ProducerIds,
@@ -36,8 +35,7 @@ pub(super) fn identity_after_clients(
 }
 
 impl Coordinator {
-    /// The transaction stays as it is, its identity untouched; the client gets the identity after the last one that it
-    /// was given, and everyone who has an older one is fenced by it.
+    /// Leaves the transaction unchanged and issues the client's next epoch, which fences all earlier instances.
     pub(super) fn keep_ongoing(
         &mut self,
         to: Correlation,
@@ -53,7 +51,7 @@ impl Coordinator {
         let kept = TransactionMetadata {
             next_producer_id: Some(producer_id),
             next_producer_epoch: Some(producer_epoch),
-            // As for every session: the producer that will end the transaction says how long it may stay open.
+            // As usual, the new instance sets the timeout.
             timeout: request.timeout(),
             ..stored.changed(TransactionState::Ongoing, now)
         };

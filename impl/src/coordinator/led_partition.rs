@@ -1,8 +1,6 @@
-//! One partition of the transaction log under this coordinator's leadership: its ids and the orders in which they fall
-//! due.
+//! The transactional IDs of one log partition that this coordinator leads, with their deadline indexes.
 //!
-//! The orders are derived from the ids, never set apart from them, so a sweep looks only at what is due and a request
-//! at nothing but its own id.
+//! The indexes are derived from the IDs' states, so periodic tasks visit only what is due.
 
 use std::sync::Arc;
 
@@ -24,13 +22,13 @@ pub struct LedPartition {
     partition: i32,
     coordinator_epoch: CoordinatorEpoch,
     transactions: OrdMap<TransactionalId, Slot>,
-    /// Open transactions with nothing under way, by the moment after which they are aborted.
+    /// Open transactions without a pending transition, by timeout deadline.
     deadlines: OrdSet<(Timestamp, TransactionalId)>,
-    /// Ids that may be forgotten, with nothing under way, by the moment of their last change.
+    /// Expirable IDs without a pending transition, by last update time.
     idle_since: OrdSet<(Timestamp, TransactionalId)>,
-    /// Ids whose completion waits for the next try.
+    /// IDs whose completion waits for the next try.
     to_retry: OrdSet<TransactionalId>,
-    /// Of the transactions that this leadership has given up, the markers that have to be sent again all the same.
+    /// Markers of abandoned transactions that must still be retried.
     given_up: OrdMap<TransactionalId, PartitionSet>,
 }
 
@@ -47,19 +45,19 @@ impl LedPartition {
         }
     }
 
-    /// The leadership.
+    /// The coordinator epoch.
     #[must_use]
     pub fn coordinator_epoch(&self) -> CoordinatorEpoch {
         self.coordinator_epoch
     }
 
-    /// The ids and what is known of them.
+    /// The IDs and their states.
     #[must_use]
     pub fn transactions(&self) -> &OrdMap<TransactionalId, Slot> {
         &self.transactions
     }
 
-    /// What is known of an id.
+    /// The state of a transactional ID.
     #[must_use]
     pub fn get(&self, id: &TransactionalId) -> Option<&Slot> {
         self.transactions.get(id)
@@ -74,7 +72,7 @@ impl LedPartition {
         due.map(|(_, id)| id.clone()).collect()
     }
 
-    /// The ids whose last change is at or before this moment, and which may be forgotten.
+    /// The expirable IDs last updated at or before this time.
     pub(super) fn idle_until(&self, moment: Timestamp) -> Vec<TransactionalId> {
         let due = self
             .idle_since
@@ -83,7 +81,7 @@ impl LedPartition {
         due.map(|(_, id)| id.clone()).collect()
     }
 
-    /// The ids whose completion waits for the next try; the list is empty afterwards.
+    /// The IDs whose completion waits for the next try; the list is empty afterwards.
     pub(super) fn take_to_retry(&mut self) -> OrdSet<TransactionalId> {
         std::mem::take(&mut self.to_retry)
     }
@@ -92,7 +90,7 @@ impl LedPartition {
         self.to_retry.insert(id.clone());
     }
 
-    /// Queues markers of a transaction that was given up, for the next try.
+    /// Queues markers of an abandoned transaction for retry.
     pub(super) fn resend_of_given_up(&mut self, id: &TransactionalId, partitions: &PartitionSet) {
         if !partitions.as_slice().is_empty() {
             let queued = self.given_up.entry(id.clone()).or_default();
@@ -101,7 +99,7 @@ impl LedPartition {
         }
     }
 
-    /// The queued markers of a transaction that was given up; none are left.
+    /// Takes the queued markers of an abandoned transaction.
     pub(super) fn take_given_up(&mut self, id: &TransactionalId) -> PartitionSet {
         self.given_up.remove(id).unwrap_or_default()
     }
@@ -114,7 +112,7 @@ impl LedPartition {
         self.replace(id, Slot::Pending(Arc::new(pending)));
     }
 
-    /// The change under way for an id, to move it on. It keeps being under way, so nothing falls due by this.
+    /// The ID's pending transition. It stays pending, so the indexes are unaffected.
     pub(super) fn pending_mut(&mut self, id: &TransactionalId) -> Option<&mut Pending> {
         match self.transactions.get_mut(id)? {
             Slot::Settled(_) => None,
@@ -135,7 +133,7 @@ impl LedPartition {
         self.schedule(id, &slot);
     }
 
-    /// Whether the orders say of each id what its state says, and nothing else.
+    /// Whether the indexes match the states exactly.
     #[cfg(test)]
     pub(super) fn orders_follow_the_ids(&self) -> bool {
         let mut expected = Self::new(self.partition, self.coordinator_epoch);
@@ -169,12 +167,12 @@ impl LedPartition {
         }
     }
 
-    /// Begins a change: the id waits for the append of its record.
+    /// Begins a change: the ID waits for the append of its record.
     ///
     /// # Errors
-    /// When there is no record for the change, and then nothing changes: [`ErrorCode::UnknownServerError`] for a
-    /// producer without an epoch, [`ErrorCode::UnsupportedVersion`] for a client's transaction version that the
-    /// cluster's records cannot hold. Kafka 4.4 answers the same, but leaves the id busy until the next election.
+    /// If the transition cannot be encoded, nothing changes: [`ErrorCode::UnknownServerError`] for a producer without an
+    /// epoch, [`ErrorCode::UnsupportedVersion`] for a client transaction version that the record format lacks. Kafka 4.4
+    /// returns the same, but leaves the transition pending until the next election.
     pub(super) fn begin(
         &mut self,
         id: &TransactionalId,
@@ -206,7 +204,7 @@ impl LedPartition {
         Ok(())
     }
 
-    /// Asks for the append of an id's next record.
+    /// Requests the append of an ID's next record.
     pub(super) fn append(
         &self,
         id: &TransactionalId,
@@ -226,7 +224,7 @@ impl LedPartition {
         });
     }
 
-    /// The ticket for the tombstones of these ids.
+    /// The ticket for the tombstones of these IDs.
     pub(super) fn tombstones(&self, transactional_ids: Vec<TransactionalId>) -> AppendTicket {
         AppendTicket::Tombstones {
             partition: self.partition,

@@ -1,7 +1,7 @@
-//! Elections: reading the log of a partition, taking up what was decided before, and letting go.
+//! Coordinator elections: loading a log partition, resuming prepared transactions, and resigning.
 //!
-//! What it is: leadership changes, told by the broker's metadata. Source: KIP-98; KAFKA-9307 and KAFKA-15468 (an old
-//! cache never outlives its epoch, and a notice of the same epoch reloads nothing).
+//! Source: KIP-98; KAFKA-9307 and KAFKA-15468 (cached state never outlives its epoch, and an election at the same epoch
+//! reloads nothing).
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use super::{Coordinator, markers};
 use crate::types::{CoordinatorEpoch, Timestamp, TransactionVersion, TransactionalId};
 
 impl Coordinator {
-    /// Takes in a change of leadership.
+    /// Applies a leadership change.
     pub(super) fn leadership(
         &mut self,
         leadership: Leadership,
@@ -91,7 +91,7 @@ impl Coordinator {
             return;
         };
         if let Err(error) = records.iter().try_for_each(|record| loading.replay(record)) {
-            // Damage never passes as state: the partition is given up rather than served in part.
+            // A corrupt partition is not served at all, rather than in part.
             self.partitions.remove(&partition);
             effects.push(Effect::LoadFailed {
                 partition,

@@ -1,7 +1,7 @@
 //! The end of a decided transaction: a marker to every partition, each until it is written, then the completion.
 //!
-//! What it is: WriteTxnMarkers, sent by the coordinator to partition leaders, and their answers. Source: KIP-98;
-//! KIP-1228 (marker epochs); KAFKA-10080 (the completion has one owner: the stage of the pending change).
+//! The coordinator sends WriteTxnMarkers to partition leaders. Source: KIP-98; KIP-1228 (marker epochs); KAFKA-10080 (only
+//! the pending transition's stage triggers completion).
 
 use std::sync::Arc;
 
@@ -19,17 +19,16 @@ use crate::types::{
     TransactionalId,
 };
 
-/// What an outcome means for its partition.
+/// The action for a marker outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MarkerRow {
     /// The partition needs no marker any more.
     Done,
     /// The marker is sent again.
     Resend,
-    /// Another coordinator or a newer producer was there: this leadership gives the transaction up, and completes it no
-    /// more. Other partitions get their markers all the same.
+    /// Fenced by a newer coordinator or producer epoch: abandon the transaction. Other partitions still get their markers.
     Abandon,
-    /// The leader's answer makes no sense; give the transaction up, and report it.
+    /// An unexpected error: abandon the transaction and report it.
     AbandonAndReport,
 }
 
@@ -58,8 +57,8 @@ pub(super) fn marker_row(outcome: MarkerOutcome) -> MarkerRow {
     }
 }
 
-/// What a prepared transaction becomes: after an overflow, or after a kept transaction (KIP-939), with the identity
-/// that the client was promised.
+/// The Complete* state. After an epoch overflow or a resumed prepared transaction (KIP-939), it has the producer ID and
+/// epoch issued to the client.
 pub(super) fn completed(prepared: &TransactionMetadata, now: Timestamp) -> TransactionMetadata {
     let state = match result_of(prepared.state) {
         TransactionResult::Commit => TransactionState::CompleteCommit,
@@ -74,7 +73,7 @@ pub(super) fn completed(prepared: &TransactionMetadata, now: Timestamp) -> Trans
     };
     TransactionMetadata {
         producer_id,
-        // KIP-939: the id that the client used for its decision, which is not always the one of the transaction.
+        // KIP-939: the ID that the client used for its decision, which is not always the one of the transaction.
         previous_producer_id: prepared.previous_producer_id.or(Some(prepared.producer_id)),
         next_producer_id: None,
         producer_epoch,
@@ -94,7 +93,7 @@ fn result_of(prepared: TransactionState) -> TransactionResult {
 }
 
 impl LedPartition {
-    /// The marker that an id's partitions are waited for with.
+    /// The marker that an ID's partitions are waited for with.
     fn awaited_marker(&self, id: &TransactionalId) -> Option<MarkerTicket> {
         let pending = self.get(id).and_then(Slot::pending)?;
         match pending.stage {
@@ -149,7 +148,7 @@ pub(super) fn begin_completion(
 }
 
 impl Coordinator {
-    /// Takes in outcomes of markers. Those of an ended leadership or of another decision are ignored.
+    /// Applies marker outcomes, ignoring those of an earlier coordinator epoch or another transaction.
     pub(super) fn markers_answered(
         &mut self,
         ticket: &MarkerTicket,
@@ -187,7 +186,7 @@ impl Coordinator {
         Arc::make_mut(from).partitions = left;
         let queued = match stage {
             Stage::WritingMarkers { queued } => queued.without(&done).with(&resend),
-            // Its other partitions get their markers all the same, or their readers would wait for the next election.
+            // Other partitions still get their markers, or their consumers would block until the next election.
             Stage::Abandoned => {
                 let resend = resend.into_iter().collect();
                 return led.resend_of_given_up(id, &resend);

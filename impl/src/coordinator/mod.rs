@@ -68,7 +68,7 @@ pub struct Config {
     pub offsets_partitions: i32,
     /// `transaction.max.timeout.ms`: the longest timeout that a client may request, in milliseconds.
     pub transaction_max_timeout_ms: i32,
-    /// `transactional.id.expiration.ms`: how long an id may be unused before it expires, in milliseconds.
+    /// `transactional.id.expiration.ms`: how long an ID may be unused before it expires, in milliseconds.
     pub transactional_id_expiration_ms: i64,
     /// `transaction.two.phase.commit.enable`: whether clients may request two-phase commit (KIP-939).
     pub two_phase_commit_enable: bool,
@@ -187,7 +187,7 @@ impl Coordinator {
         &self.partitions
     }
 
-    /// The partition that owns an id, if it is led and loaded.
+    /// The partition that owns an ID, if it is led and loaded.
     ///
     /// # Errors
     /// [`ErrorCode::CoordinatorLoadInProgress`] while it is being loaded, [`ErrorCode::NotCoordinator`] when another

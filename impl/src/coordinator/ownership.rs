@@ -15,7 +15,7 @@ use crate::types::{CoordinatorEpoch, TransactionalId};
 /// A partition of the transaction log that this coordinator was elected for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Ownership {
-    /// Its log is being read; requests have to come again.
+    /// Its log is loading, and requests must be retried.
     Loading(LoadingPartition),
     /// It is served.
     Led(LedPartition),

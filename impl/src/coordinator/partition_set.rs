@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use crate::types::TopicPartition;
 
-/// A set of partitions, in their order. Copies share it; a change makes a new one, so a change costs as much as the set
-/// is large, which for the sets that transactions have is less than a tree costs.
+/// A sorted, shared, copy-on-write set of partitions. A change takes linear time, which beats a tree at typical sizes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionSet {
     sorted: Arc<[TopicPartition]>,
@@ -24,7 +23,7 @@ impl PartitionSet {
         &self.sorted
     }
 
-    /// Whether there is no partition.
+    /// Whether the set is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.sorted.is_empty()
@@ -33,7 +32,7 @@ impl PartitionSet {
     /// The set with these partitions added.
     #[must_use]
     pub fn with(&self, added: &[TopicPartition]) -> Self {
-        // A leader adds one: it is put in its place, and nothing is sorted.
+        // A leader adds a single partition, which needs no sort.
         let [one] = added else {
             return self.sorted.iter().chain(added).cloned().collect();
         };

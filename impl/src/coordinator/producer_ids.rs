@@ -1,26 +1,25 @@
-//! Producer ids: taken one by one from blocks that the controller hands out.
+//! Allocates producer IDs from blocks that the controller assigns.
 //!
-//! Source: KIP-730. A block has 1000 ids; the next one is asked for when 90 % of the current one is taken. Ids that are
-//! left when a broker stops are skipped, never reused.
+//! Source: KIP-730. A block has 1000 IDs, and the next is prefetched at 90% use. IDs left at shutdown are never reused.
 
 use super::effect::{Effect, Effects};
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerId, Timestamp};
 
-/// How long to wait after a refused request before asking again.
+/// The backoff after a failed request.
 const RETRY_BACKOFF_MS: i64 = 50;
 
-/// A block of producer ids as the controller answered it.
+/// A block of producer IDs from the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ProducerIdBlock {
-    /// The first id.
+    /// The first ID.
     pub first: ProducerId,
-    /// How many ids there are.
+    /// The number of IDs.
     pub len: i32,
 }
 
 impl ProducerIdBlock {
-    /// The id after the last one; `None` when the block is empty, negative or runs past the largest id.
+    /// The ID after the last one; `None` when the block is empty, negative or runs past the largest ID.
     fn end(self) -> Option<i64> {
         if self.len <= 0 {
             None
@@ -35,11 +34,11 @@ impl ProducerIdBlock {
 struct Current {
     next: i64,
     end: i64,
-    /// Taking this id asks for the next block.
+    /// Allocating this ID triggers the prefetch.
     prefetch_at: i64,
 }
 
-/// The ids at hand, and whether more are asked for.
+/// The available IDs, and the state of the prefetch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct ProducerIds {
     current: Option<Current>,
@@ -49,7 +48,7 @@ pub(super) struct ProducerIds {
 }
 
 impl ProducerIds {
-    /// Takes an id.
+    /// Takes an ID.
     ///
     /// # Errors
     /// [`ErrorCode::CoordinatorLoadInProgress`] when none is at hand; the client tries again.
@@ -91,8 +90,8 @@ impl ProducerIds {
         }
     }
 
-    /// Takes in the controller's answer: a block, or `None` when it could not be had. A block that is empty, out of
-    /// range or not above the current one counts as none.
+    /// Applies the controller's response, or `None` after a failure. A block that is empty, out of range or not above the
+    /// current one counts as a failure.
     pub(super) fn block_arrived(&mut self, block: Option<ProducerIdBlock>, now: Timestamp) {
         self.request_in_flight = false;
         let above = |block: &ProducerIdBlock| {

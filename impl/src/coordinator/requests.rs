@@ -12,17 +12,17 @@ pub struct Correlation(pub u64);
 /// A request to the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Request {
-    /// Begin a session.
+    /// Initialise a producer.
     InitProducerId(InitProducerId),
-    /// Add partitions to a transaction, or ask whether they are in it.
+    /// Add partitions to a transaction, or verify them.
     AddPartitionsToTxn(AddPartitionsToTxn),
     /// Add a group's offsets to a transaction.
     AddOffsetsToTxn(AddOffsetsToTxn),
     /// End a transaction.
     EndTxn(EndTxn),
-    /// What is known of one id.
+    /// Describe one transactional ID.
     DescribeTransactions(DescribeTransactions),
-    /// Which ids there are.
+    /// List transactional IDs.
     ListTransactions(ListTransactions),
 }
 
@@ -38,7 +38,7 @@ pub enum Authorization {
 /// The producer ID and epoch of a request; `None` where the wire has a negative value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Claim {
-    /// The producer id.
+    /// The producer ID.
     pub producer_id: Option<ProducerId>,
     /// The epoch.
     pub producer_epoch: Option<ProducerEpoch>,
@@ -49,19 +49,19 @@ pub struct Claim {
 pub struct InitProducerId {
     /// The request's version, 0 to 6.
     pub version: i16,
-    /// The id; `None` for a producer that is only idempotent.
+    /// The ID; `None` for a producer that is only idempotent.
     pub transactional_id: Option<TransactionalId>,
     /// The transaction timeout, in milliseconds; at least 1 and at most the broker's maximum.
     pub transaction_timeout_ms: i32,
-    /// Version 3 and later: the producer id that the producer has. Together with the epoch, or neither.
+    /// Version 3 and later: the producer ID that the producer has. Together with the epoch, or neither.
     pub expected_producer_id: Option<ProducerId>,
     /// Version 3 and later: the epoch that the producer has.
     pub expected_producer_epoch: Option<ProducerEpoch>,
-    /// Version 6: the producer takes part in two-phase commit, so nobody else ends its transactions.
+    /// Version 6: the producer uses two-phase commit, so its transactions never time out.
     pub enable_2pc: bool,
-    /// Version 6: an open transaction is kept, to be ended with the identity of the answer.
+    /// Version 6: an open transaction is kept, to be ended with the producer ID and epoch of the response.
     pub keep_prepared_txn: bool,
-    /// Whether the caller may write under this id (or, without an id, be idempotent).
+    /// Whether the caller may write under this ID (or, without an ID, be idempotent).
     pub authorization: Authorization,
     /// Whether the caller may use two-phase commit.
     pub two_phase_commit_authorization: Authorization,
@@ -70,19 +70,19 @@ pub struct InitProducerId {
 /// The request, for one transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct AddPartitionsToTxn {
-    /// Who sends it, and what for.
+    /// The sender and purpose of the request.
     pub form: AddPartitionsToTxnForm,
-    /// The id.
+    /// The ID.
     pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
+    /// The producer ID and epoch in the request.
     pub claim: Claim,
-    /// The partitions, and what the shell knows of each.
+    /// The partitions, each with the result of the caller's checks.
     pub partitions: Vec<(TopicPartition, PartitionAccess)>,
-    /// Whether the client may write under the id, or the broker act for the cluster.
+    /// Whether the client may write under the ID, or the broker act for the cluster.
     pub authorization: Authorization,
 }
 
-/// Who sends the request, and what for.
+/// The sender and purpose of the request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AddPartitionsToTxnForm {
     /// A client adds partitions.
@@ -92,11 +92,11 @@ pub enum AddPartitionsToTxnForm {
     },
     /// A partition leader adds its partition for a client whose batch it holds.
     Broker,
-    /// A partition leader asks whether its partition is in the transaction. Nothing is changed.
+    /// A partition leader verifies that its partition is in the transaction, without changing it.
     VerifyOnly,
 }
 
-/// What the shell knows of a partition.
+/// The result of the caller's existence and authorization checks for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PartitionAccess {
     /// It exists and the client may write to it.
@@ -112,13 +112,13 @@ pub enum PartitionAccess {
 pub struct AddOffsetsToTxn {
     /// The request's version, 0 to 4.
     pub version: i16,
-    /// The id.
+    /// The ID.
     pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
+    /// The producer ID and epoch in the request.
     pub claim: Claim,
     /// The group.
     pub group_id: GroupId,
-    /// Whether the caller may write under the id.
+    /// Whether the caller may write under the ID.
     pub authorization: Authorization,
     /// Whether the caller may read with the group.
     pub group_authorization: Authorization,
@@ -129,33 +129,33 @@ pub struct AddOffsetsToTxn {
 pub struct EndTxn {
     /// The request's version, 0 to 5.
     pub version: i16,
-    /// The id.
+    /// The ID.
     pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
+    /// The producer ID and epoch in the request.
     pub claim: Claim,
     /// Commit or abort.
     pub result: TransactionResult,
-    /// Whether the caller may write under the id.
+    /// Whether the caller may write under the ID.
     pub authorization: Authorization,
 }
 
-/// The request for one id.
+/// The request for one ID.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DescribeTransactions {
-    /// The id.
+    /// The ID.
     pub transactional_id: TransactionalId,
     /// Whether the caller may describe it.
     pub authorization: Authorization,
 }
 
-/// The request for a list. A transactional id's name is for the shell to match.
+/// ListTransactions. The caller applies any transactional ID pattern.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ListTransactions {
     /// Only these states; `None` for all. An empty list, from names that no state has, matches none.
     pub states: Option<Vec<TransactionState>>,
-    /// Only these producer ids; `None` for all.
+    /// Only these producer IDs; `None` for all.
     pub producer_ids: Option<Vec<ProducerId>>,
-    /// Only transactions that began longer ago than this, in milliseconds; `None` for all. As in Kafka, an id with no
+    /// Only transactions that began longer ago than this, in milliseconds; `None` for all. As in Kafka, an ID with no
     /// transaction counts as one that began at -1.
     pub longer_than_ms: Option<i64>,
 }

@@ -13,12 +13,12 @@ use crate::types::{
 pub enum Answer {
     /// To InitProducerId.
     InitProducerId(Result<InitializedProducer, ErrorCode>),
-    /// To AddPartitionsToTxn: an outcome for each partition asked for, in that order ([`ErrorCode::None`] for
-    /// success), or one error for the whole request.
+    /// To AddPartitionsToTxn: an outcome for each requested partition, in that order ([`ErrorCode::None`] for success), or
+    /// one error for the whole request.
     AddPartitionsToTxn(Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode>),
     /// To AddOffsetsToTxn.
     AddOffsetsToTxn(Result<(), ErrorCode>),
-    /// To EndTxn: from version 5 on, the identity for the next transaction.
+    /// To EndTxn: from version 5 on, the producer ID and epoch for the next transaction.
     EndTxn(Result<Option<ProducerIdAndEpoch>, ErrorCode>),
     /// To DescribeTransactions.
     DescribeTransactions(Result<TransactionDescription, ErrorCode>),
@@ -26,21 +26,21 @@ pub enum Answer {
     ListTransactions(Result<Vec<TransactionListing>, ErrorCode>),
 }
 
-/// The response to a request that was not refused.
+/// The response to a request that was not rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct InitializedProducer {
-    /// The producer's identity from now on.
+    /// The new producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// Version 6: the identity under which the kept transaction was written.
+    /// Version 6: the producer ID and epoch under which the kept transaction was written.
     pub ongoing: Option<ProducerIdAndEpoch>,
 }
 
-/// What is known of an id.
+/// The state of a transactional ID.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TransactionDescription {
     /// The state.
     pub state: TransactionState,
-    /// The producer id.
+    /// The producer ID.
     pub producer_id: ProducerId,
     /// The epoch; `None` before the first InitProducerId is durable.
     pub producer_epoch: Option<ProducerEpoch>,
@@ -52,12 +52,12 @@ pub struct TransactionDescription {
     pub partitions: PartitionSet,
 }
 
-/// One id of a list.
+/// One ID of a list.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TransactionListing {
-    /// The id.
+    /// The ID.
     pub transactional_id: TransactionalId,
-    /// The producer id.
+    /// The producer ID.
     pub producer_id: ProducerId,
     /// The state.
     pub state: TransactionState,

@@ -3,22 +3,22 @@
 //! Source: Kafka 4.4's transaction state table; the edges from Empty and Complete* to PrepareAbort are KIP-890's empty
 //! abort.
 
-/// The state of a transactional id.
+/// The state of a transactional ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionState {
     /// Nothing has been begun since the producer was initialised.
     Empty,
     /// A transaction has partitions and is not decided.
     Ongoing,
-    /// Commit is decided and durable; markers are on their way.
+    /// Commit is decided and durable; markers are in flight.
     PrepareCommit,
-    /// Abort is decided and durable; markers are on their way.
+    /// Abort is decided and durable; markers are in flight.
     PrepareAbort,
     /// Every marker of the commit is written.
     CompleteCommit,
     /// Every marker of the abort is written.
     CompleteAbort,
-    /// The id is being forgotten. Never a record: a tombstone is written instead.
+    /// The ID is expiring. This state is never logged; a tombstone is.
     Dead,
     /// The coordinator is fencing an open transaction before it aborts it. Never a record, and here never stored: the
     /// fence and the abort are one step.
@@ -90,7 +90,7 @@ impl TransactionState {
         }
     }
 
-    /// Whether an id in this state may be forgotten when it has not been used for long enough.
+    /// Whether an idle ID in this state can expire.
     #[must_use]
     pub const fn may_expire(self) -> bool {
         match self {

@@ -1,4 +1,4 @@
-//! What the coordinator knows of one transactional id, and where its next change stands.
+//! The metadata of one transactional ID, and its pending transition.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ impl TransactionTimeout {
         }
     }
 
-    /// The field of a record or an answer, in milliseconds.
+    /// The field of a record or a response, in milliseconds.
     #[must_use]
     pub const fn to_record(self) -> i32 {
         match self {
@@ -36,21 +36,21 @@ impl TransactionTimeout {
     }
 }
 
-/// A transactional id's state as it is or will be in the log.
+/// A transactional ID's state as it is or will be in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TransactionMetadata {
-    /// The producer id in use; an open transaction's records carry it.
+    /// The producer ID in use; an open transaction's records carry it.
     pub producer_id: ProducerId,
-    /// The producer id that a client used before the last change, by which a retry is known.
+    /// The producer ID that a client used before the last change, by which a retry is known.
     pub previous_producer_id: Option<ProducerId>,
-    /// The producer id that the client gets next: after an overflow, or while a transaction is kept (KIP-939).
+    /// The producer ID that the client gets next: after an overflow, or while a transaction is kept (KIP-939).
     pub next_producer_id: Option<ProducerId>,
     /// The epoch in use; `None` until the first InitProducerId is durable.
     pub producer_epoch: Option<ProducerEpoch>,
     /// The epoch before the last rise, by which a retried InitProducerId is known.
     pub last_producer_epoch: Option<ProducerEpoch>,
-    /// The epoch that goes with [`Self::next_producer_id`]; set only by KIP-939. Without it the next producer id
-    /// starts at epoch 0.
+    /// The epoch that goes with [`Self::next_producer_id`]; set only by KIP-939. Without it the next producer ID starts at
+    /// epoch 0.
     pub next_producer_epoch: Option<ProducerEpoch>,
     /// How long a transaction may stay open.
     pub timeout: TransactionTimeout,
@@ -60,16 +60,16 @@ pub struct TransactionMetadata {
     pub partitions: PartitionSet,
     /// When the transaction began.
     pub start_timestamp: Option<Timestamp>,
-    /// When the id was last changed.
+    /// When the ID was last changed.
     pub last_update_timestamp: Timestamp,
     /// The transaction version that the client used.
     pub client_transaction_version: TransactionVersion,
-    /// Memory only, TV1: a fence raised the epoch but could not be logged, so the next fence raises it no further.
+    /// In memory only, for TV1: a fencing append failed after the bump, so the next attempt does not bump again.
     pub has_failed_epoch_fence: bool,
 }
 
 impl TransactionMetadata {
-    /// A new id: nothing is durable yet, and no client has heard of its producer id.
+    /// A new ID, which is neither logged nor returned to a client yet.
     pub(super) fn new(
         producer_id: ProducerId,
         timeout: TransactionTimeout,
@@ -92,7 +92,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// The start of every change: this metadata, with the producer id in use remembered as the previous one.
+    /// The base of every transition: this metadata, with the current producer ID as the previous one.
     pub(super) fn changed(&self, state: TransactionState, now: Timestamp) -> Self {
         Self {
             previous_producer_id: Some(self.producer_id),
@@ -102,13 +102,13 @@ impl TransactionMetadata {
         }
     }
 
-    /// Whether a transaction is kept for a client that has been given another identity to end it with (KIP-939).
+    /// Whether a new instance has resumed this prepared transaction (KIP-939).
     #[must_use]
     pub fn is_kept(&self) -> bool {
         self.next_producer_epoch.is_some()
     }
 
-    /// The producer id that the client was last given.
+    /// The producer ID that the client was last given.
     #[must_use]
     pub fn client_producer_id(&self) -> ProducerId {
         match (self.next_producer_id, self.next_producer_epoch) {
@@ -123,7 +123,7 @@ impl TransactionMetadata {
         self.next_producer_epoch.or(self.producer_epoch)
     }
 
-    /// The identity in use, once it has an epoch.
+    /// The producer ID and epoch in use, once it has an epoch.
     #[must_use]
     pub fn producer(&self) -> Option<ProducerIdAndEpoch> {
         let producer_epoch = self.producer_epoch?;
@@ -146,17 +146,17 @@ impl TransactionMetadata {
     }
 }
 
-/// A transactional id in the coordinator's memory: at rest, or with one change under way.
+/// The in-memory state of a transactional ID, with at most one pending transition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Slot {
-    /// Nothing is under way.
+    /// No transition is pending.
     Settled(Arc<TransactionMetadata>),
-    /// A change is under way; nothing else may begin.
+    /// A transition is pending, and blocks all others.
     Pending(Arc<Pending>),
 }
 
 impl Slot {
-    /// What holds now: a pending change counts only when it is done.
+    /// The current metadata, excluding a pending transition.
     #[must_use]
     pub fn current(&self) -> &Arc<TransactionMetadata> {
         match self {
@@ -165,7 +165,7 @@ impl Slot {
         }
     }
 
-    /// The change that is under way.
+    /// The pending transition.
     #[must_use]
     pub fn pending(&self) -> Option<&Pending> {
         match self {
@@ -175,12 +175,12 @@ impl Slot {
     }
 }
 
-/// A change under way.
+/// A pending transition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Pending {
-    /// What holds until the change is done, and again if it fails.
+    /// The current metadata, which remains if the transition fails.
     pub from: Arc<TransactionMetadata>,
-    /// What will hold.
+    /// The target metadata.
     pub to: Arc<TransactionMetadata>,
     /// Where the change stands.
     pub stage: Stage,
@@ -193,13 +193,13 @@ pub enum Stage {
     Appending,
     /// A decided transaction waits for its markers; its completion is not being appended yet.
     WritingMarkers {
-        /// Of the partitions that are left, those whose marker has to be sent again; the others' is on its way.
+        /// The remaining partitions whose marker awaits a retry. The others' markers are in flight.
         queued: PartitionSet,
     },
     /// Every marker is written and the completion is being appended.
     AppendingCompletion,
     /// The completion could not be appended and will be tried again.
     CompletionQueued,
-    /// A partition refused the marker as fenced, so this leadership gives the transaction up: the next one finishes it.
+    /// A marker was fenced, so this coordinator abandons the transaction to its successor.
     Abandoned,
 }

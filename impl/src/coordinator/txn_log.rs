@@ -20,10 +20,10 @@ pub struct LogRecord {
     pub value: Option<Bytes>,
 }
 
-/// The record of an id, as a cluster at this level writes it.
+/// The record of an ID, as a cluster at this level writes it.
 ///
 /// # Panics
-/// If a name is too long for its field: requests and loading have refused such names.
+/// If a name is too long for its field: requests and loading have rejected such names.
 pub(super) fn record(
     id: &TransactionalId,
     metadata: &TransactionMetadata,
@@ -65,10 +65,10 @@ pub(super) fn record(
     }
 }
 
-/// The record that removes an id.
+/// The record that removes an ID.
 ///
 /// # Panics
-/// If the id is too long for its field: requests have refused such ids.
+/// If the ID is too long for its field: requests have rejected such IDs.
 pub(super) fn tombstone(id: &TransactionalId) -> LogRecord {
     let key = TransactionLogKey {
         transactional_id: id.clone(),
@@ -79,10 +79,10 @@ pub(super) fn tombstone(id: &TransactionalId) -> LogRecord {
     }
 }
 
-/// What a record says of an id.
+/// The metadata in a record.
 ///
 /// # Errors
-/// When the record is damaged, or says what no coordinator writes.
+/// If the record is corrupt, or has values that no coordinator writes.
 pub(super) fn metadata(value: &[u8]) -> Result<TransactionMetadata, RecordError> {
     let value = TransactionLogValue::decode(value)?;
     let state = TransactionState::from_record(value.transaction_status)

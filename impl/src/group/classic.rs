@@ -98,7 +98,7 @@ impl GroupCoordinator {
         vec![Output::reply(request, answer)]
     }
 
-    /// Carries out what a group has decided.
+    /// Applies the results of a group transition.
     pub(super) fn take(&mut self, id: &GroupId, turn: Turn, now: Timestamp) -> Vec<Output> {
         let mut effects: Vec<Output> = turn.replies.into_iter().map(reply).collect();
         let Some(after) = turn.record else {

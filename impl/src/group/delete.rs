@@ -14,7 +14,7 @@ use crate::records::group_metadata::GroupMetadataKey;
 use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::{GroupId, Offset, Timestamp, TopicName, TopicPartition};
 
-/// A group without members whose tombstone may yet be taken back.
+/// A group without members whose tombstone may yet be rolled back.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Removed {
     /// Where the log ended with the tombstone.
@@ -24,7 +24,7 @@ pub(super) struct Removed {
 }
 
 impl GroupCoordinator {
-    /// DeleteGroups, for one group: it and its offsets, staged ones too.
+    /// DeleteGroups, for one group: it and its offsets, pending ones too.
     ///
     /// # Errors
     /// [`GroupError::NotFound`], [`GroupError::NotEmpty`], or why nothing can be appended.
@@ -50,8 +50,8 @@ impl GroupCoordinator {
     /// OffsetDelete: the offsets of these partitions, each with its own result. Deleting what is not there succeeds.
     ///
     /// # Errors
-    /// [`GroupError::NotFound`]; [`GroupError::NotEmpty`] for a group with members that are no consumers, as nobody can
-    /// tell what they read; or why nothing can be appended.
+    /// [`GroupError::NotFound`]; [`GroupError::NotEmpty`] if the members are not consumers, whose subscriptions are
+    /// unknown; or an append error.
     pub(super) fn offset_delete(
         &mut self,
         id: &GroupId,
@@ -97,11 +97,11 @@ impl GroupCoordinator {
         Ok((effects, results))
     }
 
-    /// A topic was deleted: every group's offsets of it go, staged ones too (KAFKA-16168). Offsets that carry the id of
-    /// another topic of that name stay.
+    /// Removes all offsets of a deleted topic, including pending ones (KAFKA-16168). Offsets with the ID of another topic
+    /// of that name stay.
     ///
     /// # Errors
-    /// Why nothing can be appended: come again once this coordinator has loaded.
+    /// An append error. Retry once this coordinator has loaded.
     pub(super) fn delete_topic_offsets(
         &mut self,
         name: &TopicName,
@@ -193,7 +193,7 @@ impl GroupCoordinator {
         self.removed.push_back(Removed { end, id, group });
     }
 
-    /// The tombstones of these groups can no longer be taken back.
+    /// The tombstones of these groups can no longer be rolled back.
     pub(super) fn forget_removed(&mut self, high_watermark: Offset) {
         while self
             .removed
@@ -202,8 +202,8 @@ impl GroupCoordinator {
         {}
     }
 
-    /// Groups whose tombstones were taken back are there again, as the log says. One that has members under the same name by
-    /// now stays, and is known to have a record: else its own deletion would leave that behind.
+    /// Restores groups whose tombstones were rolled back. A group recreated since is kept and marked as persisted, so that
+    /// its deletion also removes the old record.
     pub(super) fn restore_removed(&mut self, log_end: Offset) {
         while let Some(removed) = self.removed.pop_back_if(|it| it.end > log_end) {
             let successor = self.groups.entry(removed.id).or_default();

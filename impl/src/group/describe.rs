@@ -1,4 +1,4 @@
-//! What an operator is told of the groups: ListGroups and DescribeGroups.
+//! ListGroups and DescribeGroups.
 
 use std::collections::BTreeSet;
 
@@ -16,31 +16,31 @@ pub struct GroupListing {
     pub group: GroupId,
     /// Its kind; empty for one that has only ever committed offsets.
     pub protocol_type: String,
-    /// What it is doing.
+    /// Its state.
     pub phase: GroupPhase,
 }
 
-/// A group as DescribeGroups tells it.
+/// A group in a DescribeGroups response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct GroupDescription {
-    /// What it is doing.
+    /// Its state.
     pub phase: GroupPhase,
     /// Its kind; empty for one that has only ever committed offsets.
     pub protocol_type: String,
     /// The chosen protocol of a stable group; otherwise empty.
     pub protocol: String,
-    /// Its members, by id.
+    /// Its members, by ID.
     pub members: Vec<MemberDescription>,
 }
 
-/// A member as DescribeGroups tells it.
+/// A member in a DescribeGroups response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct MemberDescription {
-    /// Its id.
+    /// Its ID.
     pub member_id: MemberId,
-    /// Its static id.
+    /// Its static ID.
     pub instance_id: Option<GroupInstanceId>,
-    /// Its client's id.
+    /// Its client's ID.
     pub client_id: String,
     /// Its client's host.
     pub client_host: String,
@@ -51,7 +51,7 @@ pub struct MemberDescription {
 }
 
 impl GroupPhase {
-    /// Kafka's name for it, as ListGroups and DescribeGroups tell it.
+    /// Its name in ListGroups and DescribeGroups.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -84,8 +84,8 @@ impl GroupCoordinator {
         Ok(ids.into_iter().map(listed).collect())
     }
 
-    /// Whether there is such a group here. From version 9 on OffsetCommit says GROUP_ID_NOT_FOUND where older versions
-    /// have ILLEGAL_GENERATION for a generation of no group.
+    /// Whether the group exists. For a missing group, OffsetCommit returns GROUP_ID_NOT_FOUND from version 9 and
+    /// ILLEGAL_GENERATION before.
     #[must_use]
     pub fn has_group(&self, id: &GroupId) -> bool {
         self.groups.contains_key(id)
@@ -93,8 +93,9 @@ impl GroupCoordinator {
             || self.offsets.latest().has_group(id)
     }
 
-    /// Whether this member may join without making the group larger than `group.max.size`, or than `group.consumer.max.size`
-    /// where it shares the group with members of KIP-848. The caller answers one that may not with GROUP_MAX_SIZE_REACHED. While a group rebalances, those who have joined count: the last to come are left out.
+    /// Whether this member fits within `group.max.size`, or `group.consumer.max.size` in a KIP-848 group. Otherwise the
+    /// caller returns GROUP_MAX_SIZE_REACHED. During a rebalance only members that have rejoined count, so the last to
+    /// arrive are excluded.
     #[must_use]
     pub fn has_room(&self, join: &JoinGroup, max_size: usize) -> bool {
         if let Some(group) = self.consumers.get(&join.group) {
@@ -123,7 +124,7 @@ impl GroupCoordinator {
     /// One group.
     ///
     /// # Errors
-    /// [`GroupError::NotFound`], which versions below 6 tell as a group in the state `Dead`; NOT_COORDINATOR,
+    /// [`GroupError::NotFound`], which versions below 6 report as the state `Dead`; NOT_COORDINATOR;
     /// COORDINATOR_LOAD_IN_PROGRESS.
     pub fn describe_group(&self, id: &GroupId) -> Result<GroupDescription, GroupError> {
         self.serving()?;
@@ -166,7 +167,7 @@ impl Group {
         self.protocol_type == "consumer"
     }
 
-    /// The topics that its members read, where they can be told.
+    /// The subscribed topics, if they can be parsed.
     pub(super) fn subscribed_topics(&self) -> Option<BTreeSet<TopicName>> {
         if !self.is_of_consumers() {
             return None;

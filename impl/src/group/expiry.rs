@@ -1,5 +1,4 @@
-//! What passes with time: sessions and rebalances; offsets that nobody has committed for long, and groups that have
-//! nothing left.
+//! Session and rebalance timeouts, and the expiry of offsets and empty groups.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +12,7 @@ use crate::types::{GroupId, MemberId, Timestamp, TopicName};
 
 /// From when on a group's offsets grow old. Source: KIP-211 and KIP-496.
 enum Retention {
-    /// Members may come back to any of their offsets.
+    /// Members may still need any of the offsets.
     Kept,
     /// From each commit on, but not while members read the topic.
     SinceCommit { read: BTreeSet<TopicName> },
@@ -24,7 +23,7 @@ enum Retention {
 impl Retention {
     fn of(group: Option<&Group>) -> Self {
         let since_commit = |read| Self::SinceCommit { read };
-        // Whoever uses a group for its offsets alone gives it no protocol.
+        // A group that only stores offsets has no protocol type.
         let Some(group) = group.filter(|group| !group.protocol_type.is_empty()) else {
             return since_commit(BTreeSet::new());
         };
@@ -37,7 +36,7 @@ impl Retention {
         }
     }
 
-    /// An offset with an expiry of its own, as old clients ask for, keeps to that.
+    /// An explicit expiry time from an old client takes precedence.
     fn is_over(
         &self,
         key: &OffsetCommitKey,
@@ -122,8 +121,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Appends tombstones for what is too old. An offset that some undecided transaction has staged stays, and so does
-    /// its group: a tombstone would take the staged offset along (KAFKA-19163).
+    /// Appends tombstones for expired offsets and groups. A key with a pending transactional offset stays, as does its
+    /// group, because a tombstone would remove the pending offset too (KAFKA-19163).
     pub(super) fn expire_offsets(&mut self, now: Timestamp) -> Vec<Output> {
         let offsets = self.expired_offsets(now);
         let groups = self.expired_groups(&offsets);

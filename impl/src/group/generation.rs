@@ -1,4 +1,4 @@
-//! A classic consumer group: its members, its generation, and who may speak for it.
+//! A classic consumer group: its members, its generation, and commit validation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,14 +8,14 @@ use super::gathering::Gathering;
 use crate::error_code::ErrorCode;
 use crate::types::{GenerationId, GroupInstanceId, MemberId, Offset, RequestId, Timestamp};
 
-/// Who a committer says it is.
+/// The group metadata in a commit request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MemberIdentity {
     /// Its generation, if it names one.
     pub generation: Option<GenerationId>,
-    /// Its member id; empty if it names none.
+    /// Its member ID; empty if it names none.
     pub member_id: MemberId,
-    /// Its static id, if it has one.
+    /// Its static ID, if it has one.
     pub instance_id: Option<GroupInstanceId>,
 }
 
@@ -39,7 +39,7 @@ impl MemberIdentity {
     }
 }
 
-/// What a group is doing. A group that is dead is not there any more.
+/// The state of a group. Dead groups are removed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum GroupPhase {
     /// It has no members.
@@ -47,7 +47,7 @@ pub enum GroupPhase {
     Empty,
     /// It waits for its members to join again.
     PreparingRebalance,
-    /// Its members know the generation, and wait for the leader's assignment.
+    /// Members have joined and await the leader's assignment.
     CompletingRebalance,
     /// Its members have their assignment.
     Stable,
@@ -56,9 +56,9 @@ pub enum GroupPhase {
 /// A member.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Member {
-    /// Its static id.
+    /// Its static ID.
     pub instance_id: Option<GroupInstanceId>,
-    /// Its client's id.
+    /// Its client's ID.
     pub client_id: String,
     /// Its client's host.
     pub client_host: String,
@@ -66,11 +66,11 @@ pub struct Member {
     pub session_timeout_ms: i32,
     /// Milliseconds that it may take to rejoin.
     pub rebalance_timeout_ms: i32,
-    /// The protocols that it knows, best first, each with its subscription.
+    /// The supported protocols in order of preference, each with its subscription.
     pub protocols: Vec<(String, Bytes)>,
-    /// What it is assigned.
+    /// Its assignment.
     pub assignment: Bytes,
-    /// When it counts as gone, unless it is heard from.
+    /// Its session deadline.
     pub session_deadline: Timestamp,
     /// Its JoinGroup request that waits for the generation.
     pub joining: Option<RequestId>,
@@ -104,22 +104,22 @@ pub struct Group {
     pub(super) protocol: Option<String>,
     pub(super) leader: Option<MemberId>,
     pub(super) members: BTreeMap<MemberId, Member>,
-    /// Ids that were given out to members that have not joined with them yet, and until when they are waited for.
+    /// Pending members, which have an ID but have not joined with it, and their deadlines.
     pub(super) pending: BTreeMap<MemberId, Timestamp>,
     /// While the group, which was empty, waits for more than its first member.
     pub(super) gathering: Option<Gathering>,
-    /// Members of this generation that have not asked for their assignment yet.
+    /// Members of this generation that have not sent SyncGroup yet.
     pub(super) unsynced: BTreeSet<MemberId>,
-    /// While somebody is to join again or to ask for its assignment: who has not by then is dropped.
+    /// The deadline for outstanding JoinGroup or SyncGroup requests.
     pub(super) rebalance_deadline: Option<Timestamp>,
     /// When the group last became empty or stable.
     pub(super) state_timestamp: Option<Timestamp>,
-    /// Where its last record lies.
+    /// The offset of its last record.
     pub(super) record_offset: Option<Offset>,
 }
 
 impl Group {
-    /// What it is doing.
+    /// Its state.
     #[must_use]
     pub fn phase(&self) -> GroupPhase {
         self.phase
@@ -149,13 +149,13 @@ impl Group {
         self.leader.as_ref()
     }
 
-    /// Its members, by id.
+    /// Its members, by ID.
     #[must_use]
     pub fn members(&self) -> &BTreeMap<MemberId, Member> {
         &self.members
     }
 
-    /// The member that holds a static id.
+    /// The member that holds a static ID.
     #[must_use]
     pub fn static_member(&self, instance_id: &GroupInstanceId) -> Option<&MemberId> {
         let holder = self
@@ -165,7 +165,7 @@ impl Group {
         holder.map(|(id, _)| id)
     }
 
-    /// Whether this is a member, and the one that holds its static id now.
+    /// Whether this is a member, and the one that holds its static ID now.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
@@ -239,8 +239,8 @@ impl Group {
     }
 }
 
-/// Whether this committer may move the group's offsets: anybody who names no generation while there are no members, and
-/// otherwise members of the current generation.
+/// Validates a commit. An empty group accepts one without a generation; otherwise it must come from a member of the current
+/// generation.
 ///
 /// # Errors
 /// UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION.

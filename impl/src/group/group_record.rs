@@ -8,7 +8,7 @@ use super::generation::{Group, GroupPhase, Member};
 use crate::records::group_metadata::GroupMetadataValue;
 use crate::types::{GenerationId, GroupInstanceId, MemberId, Offset, Timestamp};
 
-/// The group as its record says; its members' sessions begin when the whole log is read.
+/// Restores a group from its record. Session timeouts start when loading completes.
 pub(super) fn group(value: GroupMetadataValue, record_offset: Offset) -> Group {
     let protocol = value.protocol.clone().unwrap_or_default();
     let members: BTreeMap<MemberId, Member> = value
@@ -34,7 +34,7 @@ pub(super) fn group(value: GroupMetadataValue, record_offset: Offset) -> Group {
         phase: match &value.leader {
             _ if members.is_empty() => GroupPhase::Empty,
             Some(_) => GroupPhase::Stable,
-            // It has come from the protocol of KIP-848, and nobody has assigned anything yet.
+            // It was downgraded from KIP-848 and has not rebalanced yet.
             None => GroupPhase::PreparingRebalance,
         },
         generation: GenerationId::from_wire(value.generation),

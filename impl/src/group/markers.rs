@@ -1,4 +1,4 @@
-//! What the end of a transaction does to the offsets that it staged.
+//! Applies transaction markers to pending offsets.
 
 use super::offsets::Offsets;
 use super::{Answer, GroupCoordinator, Output};
@@ -7,15 +7,14 @@ use crate::partition::WriteTxnMarker;
 use crate::types::{ProducerId, Timestamp, TransactionResult};
 
 impl Offsets {
-    /// Ends the producer's transaction, for every group at once and whatever state a group is in. A producer that
-    /// has staged nothing changes nothing.
+    /// Commits or aborts the producer's pending offsets in all groups, regardless of their states.
     pub(super) fn end_txn(&mut self, producer_id: ProducerId, result: TransactionResult) {
         let staged = self.take_staged(producer_id);
         match result {
             TransactionResult::Abort => {}
             TransactionResult::Commit => {
                 for (key, offset) in staged {
-                    // A plain commit that was written after the staged one wins, although it was visible first.
+                    // A plain commit that was written after the pending one wins, although it was visible first.
                     let is_later = self
                         .committed
                         .get(&key)
@@ -30,7 +29,7 @@ impl Offsets {
 }
 
 impl GroupCoordinator {
-    /// The marker is appended and its effect on the offsets is there in one step, before any answer (KAFKA-17507).
+    /// The marker is appended and applied in one step, before any response (KAFKA-17507).
     pub(super) fn write_txn_marker(
         &mut self,
         marker: &WriteTxnMarker,
@@ -59,7 +58,7 @@ impl GroupCoordinator {
     }
 }
 
-/// The transaction coordinator knows data partitions, not group coordinators.
+/// The transaction coordinator handles partition errors, not group coordinator errors.
 fn marker_answer(code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::CoordinatorNotAvailable

@@ -1,6 +1,6 @@
 //! JoinGroup, SyncGroup, Heartbeat and LeaveGroup: how a group gets from one generation to the next.
 //!
-//! Everything here decides on one group and says what to answer; appending the group's record is the coordinator's part.
+//! These functions change one group and return responses. The coordinator appends the group's record.
 
 use bytes::Bytes;
 
@@ -65,8 +65,8 @@ impl Group {
         Ok(Admitted::Known(join.member_id.clone()))
     }
 
-    /// Whether the member is of the group's kind and shares a protocol with all members. As in Kafka 4.4, a member counts
-    /// as it is now: it cannot leave behind the only protocol that all know.
+    /// Whether the member has the group's protocol type and shares a protocol with all members. As in Kafka 4.4, its own
+    /// current protocols count, so it cannot drop the only common one.
     fn understands(&self, join: &JoinGroup) -> bool {
         if join.protocol_type.is_empty() || join.protocols.is_empty() {
             return false;
@@ -77,9 +77,9 @@ impl Group {
                 && join.protocols.iter().any(|(name, _)| known_to_all(name)))
     }
 
-    /// A static member that has restarted takes the place of its predecessor, and its assignment. In a stable group that
-    /// would choose the same protocol the generation stays, and the new member is told who led before: it is not to
-    /// assign anything. KIP-345.
+    /// KIP-345: a restarted static member replaces its predecessor and inherits its assignment. If the group is stable and
+    /// the selected protocol is unchanged, the generation stays, and the response names the previous leader so that the
+    /// member computes no assignment.
     fn replace(
         &mut self,
         old: &MemberId,
@@ -118,7 +118,7 @@ impl Group {
         }
     }
 
-    /// A member joins again. Where nothing has changed, its last answer was lost and is given again.
+    /// Handles a rejoin. If nothing changed, the previous response was lost and is repeated.
     fn rejoin(
         &mut self,
         id: &MemberId,
@@ -202,7 +202,7 @@ impl Group {
         turn
     }
 
-    /// Nobody is waited for any more once all have asked for their assignment.
+    /// The deadline ends once every member has sent SyncGroup.
     fn has_synced(&mut self, id: &MemberId) {
         self.unsynced.remove(id);
         if self.unsynced.is_empty() {
@@ -210,7 +210,7 @@ impl Group {
         }
     }
 
-    /// The leader has assigned: everybody who waits is told, once the group's record is written.
+    /// Applies the leader's assignment. Waiting members get it once the group's record is written.
     fn assign(&mut self, assignments: &[(MemberId, Bytes)], now: Timestamp) -> Vec<Reply> {
         self.phase = GroupPhase::Stable;
         self.state_timestamp = Some(now);
@@ -274,7 +274,7 @@ impl Group {
         }
     }
 
-    /// An operator takes a static member out by its static id alone. KIP-345.
+    /// An operator takes a static member out by its static ID alone. KIP-345.
     fn who_leaves(&self, leave: &LeaveGroup) -> Result<MemberId, ErrorCode> {
         let instance = leave.instance_id.as_ref();
         if let Some(instance) = instance.filter(|_| leave.member_id.as_str().is_empty()) {
@@ -285,7 +285,7 @@ impl Group {
         Ok(leave.member_id.clone())
     }
 
-    /// Drops who was silent for too long, and ends what has waited long enough.
+    /// Removes expired members and completes an overdue rebalance.
     pub(super) fn tick(&mut self, config: &GroupConfig, now: Timestamp) -> Turn {
         let awaited = self.pending.len();
         self.pending.retain(|_, deadline| *deadline > now);
@@ -318,8 +318,8 @@ impl Group {
         turn
     }
 
-    /// Members that were silent for too long, or have not asked for their assignment in time: also once the leader has
-    /// assigned, and static members too. `GroupMetadataManager.expirePendingSync`, KAFKA-12890.
+    /// Members, including static ones, that missed their session or SyncGroup deadline, even after the leader's assignment.
+    /// `GroupMetadataManager.expirePendingSync`, KAFKA-12890.
     pub(super) fn silent(&self, now: Timestamp) -> impl Iterator<Item = &MemberId> {
         let is_late = self.rebalance_deadline.is_some_and(|it| now >= it);
         let silent = self.members.iter().filter(move |(id, member)| {
@@ -330,7 +330,7 @@ impl Group {
         silent.map(|(id, _)| id)
     }
 
-    /// What a member of the current generation is told.
+    /// The JoinGroup response for the current generation.
     pub(super) fn joined(&self, id: &MemberId) -> Option<Joined> {
         let leader = self.leader.clone()?;
         let protocol = self.protocol.clone()?;
@@ -355,7 +355,7 @@ impl Group {
         })
     }
 
-    /// Takes a member out and refuses what it waits for. Where it led, another one does.
+    /// Removes a member, fails its pending requests, and replaces it as leader if necessary.
     fn dismiss(&mut self, id: &MemberId, code: ErrorCode) -> Turn {
         let mut turn = Turn::default();
         self.unsynced.remove(id);
@@ -373,7 +373,7 @@ impl Group {
         turn
     }
 
-    /// Answers everything that members wait for; they stay.
+    /// Responds to all pending requests without removing members.
     pub(super) fn call_members(&mut self, code: ErrorCode) -> Vec<Reply> {
         let mut replies = Vec::new();
         for (id, member) in &mut self.members {
@@ -385,7 +385,7 @@ impl Group {
         replies
     }
 
-    /// Refuses everything that members wait for.
+    /// Fails all pending requests.
     pub(super) fn dismiss_all(&mut self, code: ErrorCode) -> Vec<Reply> {
         let ids: Vec<MemberId> = self.members.keys().cloned().collect();
         ids.iter()
@@ -396,11 +396,11 @@ impl Group {
 
 /// What kind of member joins.
 enum Admitted {
-    /// One that must come again with the id that it is given.
+    /// One that must rejoin with its assigned member ID.
     GiveId,
-    /// A new one, with this id.
+    /// A new one, with this ID.
     New(MemberId),
-    /// A static member that has restarted and takes the place of this id.
+    /// A restarted static member that replaces this member ID.
     Replaces(MemberId),
     /// One that is here already.
     Known(MemberId),

@@ -8,18 +8,18 @@ use crate::partition::CoordinatorAppend;
 use crate::records::offset_commit::{OffsetCommitKey, OffsetCommitValue};
 use crate::types::{GroupId, Offset, Timestamp};
 
-/// The version of the values that are written: as in Kafka 4.4, the one with the topic's id, or the only one with an
+/// The version of the values that are written: as in Kafka 4.4, the one with the topic's ID, or the only one with an
 /// expiry.
 const fn value_version(expires: bool) -> i16 {
     if expires { 1 } else { 4 }
 }
 
-/// Offsets on their way into the log.
+/// Offsets to append.
 pub(super) struct Commit<'a> {
     pub(super) group: &'a GroupId,
-    /// Whose transaction stages them; none for a plain commit.
+    /// The producer, for a transactional commit.
     pub(super) producer: Option<BatchProducer>,
-    /// When they go, where the client has said it.
+    /// The expiry time, if the client set one.
     pub(super) expire_timestamp: Option<Timestamp>,
 }
 
@@ -68,7 +68,7 @@ impl GroupCoordinator {
         Ok(self.follow_and_reply(batch, commit.request, answer))
     }
 
-    /// Whether an offset may be committed, whoever commits it.
+    /// Validates an offset, independently of the committer.
     fn check_offset(&self, offset: &OffsetToCommit) -> Result<(), ErrorCode> {
         if !self.exists(&offset.partition) {
             return Err(ErrorCode::UnknownTopicOrPartition);
@@ -79,7 +79,7 @@ impl GroupCoordinator {
         Ok(())
     }
 
-    /// Splits what may be committed from what may not; the results are in the order of the request.
+    /// Separates valid offsets from invalid ones. Results are in request order.
     pub(super) fn checked<'a>(
         &self,
         offsets: &'a [OffsetToCommit],
@@ -91,7 +91,7 @@ impl GroupCoordinator {
         (kept.map(|(offset, _)| offset).collect(), results)
     }
 
-    /// The answer when nothing of a request is committed. Partitions that do not exist are told so all the same.
+    /// The response to a rejected request. Unknown partitions keep their own error.
     pub(super) fn refused(
         &self,
         offsets: &[OffsetToCommit],
@@ -148,7 +148,7 @@ impl GroupCoordinator {
             Some(group) => {
                 may_commit(group, member)?;
                 match group.phase() {
-                    // The member knows of the generation already, but not yet what it is assigned.
+                    // The member has the new generation but not its assignment yet.
                     GroupPhase::CompletingRebalance => Err(ErrorCode::RebalanceInProgress),
                     GroupPhase::Empty | GroupPhase::PreparingRebalance | GroupPhase::Stable => {
                         Ok(())
@@ -164,7 +164,7 @@ impl GroupCoordinator {
     }
 }
 
-/// A batch whose place in the log is not known yet.
+/// A batch without a base offset yet.
 pub(super) fn new_batch(records: Vec<NewRecord>, producer: Option<BatchProducer>) -> NewBatch {
     NewBatch {
         base_offset: Offset::ZERO,

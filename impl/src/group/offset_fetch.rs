@@ -1,4 +1,4 @@
-//! OffsetFetch: a consumer asks where its group is.
+//! OffsetFetch: returns a group's committed offsets.
 
 use super::{Answer, GroupCoordinator, OffsetFetch, Output};
 use crate::error_code::ErrorCode;
@@ -6,8 +6,8 @@ use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::TopicPartition;
 
 impl GroupCoordinator {
-    /// A stable answer is taken from the log end and waits until that is replicated: it must not miss a commit that is
-    /// on its way (KAFKA-9346). A plain one is taken from what is replicated.
+    /// A stable fetch reads at the log end and waits for replication, so that it cannot miss an in-flight commit
+    /// (KAFKA-9346). Other fetches read at the high watermark.
     pub(super) fn offset_fetch(&mut self, fetch: OffsetFetch) -> Vec<Output> {
         let request = fetch.request;
         let mut effects = Vec::new();
@@ -20,7 +20,7 @@ impl GroupCoordinator {
         } else {
             self.offsets.replicated()
         };
-        // As in Kafka 4.4, a fetch of everything knows nothing of partitions that are only staged, stable or not.
+        // As in Kafka 4.4, a fetch of all partitions omits those with only a pending offset.
         let everything = || {
             let committed = offsets.committed_of(&fetch.group);
             let current = committed.filter(|(key, it)| self.is_of(&key.partition.topic, it));

@@ -1,5 +1,4 @@
-//! The offsets of the groups of one `__consumer_offsets` partition: committed ones, and ones staged in transactions
-//! that are not decided yet.
+//! The committed and the pending transactional offsets of one `__consumer_offsets` partition.
 
 use std::collections::BTreeSet;
 
@@ -8,21 +7,21 @@ use im::{OrdMap, OrdSet};
 use crate::records::offset_commit::{OffsetCommitKey, OffsetCommitValue};
 use crate::types::{GroupId, Offset, ProducerId, TopicName, TopicPartition};
 
-/// An offset with its place in the log.
+/// A committed offset with its position in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct CommittedOffset {
-    /// Where its record lies: the later of two records of one key wins, whichever becomes visible first.
+    /// The offset of its record. The later record of a key wins, whichever becomes visible first.
     pub record_offset: Offset,
-    /// What was committed.
+    /// The committed value.
     pub value: OffsetCommitValue,
 }
 
-/// Offsets as the log up to some point says. Cheap to clone.
+/// The offsets as of some log position. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Offsets {
     pub(super) committed: OrdMap<OffsetCommitKey, CommittedOffset>,
     pub(super) staged: OrdMap<ProducerId, OrdMap<OffsetCommitKey, CommittedOffset>>,
-    /// Which producers have staged each key: looked up by every fetch that asks for stable offsets.
+    /// The producers with a pending offset for each key, which every stable fetch looks up.
     pub(super) stagers: OrdMap<OffsetCommitKey, OrdSet<ProducerId>>,
 }
 
@@ -38,20 +37,20 @@ impl Offsets {
         self.committed.iter()
     }
 
-    /// Every staged offset: the producer, then group and partition.
+    /// Every pending offset: the producer, then group and partition.
     pub fn staged(&self) -> impl Iterator<Item = (ProducerId, &OffsetCommitKey, &CommittedOffset)> {
         self.staged
             .iter()
             .flat_map(|(id, entries)| entries.iter().map(|(key, it)| (*id, key, it)))
     }
 
-    /// Whether some undecided transaction has staged an offset for the key.
+    /// Whether the key has a pending transactional offset.
     #[must_use]
     pub fn is_staged(&self, key: &OffsetCommitKey) -> bool {
         self.stagers.contains_key(key)
     }
 
-    /// Every group that has an offset, committed or staged; a group may come twice.
+    /// Every group that has an offset, committed or pending; a group may come twice.
     pub(super) fn groups(&self) -> impl Iterator<Item = &GroupId> {
         let keys = self.committed.keys().chain(self.stagers.keys());
         let mut last: Option<&GroupId> = None;
@@ -59,7 +58,7 @@ impl Offsets {
             .filter(move |group| last.replace(group) != Some(*group))
     }
 
-    /// The offsets of a topic, committed or staged, that carry an id which `is_meant`.
+    /// The offsets of a topic, committed or pending, that carry an ID which `is_meant`.
     pub(super) fn keys_of_topic(
         &self,
         topic: &TopicName,
@@ -83,7 +82,7 @@ impl Offsets {
         of_group(&self.committed, group)
     }
 
-    /// The partitions of a group that have a committed or a staged offset.
+    /// The partitions of a group that have a committed or a pending offset.
     pub(super) fn partitions_of(&self, group: &GroupId) -> Vec<TopicPartition> {
         let committed = self.committed_of(group).map(|(key, _)| &key.partition);
         let staged = of_group(&self.stagers, group).map(|(key, _)| &key.partition);
@@ -91,19 +90,19 @@ impl Offsets {
         all.into_iter().cloned().collect()
     }
 
-    /// Whether the group has any offset, committed or staged.
+    /// Whether the group has any offset, committed or pending.
     #[must_use]
     pub fn has_group(&self, group: &GroupId) -> bool {
         of_group(&self.committed, group).next().is_some()
             || of_group(&self.stagers, group).next().is_some()
     }
 
-    /// Follows a plain commit.
+    /// Applies a non-transactional commit.
     pub(super) fn commit(&mut self, key: OffsetCommitKey, offset: CommittedOffset) {
         self.committed.insert(key, offset);
     }
 
-    /// Follows a commit inside a transaction: the last one of a transaction counts.
+    /// Applies a transactional commit. The last one in a transaction wins.
     pub(super) fn stage(
         &mut self,
         producer_id: ProducerId,
@@ -120,8 +119,8 @@ impl Offsets {
             .insert(key, offset);
     }
 
-    /// Follows a tombstone, which takes staged offsets of the key along. One for a key that is not there, as compaction
-    /// leaves it, changes nothing (KAFKA-17306).
+    /// Applies a tombstone, which also removes the key's pending offsets. After compaction the key may be absent
+    /// (KAFKA-17306).
     pub(super) fn remove(&mut self, key: &OffsetCommitKey) {
         self.committed.remove(key);
         for producer_id in self.stagers.remove(key).unwrap_or_default() {
@@ -134,7 +133,7 @@ impl Offsets {
         }
     }
 
-    /// Takes all that a producer has staged.
+    /// Takes all pending offsets of a producer.
     pub(super) fn take_staged(
         &mut self,
         producer_id: ProducerId,

@@ -1,4 +1,4 @@
-//! How a group gets its next generation: who is waited for, and what is chosen.
+//! The join phase of a rebalance, and protocol selection.
 
 use super::gathering::Gathering;
 use super::generation::{Group, GroupPhase, Member};
@@ -12,14 +12,14 @@ use crate::types::{GenerationId, MemberId, Timestamp};
 pub(super) enum Cause {
     /// A member is new.
     MemberAdded,
-    /// A member, or an id that was waited for, is gone.
+    /// Handles the removal of a member or pending member.
     MemberLeft,
     /// A member joins again, time has passed, or the assignment is lost.
     Other,
 }
 
 impl Group {
-    /// Begins a rebalance, or goes on with one, and ends it when everybody is there or time is up.
+    /// Starts or continues a rebalance, and completes it when all members have joined or it times out.
     pub(super) fn rebalance(&mut self, cause: Cause, config: &GroupConfig, now: Timestamp) -> Turn {
         let mut turn = Turn::default();
         let delay_ms = config.initial_rebalance_delay_ms;
@@ -70,7 +70,7 @@ impl Group {
         turn
     }
 
-    /// The next generation: of who has joined, and of static members, which keep their places until their sessions end.
+    /// Forms the next generation from the members that joined, and static members whose sessions have not expired.
     fn next_generation(&mut self, now: Timestamp) -> Turn {
         self.members
             .retain(|_, member| member.joining.is_some() || member.instance_id.is_some());
@@ -81,7 +81,7 @@ impl Group {
         let leads = self.leader.take().filter(has_joined);
         self.leader = leads.or_else(|| self.members.keys().find(|id| has_joined(id)).cloned());
         if self.leader.is_none() && !self.members.is_empty() {
-            // Static members alone, and none of them has come: they are waited for once more.
+            // Only static members remain and none has rejoined, so the deadline is extended.
             self.leader = self.members.keys().next().cloned();
             self.rebalance_deadline = Some(now.plus_millis(self.longest_rebalance_ms()));
             return Turn::default();
@@ -120,7 +120,7 @@ impl Group {
         turn
     }
 
-    /// Of the protocols that all members know, the one that most of them like best; the first by name among equals.
+    /// The protocol with the most votes among those that all members support. Ties are broken by name.
     pub(super) fn best_protocol(&self) -> Option<String> {
         let first = self.members.values().next()?;
         let mut common: Vec<&String> = first
@@ -144,7 +144,7 @@ impl Group {
         Some((*best).clone())
     }
 
-    /// Its members have as long to join again as the slowest of them asks for.
+    /// The group's rebalance timeout is the maximum of its members'.
     pub(super) fn await_members(&mut self, now: Timestamp) {
         self.rebalance_deadline = Some(now.plus_millis(self.longest_rebalance_ms()));
     }

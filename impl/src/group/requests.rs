@@ -24,17 +24,17 @@ pub struct OffsetToCommit {
 /// Commit offsets as part of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TxnOffsetCommit {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
-    /// The request's version: it says what the sender knows.
+    /// The request version.
     pub version: i16,
-    /// Whose transaction.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
-    /// Who the producer says it is.
+    /// The producer ID and epoch in the request.
     pub producer: ProducerIdAndEpoch,
     /// For which group.
     pub group: GroupId,
-    /// Which member of the group speaks, as far as the sender says. Version 3 and later. KIP-447.
+    /// The member's group metadata, from version 3 (KIP-447).
     pub member: MemberIdentity,
     /// The offsets.
     pub offsets: Vec<OffsetToCommit>,
@@ -43,11 +43,11 @@ pub struct TxnOffsetCommit {
 /// Commit offsets.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct OffsetCommit {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
     /// For which group.
     pub group: GroupId,
-    /// Which member of the group speaks.
+    /// The member's group metadata.
     pub member: MemberIdentity,
     /// The offsets.
     pub offsets: Vec<OffsetToCommit>,
@@ -56,33 +56,33 @@ pub struct OffsetCommit {
 /// Read committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct OffsetFetch {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
     /// Of which group.
     pub group: GroupId,
     /// Of which partitions; `None` for all.
     pub partitions: Option<Vec<TopicPartition>>,
-    /// Whether a partition with an undecided offset is refused rather than answered with the one before. Version 7 and
-    /// later. KIP-447.
+    /// Whether a pending transactional offset causes an error instead of returning the committed one. From version 7
+    /// (KIP-447).
     pub require_stable: bool,
 }
 
 /// Join a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct JoinGroup {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
     /// Which group.
     pub group: GroupId,
-    /// The member's id, empty at first.
+    /// The member's ID, empty at first.
     pub member_id: MemberId,
-    /// The member's static id.
+    /// The member's static ID.
     pub instance_id: Option<GroupInstanceId>,
-    /// An id that nobody has had: the member's own if it needs one.
+    /// A unique member ID, used if the member needs one.
     pub fresh_member_id: MemberId,
-    /// Whether a member without an id must join again with the fresh one. Version 4 and later.
+    /// Whether a member without an ID must join again with the fresh one. Version 4 and later.
     pub require_known_member_id: bool,
-    /// The client's id.
+    /// The client's ID.
     pub client_id: String,
     /// The client's host.
     pub client_host: String,
@@ -92,20 +92,20 @@ pub struct JoinGroup {
     pub rebalance_timeout_ms: i32,
     /// The kind of group.
     pub protocol_type: String,
-    /// The assignment protocols that the member knows, best first, with its subscription for each.
+    /// The supported protocols in order of preference, each with its subscription.
     pub protocols: Vec<(String, Bytes)>,
 }
 
-/// Take one's assignment, or as the leader give everyone theirs.
+/// SyncGroup: fetches the member's assignment. The leader also submits all assignments.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SyncGroup {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
     /// Which group.
     pub group: GroupId,
     /// Which member.
     pub member_id: MemberId,
-    /// The member's static id.
+    /// The member's static ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Which generation the member believes in.
     pub generation: GenerationId,
@@ -116,13 +116,13 @@ pub struct SyncGroup {
 /// Stay in the group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Heartbeat {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
     /// Which group.
     pub group: GroupId,
     /// Which member.
     pub member_id: MemberId,
-    /// The member's static id.
+    /// The member's static ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Which generation the member believes in.
     pub generation: GenerationId,
@@ -131,12 +131,12 @@ pub struct Heartbeat {
 /// Leave the group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaveGroup {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
     /// Which group.
     pub group: GroupId,
     /// Which member.
     pub member_id: MemberId,
-    /// The member's static id.
+    /// The member's static ID.
     pub instance_id: Option<GroupInstanceId>,
 }

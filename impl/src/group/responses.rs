@@ -6,45 +6,45 @@ use super::offsets::CommittedOffset;
 use crate::error_code::ErrorCode;
 use crate::types::{GenerationId, GroupInstanceId, MemberId, TopicPartition};
 
-/// A member of a generation, as the leader is told.
+/// A member in the leader's JoinGroup response.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct JoinedMember {
-    /// Its id.
+    /// Its ID.
     pub member_id: MemberId,
-    /// Its static id.
+    /// Its static ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its subscription for the chosen protocol.
     pub subscription: Bytes,
 }
 
-/// A generation, as each of its members is told.
+/// A successful JoinGroup response.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Joined {
     /// The generation.
     pub generation: GenerationId,
     /// The chosen protocol.
     pub protocol: String,
-    /// Who assigns.
+    /// The group leader.
     pub leader: MemberId,
-    /// The member's own id.
+    /// The member's own ID.
     pub member_id: MemberId,
-    /// For the leader: everyone. For others: nobody.
+    /// All members for the leader, and empty otherwise.
     pub members: Vec<JoinedMember>,
 }
 
-/// Why a member may not join, and the id that it should use next time.
+/// Why a member may not join, and the ID that it should use next time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NotJoined {
     /// Why.
     pub code: ErrorCode,
-    /// The id to use.
+    /// The ID to use.
     pub member_id: MemberId,
 }
 
-/// One partition's line of an offset answer.
+/// One partition's result.
 pub type PartitionResult<T> = (TopicPartition, Result<T, ErrorCode>);
 
-/// An answer, by the request that it is for.
+/// A response, by API.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
     /// To TxnOffsetCommit, by partition in the order of the request.
@@ -66,8 +66,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// The same kind of answer, refusing: what waited for an append that was taken back, or for a leader that is none
-    /// any more.
+    /// The error response to send instead if the append is rolled back or leadership is lost.
     pub(super) fn refused(self, code: ErrorCode) -> Self {
         let each = |results: Vec<PartitionResult<()>>| {
             results

@@ -5,9 +5,8 @@ use super::{GroupCoordinator, JoinGroup, JoinedMember};
 use crate::types::Timestamp;
 
 impl GroupCoordinator {
-    /// Whether this request brings back the leader of a group that stays as it is, and then everybody, as it is to be told: it
-    /// has nothing to assign, and looks after the topics again. Clients know of that from version 9 of JoinGroup on; older ones
-    /// are told of the leader that they were before, and do not.
+    /// If this request returns the static leader of a stable group, the member list for its response: it skips assignment
+    /// but monitors topics again. That needs JoinGroup version 9; older clients get their previous member ID as the leader.
     #[must_use]
     pub fn returning_leader(&self, join: &JoinGroup, now: Timestamp) -> Option<Vec<JoinedMember>> {
         join.instance_id.as_ref()?;

@@ -1,4 +1,4 @@
-//! A state that follows a log: what it was at the high watermark, and after each append since.
+//! Versioned state: its value at the high watermark, and after each later append.
 
 use std::collections::VecDeque;
 
@@ -41,7 +41,7 @@ impl<T: Clone> Timeline<T> {
         self.appended.push_back((log_end, state));
     }
 
-    /// Forgets the versions before the high watermark.
+    /// Drops the versions before the high watermark.
     pub(super) fn replicate(&mut self, high_watermark: Offset) {
         while let Some((end, _)) = self.appended.front()
             && *end <= high_watermark
@@ -52,7 +52,7 @@ impl<T: Clone> Timeline<T> {
         }
     }
 
-    /// Takes back the appends that end after `log_end`, which is not below the high watermark.
+    /// Rolls back the appends that end after `log_end`, which is not below the high watermark.
     pub(super) fn truncate(&mut self, log_end: Offset) {
         while let Some((end, _)) = self.appended.back()
             && *end > log_end

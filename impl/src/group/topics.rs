@@ -1,5 +1,5 @@
-//! The topics that exist, as far as a group coordinator is told: offsets of other partitions are refused, and offsets
-//! of a topic that was deleted are not those of its namesake.
+//! The group coordinator's topic metadata, used to reject offsets of unknown partitions and to distinguish a recreated
+//! topic from the original.
 
 use im::ordmap::DiffItem;
 use im::{OrdMap, OrdSet};
@@ -11,7 +11,7 @@ use crate::types::{TopicName, TopicPartition};
 /// A topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Topic {
-    /// Its id, which no other topic ever has. KIP-516.
+    /// Its ID, which no other topic ever has. KIP-516.
     pub id: [u8; 16],
     /// How many partitions it has.
     pub partitions: i32,
@@ -51,7 +51,7 @@ impl Topics {
         self.by_name.keys()
     }
 
-    /// The name of the topic with this id.
+    /// The name of the topic with this ID.
     #[must_use]
     pub fn name_of(&self, id: &[u8; 16]) -> Option<&TopicName> {
         let (found, name) = self.by_id.range((*id, TopicName::new(""))..).next()?;
@@ -68,7 +68,7 @@ impl Topics {
         })
     }
 
-    /// Whether the other one is a copy of this one, with no change since. May say no although the topics are the same.
+    /// Whether both are clones of one value. It may return `false` for equal contents.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.by_name.ptr_eq(&other.by_name)
     }
@@ -98,8 +98,7 @@ impl GroupCoordinator {
         topics.is_none_or(|topics| topics.contains(partition))
     }
 
-    /// Whether the offset is that of the topic which has this name now. One without an id counts: older records have
-    /// none.
+    /// Whether the offset is that of the topic which has this name now. One without an ID counts: older records have none.
     pub(super) fn is_of(&self, name: &TopicName, offset: &CommittedOffset) -> bool {
         match (offset.value.topic_id, self.topic_id(name)) {
             (Some(committed), Some(current)) => committed == current,

@@ -6,7 +6,7 @@ use crate::types::RequestId;
 /// A response and the request it belongs to.
 pub(super) type Reply = (RequestId, Answer);
 
-/// What the coordinator must do after a group's decision.
+/// The effects of a group transition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Turn {
     /// Responses to send at once.

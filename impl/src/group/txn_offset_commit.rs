@@ -1,7 +1,7 @@
-//! TxnOffsetCommit: a producer stages a group's offsets in its transaction.
+//! TxnOffsetCommit: a producer commits a group's offsets as part of its transaction.
 //!
-//! The coordinator is asked first, under a guard; then group and member are checked, the records are appended and the
-//! offsets are staged, all in one step (KAFKA-15449).
+//! The transaction is verified first, under a guard. Then one step validates the group and member, appends the records and
+//! stores the pending offsets (KAFKA-15449).
 
 use super::generation::{Group, MemberIdentity, may_commit};
 use super::offset_commit::Commit;
@@ -18,7 +18,7 @@ use crate::types::{RequestId, Timestamp};
 pub struct ParkedCommit {
     /// The request.
     pub commit: TxnOffsetCommit,
-    /// The token under which the question was asked.
+    /// The verification guard.
     pub guard: VerificationGuard,
 }
 
@@ -31,7 +31,7 @@ impl GroupCoordinator {
         if let Err(code) = self.admit(&commit) {
             return vec![self.refusal(&commit, code)];
         }
-        // The coordinator is not asked about nothing, or a commit that stages nothing would open a transaction.
+        // An empty commit is not verified, because that would begin a transaction.
         if !commit.offsets.iter().any(|it| self.exists(&it.partition)) {
             let (_, results) = self.checked(&commit.offsets);
             return vec![reply(commit.request, results)];
@@ -70,7 +70,7 @@ impl GroupCoordinator {
         self.serving()
     }
 
-    /// The coordinator's word on a parked commit. An answer to one that is no longer parked says nothing.
+    /// Applies a verification result. It is ignored if the request no longer awaits one.
     pub(super) fn coordinator_answered(
         &mut self,
         request: RequestId,
@@ -146,15 +146,15 @@ impl GroupCoordinator {
             None if self.offsets.latest().has_group(&commit.group) => {
                 may_stage_in(&Group::default(), &commit.member)
             }
-            // The commit itself makes a group without members.
+            // The commit creates an empty group.
             None if commit.member.generation.is_none() => Ok(()),
             None => Err(ErrorCode::IllegalGeneration),
         }
     }
 }
 
-/// A sender that names no member, as before version 3, is let in whatever the group does: it could never do better.
-/// Nor does a rebalance that is under way stop a member of the current generation.
+/// A request without group metadata, as before version 3, is always accepted. So is a member of the current generation
+/// during a rebalance.
 fn may_stage_in(group: &Group, member: &MemberIdentity) -> Result<(), ErrorCode> {
     if member.is_anonymous() {
         Ok(())
@@ -167,8 +167,8 @@ fn reply(request: RequestId, results: Vec<PartitionResult<()>>) -> Output {
     Output::reply(request, Answer::TxnOffsetCommit(results))
 }
 
-/// What a producer of this version understands. A lost answer of the transaction coordinator says nothing about the
-/// group coordinator, so it becomes an error that is retried at the same place.
+/// Maps a verification error for this request version. A lost verification response does not mean that the group
+/// coordinator moved, so it maps to an error that is retried on the same broker.
 fn txn_offset_commit_answer(code: ErrorCode, version: i16) -> ErrorCode {
     match code.of_state_topic() {
         ErrorCode::NetworkException | ErrorCode::CoordinatorLoadInProgress => {

@@ -14,15 +14,15 @@ const VERSION: i16 = 0;
 /// One aborted transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AbortedTxn {
-    /// Whose it was.
+    /// The producer ID.
     pub producer_id: ProducerId,
     /// Its first offset.
     pub first_offset: Offset,
     /// Its marker's offset.
     pub last_offset: Offset,
-    /// The last stable offset once its marker was written: the first offset of the earliest other open transaction, or
-    /// else the offset after the marker. Transactions that end later begin at or after it, so a reader whose range ends
-    /// at or below it may stop here.
+    /// The last stable offset once its marker was written: the first offset of the earliest other open transaction, or else
+    /// the offset after the marker. Transactions that end later begin at or after it, so a consumer whose range ends at or
+    /// below it may stop here.
     pub last_stable_offset: Offset,
 }
 
@@ -52,10 +52,10 @@ pub enum IndexError {
     /// Bytes remain that are no whole entry.
     #[error("{0} bytes after the last whole entry")]
     Truncated(usize),
-    /// An entry of a version that this code does not know.
+    /// An unsupported version.
     #[error("entry version {0}")]
     Version(i16),
-    /// A negative id or offset.
+    /// A negative ID or offset.
     #[error("a negative id or offset")]
     Negative,
     /// Marker offsets that do not rise, or a transaction that ends before it begins.

@@ -1,4 +1,4 @@
-//! What a leader appends, and what it refuses: the checks of a batch against what the log says of its producer.
+//! Validates a batch against its producer's state, and appends it.
 
 use super::verification::Question;
 use super::{
@@ -8,7 +8,7 @@ use crate::batch::{BatchError, BatchProducer, NewBatch, RecordBatch};
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 
-/// Records that a coordinator of this broker appends for a producer: staged offsets.
+/// Transactional offsets that a local group coordinator appends for a producer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct CoordinatorAppend {
     /// What to append; its offset and leader epoch are set here.
@@ -24,20 +24,20 @@ pub(crate) struct Verified {
     pub(crate) support: TransactionSupport,
 }
 
-/// What the guards look at.
+/// The input of the guards.
 struct Check<'a> {
     producer: BatchProducer,
     is_transactional: bool,
     state: Option<&'a ProducerState>,
-    /// Present when the producer is being asked about and has appended nothing since.
+    /// Present if verification has started and the producer has appended nothing since.
     entry: Option<&'a VerificationEntry>,
     is_verified: bool,
 }
 
 type Guard = fn(&Check<'_>) -> Result<(), ErrorCode>;
 
-/// First refusal wins. Duplicates have been answered before. KAFKA-19690: a client may go on from an old epoch, and may
-/// not from a missing verification, so the epoch comes first.
+/// In order of precedence, after the duplicate check. KAFKA-19690: a client can recover from a stale epoch but not from
+/// failed verification, so the epoch comes first.
 const CLIENT_GUARDS: [Guard; 4] = [
     producer_epoch_is_not_older,
     transaction_is_verified,
@@ -45,7 +45,7 @@ const CLIENT_GUARDS: [Guard; 4] = [
     open_transaction_is_kept,
 ];
 
-/// Staged offsets have no sequences.
+/// Transactional offsets have no sequence numbers.
 const COORDINATOR_GUARDS: [Guard; 3] = [
     producer_epoch_is_not_older,
     transaction_is_verified,
@@ -54,13 +54,13 @@ const COORDINATOR_GUARDS: [Guard; 3] = [
 
 /// Whether a batch is new.
 pub(super) enum Row {
-    /// It was appended before, there.
+    /// A duplicate, with its original offsets.
     Duplicate(Produced),
     Append,
 }
 
 impl Partition {
-    /// Whether the batch is new, or is refused.
+    /// Classifies the batch as new or duplicate, or rejects it.
     pub(super) fn row(
         &self,
         batch: &RecordBatch,
@@ -124,8 +124,8 @@ impl Partition {
         self.config.verification && !self.producers().has_ongoing(id, epoch)
     }
 
-    /// Whether the coordinator must be asked before this producer may write at this epoch. In TV2 the question is how
-    /// the partition becomes part of the transaction, so it is asked whatever the setting.
+    /// Whether a write at this epoch needs a request to the coordinator. In TV2 that request adds the partition to the
+    /// transaction, so it cannot be disabled.
     pub(super) fn must_ask(
         &self,
         id: ProducerId,
@@ -143,8 +143,8 @@ impl Partition {
         Ok(asks && !self.producers().has_ongoing(id, epoch))
     }
 
-    /// Opens or joins the question that must be asked before this producer's records may be staged here; `None` where
-    /// nothing need be asked. A guard that is handed out must come back by [`Self::release_verification`].
+    /// Starts or joins the producer's verification, or returns `None` if none is needed. The guard must be returned through
+    /// [`Self::release_verification`].
     ///
     /// # Errors
     /// INVALID_PRODUCER_EPOCH for an epoch that is older than the known one.
@@ -173,7 +173,7 @@ impl Partition {
     /// sequences.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER, INVALID_TXN_STATE, INVALID_PRODUCER_EPOCH, or what writing the batch gives.
+    /// NOT_LEADER_OR_FOLLOWER, INVALID_TXN_STATE, INVALID_PRODUCER_EPOCH, or an encoding error.
     pub(crate) fn append_records(
         &mut self,
         append: CoordinatorAppend,
@@ -194,8 +194,7 @@ impl Partition {
     }
 }
 
-/// The first batch of a transaction needs the coordinator's word, given for this very question (KAFKA-14402,
-/// KAFKA-14884).
+/// A transaction's first batch must have been verified under the current guard (KAFKA-14402, KAFKA-14884).
 fn transaction_is_verified(check: &Check<'_>) -> Result<(), ErrorCode> {
     if check.is_transactional && !check.is_verified {
         Err(ErrorCode::InvalidTxnState)
@@ -204,7 +203,7 @@ fn transaction_is_verified(check: &Check<'_>) -> Result<(), ErrorCode> {
     }
 }
 
-/// An older epoch is a zombie. The answer is never PRODUCER_FENCED here: since 2.7 a client may abort and go on.
+/// Fences a stale epoch. The error is never PRODUCER_FENCED, because since 2.7 a client may abort and continue.
 fn producer_epoch_is_not_older(check: &Check<'_>) -> Result<(), ErrorCode> {
     let stored = check.state.map(|state| state.epoch);
     let is_older = Some(check.producer.producer_epoch) < stored;
@@ -215,8 +214,8 @@ fn producer_epoch_is_not_older(check: &Check<'_>) -> Result<(), ErrorCode> {
     }
 }
 
-/// Sequences run without a gap inside an epoch and begin at 0 in a new one. A producer that is not known may begin
-/// anywhere in TV1 (its state may have expired), but not past a sequence that is still being asked about (KAFKA-14920).
+/// Sequences are contiguous within an epoch and restart at 0 in a new one. In TV1 an unknown producer may start anywhere,
+/// since its state may have expired, but not beyond a sequence that awaits verification (KAFKA-14920).
 fn sequence_follows(check: &Check<'_>) -> Result<(), ErrorCode> {
     let Some(sequence) = check.producer.base_sequence else {
         return Err(ErrorCode::InvalidRecord);

@@ -15,7 +15,7 @@ use crate::types::Timestamp;
 /// The most record errors reported for one batch.
 const MAX_RECORD_ERRORS: usize = 10_000;
 
-/// Whose time a record has: `message.timestamp.type`.
+/// `message.timestamp.type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TimestampType {
     /// Its producer's.
@@ -31,11 +31,11 @@ pub struct RecordRules {
     pub max_message_bytes: usize,
     /// Whether records need a key: `cleanup.policy` has `compact`.
     pub is_compacted: bool,
-    /// Whose time records have.
+    /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,
-    /// How many milliseconds a producer's time may lie behind ours: `message.timestamp.before.max.ms`.
+    /// `message.timestamp.before.max.ms`: how far a timestamp may be behind the broker's clock.
     pub timestamp_before_max_ms: i64,
-    /// How many milliseconds a producer's time may lie ahead of ours: `message.timestamp.after.max.ms`.
+    /// `message.timestamp.after.max.ms`: how far a timestamp may be ahead of the broker's clock.
     pub timestamp_after_max_ms: i64,
 }
 
@@ -73,7 +73,7 @@ impl Default for CompressionRules {
 /// Why a client's records are not written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecordsRefused {
-    /// For a reason that other requests know too.
+    /// An error shared with other APIs.
     #[error("{0:?}")]
     With(ErrorCode),
     /// zstd came with version 7 of Produce: older consumers could not read it.
@@ -309,7 +309,7 @@ fn record_error(record: &RecordSummary, rules: &RecordRules, now: Timestamp) -> 
 fn has_valid_time(record: &RecordSummary, rules: &RecordRules, now: Timestamp) -> bool {
     match rules.timestamp_type {
         TimestampType::LogAppendTime => true,
-        // -1 says that the producer gave none.
+        // -1 means no timestamp.
         TimestampType::CreateTime if record.timestamp.as_millis() == -1 => true,
         TimestampType::CreateTime => {
             now.millis_since(record.timestamp) <= rules.timestamp_before_max_ms

@@ -1,18 +1,18 @@
-//! A replica whose batches lie in segments: what is kept beside them, how it comes back, and how its log shrinks.
+//! Checkpoints, recovery and eviction for a replica whose batches are stored in segments.
 
 use super::{AbortedIndex, Log, Partition, PartitionConfig, RecoveryError, Snapshot};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::Offset;
 
-/// What a replica keeps beside its segments, so that it comes back without reading all of them.
+/// The state that lets a replica recover without reading all of its segments.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Checkpoint {
     /// The first offset of the log, wherever the first segment begins.
     pub log_start_offset: Offset,
-    /// The offset after the last record that the log ever had up to here, whether its batch is still there or not.
+    /// The log end offset, even if the last batch has been removed.
     pub log_end_offset: Offset,
-    /// The high watermark; where there is only one replica, everything that is durable lies below it.
+    /// The high watermark. With one replica, it covers everything durable.
     pub high_watermark: Offset,
     /// The latest snapshot at or below the high watermark, if there is one.
     pub snapshot: Option<Snapshot>,
@@ -20,8 +20,7 @@ pub struct Checkpoint {
     pub aborted: AbortedIndex,
 }
 
-/// A replica that reads what its segments hold above its last snapshot. Batches come in pieces of any size, and those
-/// below the high watermark are not kept: segments have them.
+/// Replays the log after the last snapshot, in chunks of any size. Batches below the high watermark are not kept in memory.
 #[derive(Clone, Debug)]
 pub struct Recovery {
     partition: Partition,
@@ -31,8 +30,7 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// Begins with what is stored beside the segments. A snapshot above the high watermark is not used, as in
-    /// [`Partition::recover`].
+    /// Starts from a checkpoint. As in [`Partition::recover`], a snapshot above the high watermark is ignored.
     #[must_use]
     pub fn begin(config: PartitionConfig, stored: Checkpoint) -> Self {
         let log_start = stored.log_start_offset;
@@ -51,14 +49,14 @@ impl Recovery {
         }
     }
 
-    /// From where on the batches are needed: from the one that holds this offset. It may lie below the log start, where
-    /// segments still have what DeleteRecords has deleted; a transaction may have ended there.
+    /// The offset at which replay starts. It may be below the log start offset, because records that DeleteRecords removed
+    /// may include a marker.
     #[must_use]
     pub fn replay_from(&self) -> Offset {
         self.replay_from
     }
 
-    /// Follows the next batches of the log. Those that end before [`Self::replay_from`] are passed over.
+    /// Replays the next batches, skipping those that end before [`Self::replay_from`].
     ///
     /// # Errors
     /// [`RecoveryError`]: the log is damaged, and this recovery is of no use any more.
@@ -80,7 +78,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// The replica, following nobody yet.
+    /// The replica, as a follower without a leader.
     #[must_use]
     pub fn finish(self) -> Partition {
         let mut partition = self.partition;
@@ -96,8 +94,7 @@ impl Recovery {
 }
 
 impl Partition {
-    /// What to keep beside the segments that hold the log below the high watermark. Above it nothing is told: it may
-    /// yet be taken back.
+    /// The checkpoint at the high watermark. Later state is excluded, because it may be truncated.
     #[must_use]
     pub fn checkpoint(&self) -> Checkpoint {
         let snapshot = Snapshot {
@@ -113,17 +110,17 @@ impl Partition {
         }
     }
 
-    /// Lets go of the batches that end at or before `below` and that segments hold from now on: [`Partition::read`]
-    /// then says to read them there. What is above the high watermark stays, as it may have to be taken back.
+    /// Evicts the batches that end at or before `below`, after which [`Partition::read`] refers to the segments. Batches
+    /// above the high watermark stay, because they may be truncated.
     pub fn forget(&mut self, below: Offset) {
         self.log.forget(below.min(self.high_watermark));
     }
 
-    /// Compaction has taken the last records of these aborted transactions out of the segments. They are named by the
-    /// offsets of their markers, which may go as well. So no reader is told of them any more: clients pass over all that a
-    /// producer writes until they meet the marker of the transaction that they were told of.
+    /// Removes aborted transactions, by marker offset, whose last records compaction has deleted. Their markers may be
+    /// deleted too, and a consumer that is sent an aborted transaction skips its producer's records until it sees the
+    /// marker.
     ///
-    /// Whoever reads segments has to say so before it brings what it has read since to [`Self::read_stored`].
+    /// Call this before passing batches from the compacted segments to [`Self::read_stored`].
     pub fn forget_aborted(&mut self, markers: &[Offset]) {
         let Some(below) = markers.iter().max().and_then(|last| last.plus(1)) else {
             return;
@@ -137,8 +134,8 @@ impl Partition {
         self.compactions += 1;
     }
 
-    /// Moves the log start forward, for DeleteRecords and for retention, and answers with where it is then. It never
-    /// moves back. The producers stay known, those included whose records are gone.
+    /// Advances the log start offset for DeleteRecords or retention, and returns it. It never decreases, and producer state
+    /// is retained.
     ///
     /// # Errors
     /// OFFSET_OUT_OF_RANGE above the high watermark: what is not replicated cannot be deleted.

@@ -14,14 +14,14 @@ pub enum Effect {
         /// The first offset to remove.
         to: Offset,
     },
-    /// Ask the coordinator of this transactional id about this partition, by AddPartitionsToTxn version 4 or later, and
-    /// report the result as [`super::Event::CoordinatorAnswered`].
+    /// Verify or add this partition through AddPartitionsToTxn version 4 or later, and report the result as
+    /// [`super::Event::CoordinatorAnswered`].
     AskCoordinator {
         /// The request that waits for it.
         request: RequestId,
-        /// Whose transaction.
+        /// The transactional ID.
         transactional_id: TransactionalId,
-        /// The producer id of the write.
+        /// The producer ID of the write.
         producer_id: ProducerId,
         /// The producer epoch of the write.
         producer_epoch: ProducerEpoch,

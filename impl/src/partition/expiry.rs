@@ -1,11 +1,10 @@
-//! Forgetting producers and questions that have been silent for too long.
+//! Expiry of idle producers and verification state.
 
 use super::Partition;
 use crate::types::{ProducerId, Timestamp};
 
 impl Partition {
-    /// Forgets producers without an open transaction and open questions, each after `producer.id.expiration.ms`. The
-    /// caller does this every ten minutes.
+    /// Expires verification state, and producers without an open transaction, after `producer.id.expiration.ms`.
     pub(super) fn expire(&mut self, now: Timestamp) {
         let limit = self.config.producer_id_expiration_ms;
         let is_old = |since: Timestamp| now.millis_since(since) >= limit;

@@ -1,23 +1,23 @@
 //! Reads: first the bound, then the data below it, then the aborted transactions of exactly that data.
 //!
-//! The three are separate because the order matters: with the bound taken once and first, whatever lies below it stays
-//! decided and replicated while the rest is read (KAFKA-9807, KAFKA-5376).
+//! The order matters: the bound is read once and first, so everything below it stays decided and replicated while the rest
+//! is read (KAFKA-9807, KAFKA-5376).
 
 use super::{AbortedTxn, Partition};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{IsolationLevel, Offset};
 
-/// Batches that a reader gets.
+/// Batches that a consumer gets.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FetchData {
-    /// Whole batches, the first one holding the offset asked for.
+    /// Whole batches, the first one holding the requested offset.
     pub batches: Vec<RecordBatch>,
-    /// The offset after the last of them, or the offset asked for when there is none.
+    /// The offset after the last of them, or the requested offset when there is none.
     pub upper: Offset,
 }
 
-/// An answer to a fetch.
+/// A fetch result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Fetched {
     /// The data.
@@ -33,7 +33,7 @@ pub struct Fetched {
 }
 
 impl Partition {
-    /// What a reader may read below.
+    /// The exclusive upper bound of a fetch.
     #[must_use]
     pub fn fetch_bound(&self, isolation: IsolationLevel) -> Offset {
         match isolation {
@@ -42,12 +42,12 @@ impl Partition {
         }
     }
 
-    /// Whole batches from the one that holds `from` on that end at or below `bound` and fit `max_bytes`; the first one
-    /// comes even if it alone is larger, so that a reader always gets on.
+    /// Whole batches from the one containing `from` up to `bound`, within `max_bytes`. The first is returned even if it is
+    /// larger, so that a consumer always makes progress.
     ///
     /// # Errors
-    /// OFFSET_OUT_OF_RANGE outside the log. KAFKA_STORAGE_ERROR where [`Partition::forget`] has let go of the data: who
-    /// uses that reads by [`Partition::read`].
+    /// OFFSET_OUT_OF_RANGE outside the log. KAFKA_STORAGE_ERROR if [`Partition::forget`] has evicted the data; use
+    /// [`Partition::read`] then.
     pub fn fetch_data(
         &self,
         from: Offset,
@@ -103,7 +103,7 @@ impl Partition {
         Ok(self.fetched(from, isolation, data))
     }
 
-    /// The answer that goes with this data.
+    /// The fetch result for this data.
     pub(super) fn fetched(
         &self,
         from: Offset,

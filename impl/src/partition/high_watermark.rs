@@ -1,4 +1,4 @@
-//! The high watermark, the last stable offset, and the answers that wait for them to move.
+//! The high watermark, the last stable offset, and the responses that wait for them to move.
 
 use super::{CompletedTxn, Effect, Partition};
 use crate::types::Offset;
@@ -10,9 +10,8 @@ impl Partition {
         self.high_watermark
     }
 
-    /// Below it, every record is replicated and every transaction decided: the smallest first offset of an open
-    /// transaction, or of an ended one whose marker is not replicated, and never more than the high watermark. Nor less
-    /// than the log start: DeleteRecords may delete the beginning of an open transaction.
+    /// The first offset of the earliest transaction that is open or has an unreplicated marker. It is at most the high
+    /// watermark, and at least the log start offset, because DeleteRecords may cut into an open transaction.
     #[must_use]
     pub fn last_stable_offset(&self) -> Offset {
         let open = self
@@ -44,7 +43,7 @@ impl Partition {
             .collect()
     }
 
-    /// Drops the ended transactions that are no longer in the way of the last stable offset.
+    /// Drops completed transactions that no longer hold back the last stable offset.
     pub(super) fn keep_unreplicated(&mut self, keep: impl Fn(&CompletedTxn) -> bool) {
         let dropped: Vec<Offset> = self
             .unreplicated

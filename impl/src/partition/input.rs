@@ -8,7 +8,7 @@ use crate::types::{
     TransactionVersion, TransactionalId,
 };
 
-/// When a produce request is answered.
+/// When a Produce request is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Acks {
     /// Never: `acks=0`.
@@ -19,7 +19,7 @@ pub enum Acks {
     All,
 }
 
-/// What the version of a Produce or TxnOffsetCommit request says about how its sender takes part in transactions.
+/// The transaction protocol implied by the version of a Produce or TxnOffsetCommit request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionSupport {
     /// Produce below 11, TxnOffsetCommit below 4: the sender registers partitions itself, and does not know
@@ -32,7 +32,7 @@ pub enum TransactionSupport {
 }
 
 impl TransactionSupport {
-    /// What a version of the Produce request stands for.
+    /// The support implied by a Produce version.
     #[must_use]
     pub const fn of_produce(version: i16) -> Self {
         match version {
@@ -42,7 +42,7 @@ impl TransactionSupport {
         }
     }
 
-    /// What a version of the TxnOffsetCommit request stands for.
+    /// The support implied by a TxnOffsetCommit version.
     #[must_use]
     pub const fn of_txn_offset_commit(version: i16) -> Self {
         match version {
@@ -52,7 +52,7 @@ impl TransactionSupport {
         }
     }
 
-    /// Whether the sender speaks TV2.
+    /// Whether the sender uses TV2.
     #[must_use]
     pub const fn supports_epoch_bump(self) -> bool {
         match self {
@@ -101,17 +101,17 @@ impl ProduceBatch {
 /// The part of a WriteTxnMarkers request that is about one producer in one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct WriteTxnMarker {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
-    /// Whose transaction ends.
+    /// The producer ID.
     pub producer_id: ProducerId,
     /// The marker's epoch: in TV2, one more than the data's.
     pub producer_epoch: ProducerEpoch,
     /// How it ends.
     pub result: TransactionResult,
-    /// The leadership of the coordinator that says so.
+    /// The coordinator epoch.
     pub coordinator_epoch: CoordinatorEpoch,
-    /// The transaction's level; requests below version 2 do not say, and mean [`TransactionVersion::V0`]. KIP-1228.
+    /// The transaction version (KIP-1228). Requests below version 2 imply [`TransactionVersion::V0`].
     pub transaction_version: TransactionVersion,
 }
 

@@ -9,14 +9,14 @@ use crate::types::Offset;
 
 /// Batches in offset order. Cheap to clone.
 ///
-/// Start and end are facts of their own, not what the batches say: a log that retention has emptied goes on where it
-/// was, or offsets that readers have committed would be given out again.
+/// The start and end offsets are stored separately from the batches, so that a log emptied by retention never reuses
+/// offsets.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Log {
     batches: Vector<RecordBatch>,
     start: Offset,
     end: Offset,
-    /// Below it batches were let go; none as long as every batch is here that the log ever had.
+    /// Batches below this offset were evicted; `None` if none were.
     let_go_below: Option<Offset>,
 }
 
@@ -61,7 +61,7 @@ impl Log {
         self.end
     }
 
-    /// From here on every batch of the log is in memory; what lies below, only segments have.
+    /// Batches from this offset on are in memory; earlier ones are only in segments.
     #[must_use]
     pub fn held_from(&self) -> Offset {
         self.let_go_below
@@ -78,7 +78,7 @@ impl Log {
         batch.base_offset() >= self.end
     }
 
-    /// Adds a batch. One that begins below the log end is not taken, and the answer is `false`.
+    /// Adds a batch. Returns `false` if it starts below the log end.
     pub(super) fn append(&mut self, batch: RecordBatch) -> bool {
         if !self.takes(&batch) {
             return false;
@@ -88,7 +88,7 @@ impl Log {
         true
     }
 
-    /// Moves the end to where it is known to have been, if that is further on: the last batches may be gone.
+    /// Advances the log end offset past batches that have been removed.
     pub(super) fn extend_to(&mut self, end: Offset) {
         self.end = self.end.max(end);
     }
@@ -104,7 +104,7 @@ impl Log {
         self.end = kept.unwrap_or(self.held_from());
     }
 
-    /// Lets go of every batch that ends at or before `below`.
+    /// Evicts every batch that ends at or before `below`.
     pub(super) fn forget(&mut self, below: Offset) {
         self.drop_first(below);
         // A batch that holds `below` stays, and so does all that comes after it.
@@ -126,7 +126,7 @@ impl Log {
         }
     }
 
-    /// Drops the batches that end at or before `below`, and says where the last of them ended.
+    /// Drops the batches that end at or before `below`, and returns the end of the last.
     fn drop_first(&mut self, below: Offset) -> Option<Offset> {
         let mut dropped_below = None;
         while let Some(first) = self.batches.front()
@@ -140,13 +140,13 @@ impl Log {
 
     /// How many batches end before `offset`.
     fn place_of(&self, offset: Offset) -> usize {
-        // Most who ask want the newest one, and a search would touch old ones all over the memory.
+        // Most lookups want the newest batch, and a binary search would touch cold memory.
         if let Some(last) = self.batches.back()
             && last.base_offset() <= offset
         {
             return self.batches.len() - usize::from(last.last_offset() >= offset);
         }
-        // No batch is equal to it, so what is found is always the place between.
+        // No batch compares equal, so the search returns the insertion point.
         let found = self
             .batches
             .binary_search_by(|batch| match batch.last_offset() < offset {

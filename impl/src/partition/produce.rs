@@ -1,4 +1,4 @@
-//! Produce: what is asked of the coordinator first, and when the answer goes out.
+//! Produce: transaction verification, append and acknowledgement.
 
 use super::append::{Row, Verified};
 use super::verification::Question;
@@ -14,16 +14,16 @@ use crate::types::{Offset, RequestId, Timestamp, TransactionalId};
 pub struct Parked {
     /// The batch, not yet placed in the log.
     pub batch: RecordBatch,
-    /// When to answer.
+    /// When a Produce request is acknowledged.
     pub acks: Acks,
     /// What its request's version allows.
     pub support: TransactionSupport,
-    /// The token under which the question was asked.
+    /// The verification guard.
     pub guard: VerificationGuard,
 }
 
 impl Parked {
-    /// The refusal of a write that will never be appended here; a producer with `acks=0` hears nothing.
+    /// The error response for this write; none with `acks=0`.
     pub(super) fn refused(&self, request: RequestId, code: ErrorCode) -> Vec<Effect> {
         refusal(request, self.acks, code)
     }
@@ -66,9 +66,9 @@ impl Partition {
         }]
     }
 
-    /// What the coordinator must be asked before this batch: nothing for plain data (KAFKA-14916: a request's id does
-    /// not make each of its batches transactional), and nothing once the transaction has data here at this epoch. An
-    /// older epoch is refused before it can leave a trace among the questions.
+    /// The verification that this batch needs. There is none for a non-transactional batch, even in a request with a
+    /// transactional ID (KAFKA-14916), or once the transaction has data here at this epoch. A stale epoch is rejected
+    /// before it creates verification state.
     fn question(
         &self,
         batch: &RecordBatch,
@@ -90,7 +90,7 @@ impl Partition {
         Ok(Some(question))
     }
 
-    /// The coordinator's word on a parked write. An answer to a write that is no longer parked says nothing.
+    /// Applies a verification result. It is ignored if the request no longer awaits one.
     pub(super) fn coordinator_answered(
         &mut self,
         request: RequestId,
@@ -128,7 +128,7 @@ impl Partition {
             Acks::None => {}
             Acks::Leader => effects.push(Effect::Reply { request, answer }),
             Acks::All => {
-                // A duplicate waits too: that it was appended does not say that it is replicated.
+                // A duplicate waits too, because the original may not be replicated yet.
                 let reached = Offset::new(produced.last_offset.get() + 1);
                 self.reply_at(reached, request, answer, &mut effects);
             }
@@ -159,7 +159,7 @@ impl Partition {
     }
 }
 
-/// What a client's batch must say of itself.
+/// Validates the header of a client's batch.
 fn admit_batch(
     batch: &RecordBatch,
     transactional_id: Option<&TransactionalId>,
@@ -176,7 +176,7 @@ fn admit_batch(
     if header.is_control || !counts_agree || !sequence_given || !begins_at_zero {
         return Err(ErrorCode::InvalidRecord);
     }
-    // As in Kafka 4.4, a batch that names no producer is nobody's transaction, whatever it says of itself.
+    // As in Kafka 4.4, a batch without a producer ID is non-transactional regardless of its flag.
     if header.is_transactional && transactional_id.is_none() {
         return Err(ErrorCode::TransactionalIdAuthorizationFailed);
     }
@@ -193,7 +193,7 @@ fn refusal(request: RequestId, acks: Acks, code: ErrorCode) -> Vec<Effect> {
     }
 }
 
-/// The coordinator's refusal, in words that any sender of this version knows.
+/// Maps a verification error to one that this request version supports.
 #[must_use]
 pub(crate) fn verification_answer(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
     match (code, support) {
@@ -206,8 +206,8 @@ pub(crate) fn verification_answer(code: ErrorCode, support: TransactionSupport) 
     }
 }
 
-/// The same for a produce request: what passes by itself becomes an error that every producer retries without asking
-/// for metadata, except that a TV2 producer knows CONCURRENT_TRANSACTIONS.
+/// The same for Produce. A transient error maps to one that producers retry without a metadata refresh, except that TV2
+/// producers handle CONCURRENT_TRANSACTIONS.
 fn produce_answer(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
     match verification_answer(code, support) {
         ErrorCode::NetworkException

@@ -1,7 +1,7 @@
-//! The producers' states at the log end, and the way back to each earlier end down to the high watermark.
+//! Producer state at the log end, with an undo log back to the high watermark.
 //!
-//! An append changes one producer. What it was before is kept until the append is replicated, so nothing is copied that does
-//! not change, however many producers there are.
+//! Each append saves one producer's previous state until it is replicated, so its cost does not depend on the number of
+//! producers.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(super) struct ProducerHistory {
     changes: VecDeque<Change>,
 }
 
-/// What one append has changed.
+/// The undo entry of one append.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Change {
     log_end: Offset,
@@ -48,7 +48,7 @@ impl ProducerHistory {
         states
     }
 
-    /// Follows a batch that is appended, as [`ProducerStates::apply`].
+    /// Applies a batch that is appended, as [`ProducerStates::apply`].
     pub(super) fn apply(
         &mut self,
         batch: &RecordBatch,
@@ -65,7 +65,7 @@ impl ProducerHistory {
         Ok(completed)
     }
 
-    /// Appends up to the high watermark cannot be taken back any more.
+    /// Appends up to the high watermark cannot be rolled back any more.
     pub(super) fn replicate(&mut self, high_watermark: Offset) {
         while let Some(first) = self.changes.front()
             && first.log_end <= high_watermark
@@ -74,15 +74,15 @@ impl ProducerHistory {
         }
     }
 
-    /// Takes back the appends that end after `log_end`, which is not below the high watermark.
+    /// Rolls back the appends that end after `log_end`, which is not below the high watermark.
     pub(super) fn truncate(&mut self, log_end: Offset) {
         while let Some(change) = self.changes.pop_back_if(|last| last.log_end > log_end) {
             change.take_back(&mut self.latest);
         }
     }
 
-    /// Forgets producers at every log end, or an append that is taken back would bring them back too. But where one had a
-    /// transaction open, its marker may yet have to find it.
+    /// Also expires the producers in the undo log, or a rollback would restore them. Versions with an open transaction
+    /// stay, because its marker may still need them.
     pub(super) fn forget(&mut self, ids: &[ProducerId]) {
         for id in ids {
             if !self.latest.get(*id).is_some_and(is_open) {

@@ -1,4 +1,4 @@
-//! What a partition knows of each producer: epoch, the last five batches, the open transaction.
+//! Per-producer state of a partition: the epoch, the last five batches and the open transaction.
 
 use std::sync::Arc;
 
@@ -9,10 +9,10 @@ use crate::types::{
     CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TransactionResult,
 };
 
-/// How many batches of a producer are remembered: as many as a client may have in flight.
+/// The number of batches retained for deduplication, which is the client's in-flight limit.
 pub const WINDOW: usize = 5;
 
-/// One remembered batch.
+/// One retained batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BatchMetadata {
     /// The sequence of its last record.
@@ -39,12 +39,12 @@ impl BatchMetadata {
     }
 }
 
-/// What a partition knows of one producer.
+/// A partition's state for one producer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ProducerState {
     /// The epoch of its last batch or marker.
     pub epoch: ProducerEpoch,
-    /// The leadership of the coordinator that wrote its last marker.
+    /// The coordinator epoch of its last marker.
     pub coordinator_epoch: Option<CoordinatorEpoch>,
     /// The time of its last batch or marker: expiry counts from here.
     pub last_timestamp: Timestamp,
@@ -65,13 +65,13 @@ impl ProducerState {
         }
     }
 
-    /// The sequence of the last remembered record.
+    /// The sequence of the last retained record.
     #[must_use]
     pub fn last_sequence(&self) -> Option<Sequence> {
         self.batches.last().map(|batch| batch.last_sequence)
     }
 
-    /// The remembered batch with exactly these sequences at this epoch.
+    /// The retained batch with exactly these sequences at this epoch.
     #[must_use]
     pub fn duplicate_of(
         &self,
@@ -91,7 +91,7 @@ impl ProducerState {
         }
     }
 
-    /// Takes up what was remembered earlier, at the same epoch.
+    /// Prepends earlier batches of the same epoch.
     pub(super) fn remember_before(&mut self, earlier: &Self) {
         if self.epoch == earlier.epoch {
             let later = std::mem::replace(&mut self.batches, earlier.batches.clone());
@@ -110,7 +110,7 @@ impl ProducerState {
 /// A transaction that a marker has ended in this partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CompletedTxn {
-    /// Whose it was.
+    /// The producer ID.
     pub producer_id: ProducerId,
     /// Its first offset.
     pub first_offset: Offset,
@@ -120,7 +120,7 @@ pub struct CompletedTxn {
     pub result: TransactionResult,
 }
 
-/// All producers of a partition, as the log up to some offset says. Cheap to clone.
+/// The state of all producers as of some log offset. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ProducerStates {
     states: OrdMap<ProducerId, Arc<ProducerState>>,
@@ -140,7 +140,7 @@ impl ProducerStates {
         self.states.get(&producer_id).cloned()
     }
 
-    /// Makes a producer what it was.
+    /// Restores a producer's state.
     pub(super) fn put_back(&mut self, id: ProducerId, state: Option<Arc<ProducerState>>) {
         if let Some(first) = self.get(id).and_then(|now| now.current_txn_first_offset) {
             self.ongoing.remove(&first);
@@ -154,7 +154,7 @@ impl ProducerStates {
         self.states.insert(id, state);
     }
 
-    /// Every producer, by id.
+    /// Every producer, by ID.
     pub fn iter(&self) -> impl Iterator<Item = (ProducerId, &ProducerState)> {
         self.states.iter().map(|(id, state)| (*id, state.as_ref()))
     }
@@ -173,8 +173,7 @@ impl ProducerStates {
             .is_some_and(|state| state.current_txn_first_offset.is_some())
     }
 
-    /// Follows one batch of the log, without any check: leaders check before they append, and followers and recovery
-    /// take the log as it is. Answers with the transaction that the batch ended.
+    /// Applies one batch without validation, which is the leader's job. Returns the transaction that it completed.
     ///
     /// # Errors
     /// A control batch whose record is malformed.
@@ -267,7 +266,7 @@ impl ProducerStates {
         expired.into_iter().for_each(|id| self.remove(id));
     }
 
-    /// Forgets a producer without an open transaction.
+    /// Drops a producer without an open transaction.
     pub(super) fn remove(&mut self, id: ProducerId) {
         self.states.remove(&id);
     }

@@ -1,17 +1,16 @@
-//! Reads of a log whose older batches lie in segments: the partition says what to read there, and what the reader may
-//! be told of it.
+//! Reads from a log whose older batches are in segments. The partition selects the range, and the caller performs the I/O.
 
 use super::{FetchData, Fetched, Partition};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{IsolationLevel, LeaderEpoch, Offset};
 
-/// Where the data for a reader is.
+/// The location of fetched data.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Read {
     /// Here it is.
     Held(Fetched),
-    /// In the segments: read it there, and bring it to [`Partition::read_stored`].
+    /// In segments: read the range and pass it to [`Partition::read_stored`].
     Stored(StoredRange),
 }
 
@@ -28,8 +27,7 @@ pub struct StoredRange {
 }
 
 impl StoredRange {
-    /// The offset asked for: reading begins with the batch that holds it, or the next one where compaction has left
-    /// none.
+    /// The fetch offset. Reading starts at the batch containing it, or the next one after a compaction gap.
     #[must_use]
     pub fn from(&self) -> Offset {
         self.from
@@ -41,7 +39,7 @@ impl StoredRange {
         self.below
     }
 
-    /// How many bytes the reader takes. The first batch comes even if it alone is larger.
+    /// The byte limit, which the first batch may exceed.
     #[must_use]
     pub fn max_bytes(&self) -> usize {
         self.max_bytes
@@ -49,7 +47,7 @@ impl StoredRange {
 }
 
 impl Partition {
-    /// As [`Self::fetch`], for a partition that has let go of batches.
+    /// As [`Self::fetch`], for a partition that has evicted batches.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER on a follower, OFFSET_OUT_OF_RANGE outside the log.
@@ -83,9 +81,8 @@ impl Partition {
         }))
     }
 
-    /// What to tell the reader, now that the segments were read: `batches` are theirs, in order. Where compaction has
-    /// left none in the range the log goes on after it, here or in further segments. Where it came in between, the range is
-    /// to be read again.
+    /// Completes a fetch with `batches` from the segments. If compaction emptied the range, the fetch continues after it.
+    /// If compaction ran during the read, the range must be read again.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER when the leadership has changed meanwhile. OFFSET_OUT_OF_RANGE when the log start has
@@ -102,7 +99,7 @@ impl Partition {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         if range.compactions != self.compactions {
-            // These may hold records of aborted transactions that are forgotten by now.
+            // These may hold records of aborted transactions that have since left the index.
             return self.read(range.from, range.isolation, range.max_bytes);
         }
         let Some(last) = batches.last() else {

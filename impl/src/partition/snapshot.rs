@@ -1,8 +1,8 @@
 //! Producer snapshots: the producers' states at one offset, so that recovery need not read the whole log.
 //!
-//! The bytes are those of Kafka's snapshot files: version, checksum, count, then entries of 46 bytes. Kafka's have one entry
-//! for each producer, with its last batch. Here each remembered batch has one, the last one last: whoever reads them as Kafka
-//! does takes the later entry for the producer. So a client may send all again that it had in flight when the broker went down.
+//! The format is Kafka's: version, checksum, count, then entries of 46 bytes. Kafka writes only each producer's last batch.
+//! Here every retained batch has an entry, oldest first, so all in-flight batches are deduplicated after a restart. Kafka's
+//! reader keeps the last entry.
 
 use bytes::{Buf, BufMut, Bytes};
 use thiserror::Error;
@@ -15,7 +15,7 @@ const VERSION: i16 = 1;
 const HEADER_LEN: usize = 10;
 const ENTRY_LEN: usize = 46;
 
-/// The producers of a partition as the log below `offset` says.
+/// The producer state of the log below `offset`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Snapshot {
     /// The log end at which it was taken: a part of the file's name, not of its bytes.
@@ -27,23 +27,23 @@ pub struct Snapshot {
 /// Why the bytes of a snapshot are not one. Such a snapshot is thrown away, and recovery begins earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum SnapshotError {
-    /// Another length than the count of producers gives.
+    /// The length does not match the entry count.
     #[error("a size of {0} bytes does not match the producer count")]
     Length(usize),
-    /// A version that this code does not know.
+    /// An unsupported version.
     #[error("version {0}")]
     Version(i16),
     /// The checksum does not fit.
     #[error("checksum mismatch")]
     Crc,
-    /// An entry without a producer's id or epoch, or with offsets that do not exist.
+    /// An entry without a producer's ID or epoch, or with offsets that do not exist.
     #[error("producer {0} of the snapshot is not valid")]
     Producer(usize),
 }
 
 impl Partition {
-    /// The producers' states at the log end. Producers without data, whose epoch only a marker has raised, are part of
-    /// it (KAFKA-6683).
+    /// The producers' states at the log end. Producers without data, whose epoch only a marker has bumped, are part of it
+    /// (KAFKA-6683).
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         Snapshot {

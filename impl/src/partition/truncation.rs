@@ -1,4 +1,4 @@
-//! Taking the end of a log back, and building a replica from what was stored.
+//! Log truncation, and recovery from stored state.
 
 use thiserror::Error;
 
@@ -8,7 +8,7 @@ use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::Offset;
 
-/// What a replica finds on its disk.
+/// The stored state of a replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Stored {
     /// The whole batches of the log, in order.
@@ -30,11 +30,10 @@ pub enum RecoveryError {
 }
 
 impl Partition {
-    /// A replica as its stored parts say, following nobody yet.
+    /// Recovers a replica, as a follower without a leader.
     ///
-    /// A snapshot above the high watermark or above the log end is not used. Above the log end it speaks of records
-    /// that are gone (KAFKA-6683). Above the high watermark it no longer says which of its decisions were not
-    /// replicated, and readers would pass them.
+    /// A snapshot above the log end is ignored because it covers lost records (KAFKA-6683). One above the high watermark is
+    /// ignored because it hides which markers are unreplicated, so the last stable offset would be too high.
     ///
     /// # Errors
     /// [`RecoveryError`]: the log is damaged.
@@ -69,7 +68,7 @@ impl Partition {
         Ok(partition)
     }
 
-    /// Takes up the producers of a snapshot that may be used, and says from where on the log must be read.
+    /// Restores producer state from a usable snapshot, and returns the offset at which replay starts.
     pub(super) fn restore(
         &mut self,
         snapshot: Option<Snapshot>,
@@ -83,16 +82,15 @@ impl Partition {
         Some(snapshot.offset)
     }
 
-    /// Whether [`super::Event::Truncate`] to this offset can be carried out from memory. Below the high watermark,
-    /// where only an unclean election leads, that needs every batch of the log; otherwise the step changes nothing, and
-    /// the caller cuts the segments and builds the replica anew by [`super::Recovery`].
+    /// Whether [`super::Event::Truncate`] to this offset can run in memory. Truncating below the high watermark, after an
+    /// unclean election, needs the whole log. Without it the event has no effect, and the caller truncates the segments and
+    /// rebuilds the replica with [`super::Recovery`].
     #[must_use]
     pub fn can_truncate(&self, to: Offset) -> bool {
         to >= self.high_watermark || self.log.is_whole()
     }
 
-    /// Takes back a failed append and all that came after it. Below the high watermark nothing can be taken back: what
-    /// is replicated was durable.
+    /// Rolls back a failed append and all later ones, but never below the high watermark.
     pub(super) fn append_failed(&mut self, from: Offset) -> Vec<Effect> {
         let to = from.max(self.high_watermark);
         if to >= self.log.end_offset() {
@@ -119,7 +117,7 @@ impl Partition {
         }]
     }
 
-    /// Cuts the log, and brings everything that follows it back to the new end.
+    /// Truncates the log and all derived state.
     pub(crate) fn truncate(&mut self, to: Offset) {
         self.log.truncate(to);
         let log_end = self.log.end_offset();
@@ -130,7 +128,7 @@ impl Partition {
             self.unreplicated.clear();
         }
         self.producers.truncate(log_end);
-        // A transaction whose marker is gone is open again, and `producers` says so.
+        // A transaction whose marker was truncated is open again in `producers`.
         self.keep_unreplicated(|completed| completed.last_offset < log_end);
         self.aborted.truncate(log_end);
     }

@@ -1,37 +1,37 @@
-//! Verification guards: the tokens that tie a coordinator's answer to the transaction it was about.
+//! Verification guards: the tokens that tie a coordinator's response to the transaction it was about.
 //!
-//! KIP-890 part 1. A partition asks the coordinator before it appends a transaction's first batch. Between question and
-//! append the transaction may end (KAFKA-14884), so the question is made under a guard, a marker wipes the guard, and
-//! the append compares.
+//! KIP-890 part 1. A partition verifies a transaction with its coordinator before appending the first batch. The
+//! transaction may end in between (KAFKA-14884), so verification starts under a guard, a marker clears the guard, and the
+//! append checks it.
 
 use im::OrdMap;
 
 use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 
-/// A token that no other question about the same producer holds.
+/// A token that is unique among a producer's verifications.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerificationGuard {
     producer_id: ProducerId,
     number: u64,
 }
 
-/// A producer whose first batch of a transaction is being asked about.
+/// The verification state of one producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VerificationEntry {
-    /// The token of the questions since the last append.
+    /// The guard shared by verifications since the last append.
     pub guard: VerificationGuard,
-    /// The smallest sequence asked about at this epoch: nothing later may be appended before it (KAFKA-14920). None
-    /// where the records have no sequences.
+    /// The lowest sequence awaiting verification at this epoch, which no later one may overtake (KAFKA-14920). `None` for
+    /// records without sequences.
     pub lowest_sequence: Option<Sequence>,
-    /// The highest epoch asked about.
+    /// The highest epoch submitted for verification.
     pub epoch: ProducerEpoch,
-    /// Whether whoever asked first speaks TV2, where the first write of a new epoch has sequence 0.
+    /// Whether the first request used TV2, in which a new epoch starts at sequence 0.
     pub supports_epoch_bump: bool,
-    /// When it was made: expiry counts from here.
+    /// The creation time, for expiry.
     pub since: Timestamp,
 }
 
-/// Who asks.
+/// A verification request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Question {
     pub(crate) producer_id: ProducerId,
@@ -40,12 +40,11 @@ pub(crate) struct Question {
     pub(crate) supports_epoch_bump: bool,
 }
 
-/// The questions of one partition, by producer.
+/// The verification state of one partition, by producer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Verifications {
     entries: OrdMap<ProducerId, VerificationEntry>,
-    /// How many parked requests hold each guard: a wiped guard must not be given out again while one of them may still
-    /// come back with it.
+    /// The number of pending requests that hold each guard. A cleared guard is not reused while one does.
     held: OrdMap<VerificationGuard, usize>,
 }
 
@@ -61,7 +60,7 @@ impl Verifications {
         self.entries.iter().map(|(id, entry)| (*id, entry))
     }
 
-    /// Opens or joins the producer's question and hands out its guard, to be given back with [`Self::release`].
+    /// Starts or joins the producer's verification. The guard must be returned through [`Self::release`].
     pub(crate) fn hold(&mut self, question: Question, now: Timestamp) -> VerificationGuard {
         let entry = match self.entries.get(&question.producer_id) {
             Some(entry) => joined(*entry, question),
@@ -79,7 +78,7 @@ impl Verifications {
         entry.guard
     }
 
-    /// A parked request has come back, or was given up.
+    /// Releases the guard of a completed or abandoned request.
     pub(crate) fn release(&mut self, guard: VerificationGuard) {
         match self.held.get(&guard) {
             Some(holders) if *holders > 1 => {
@@ -98,13 +97,13 @@ impl Verifications {
         guard.is_some() && self.get(producer_id).map(|entry| entry.guard) == guard
     }
 
-    /// Transactional data was appended: whatever was asked before says nothing any more.
+    /// Invalidates earlier verifications after a transactional append.
     pub(crate) fn wipe(&mut self, producer_id: ProducerId) {
         self.entries.remove(&producer_id);
     }
 
-    /// A marker at this epoch was appended: what was asked before says nothing any more. One exception: in TV2 a
-    /// question at the marker's own epoch is about the transaction after the one that the marker ends (KAFKA-18654).
+    /// Invalidates earlier verifications after a marker. In TV2, one at the marker's own epoch belongs to the next
+    /// transaction and stays (KAFKA-18654).
     pub(crate) fn wipe_by_marker(&mut self, producer_id: ProducerId, epoch: ProducerEpoch) {
         let is_next = |entry: &VerificationEntry| entry.supports_epoch_bump && entry.epoch == epoch;
         if !self.get(producer_id).is_some_and(is_next) {
@@ -112,12 +111,12 @@ impl Verifications {
         }
     }
 
-    /// Leadership ended: every question is void.
+    /// Invalidates all verifications when leadership ends.
     pub(crate) fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// Forgets the entries that are old.
+    /// Removes expired entries.
     pub(crate) fn expire(&mut self, is_old: impl Fn(&VerificationEntry) -> bool) {
         let old = self.entries.iter().filter(|(_, entry)| is_old(entry));
         let old: Vec<ProducerId> = old.map(|(id, _)| *id).collect();
@@ -126,8 +125,7 @@ impl Verifications {
         }
     }
 
-    /// The smallest number that no parked request of the producer holds. Smallest rather than next, and each producer's
-    /// by itself, so that equal situations are equal states.
+    /// The lowest guard that none of the producer's pending requests holds. A counter would make equivalent states unequal.
     fn unused_guard(&self, producer_id: ProducerId) -> VerificationGuard {
         let mut guard = VerificationGuard {
             producer_id,
@@ -140,8 +138,8 @@ impl Verifications {
     }
 }
 
-/// An entry that one more question joins: a higher epoch starts the sequences afresh, the same epoch keeps the lowest.
-/// As in Kafka 4.4 the version stays that of the first question.
+/// Adds a request to an entry. A higher epoch resets the sequence, and the same epoch keeps the lowest. As in Kafka 4.4,
+/// the first request determines the version.
 fn joined(mut entry: VerificationEntry, question: Question) -> VerificationEntry {
     if question.epoch > entry.epoch {
         entry.epoch = question.epoch;

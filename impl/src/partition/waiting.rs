@@ -1,10 +1,10 @@
-//! Answers that wait for the high watermark: of a data partition, and of the group coordinator over one.
+//! Responses that wait for the high watermark, in data partitions and group coordinators.
 
 use im::OrdMap;
 
 use crate::types::{Offset, RequestId};
 
-/// Answers, each with the offset that the high watermark must reach first.
+/// Responses, each with the offset that the high watermark must reach.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Waiting<A> {
     answers: OrdMap<(Offset, RequestId), A>,
@@ -19,7 +19,7 @@ impl<A> Default for Waiting<A> {
 }
 
 impl<A: Clone> Waiting<A> {
-    /// Keeps an answer until then.
+    /// Keeps a response until then.
     pub(crate) fn insert(&mut self, reached: Offset, request: RequestId, answer: A) {
         self.answers.insert((reached, request), answer);
     }
@@ -29,14 +29,14 @@ impl<A: Clone> Waiting<A> {
         self.answers.remove(&(reached, request))
     }
 
-    /// Every answer, by the offset that it waits for.
+    /// Every response, by the offset that it waits for.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Offset, RequestId, &A)> {
         self.answers
             .iter()
             .map(|((reached, request), answer)| (*reached, *request, answer))
     }
 
-    /// Takes the answers that need wait no longer, in order.
+    /// Takes the responses that need wait no longer, in order.
     pub(crate) fn take_reached(&mut self, high_watermark: Offset) -> Vec<(RequestId, A)> {
         let mut taken = Vec::new();
         while let Some((key, answer)) = self.answers.get_min()
@@ -49,7 +49,7 @@ impl<A: Clone> Waiting<A> {
         taken
     }
 
-    /// Takes the answers that wait for what the log does not have any more, in order.
+    /// Takes the responses that wait for truncated records, in order.
     pub(crate) fn take_beyond(&mut self, log_end: Offset) -> Vec<(RequestId, A)> {
         let mut taken = Vec::new();
         while let Some((key, answer)) = self.answers.get_max()
@@ -63,7 +63,7 @@ impl<A: Clone> Waiting<A> {
         taken
     }
 
-    /// Takes every answer, in order.
+    /// Takes every response, in order.
     pub(crate) fn take_all(&mut self) -> Vec<(RequestId, A)> {
         self.take_reached(Offset::MAX)
     }

@@ -5,7 +5,7 @@ use crate::batch::{EndTxnMarker, NewBatch, RecordBatch};
 use crate::error_code::ErrorCode;
 use crate::types::{ProducerEpoch, Timestamp, TransactionVersion};
 
-/// What the guards look at.
+/// The input of the guards.
 struct Check<'a> {
     marker: &'a WriteTxnMarker,
     state: &'a ProducerState,
@@ -13,7 +13,7 @@ struct Check<'a> {
 
 type Guard = fn(&Check<'_>) -> Result<(), ErrorCode>;
 
-/// First refusal wins.
+/// In order of precedence.
 const GUARDS: [Guard; 2] = [producer_epoch_allows, coordinator_epoch_is_not_older];
 
 impl Partition {
@@ -38,8 +38,8 @@ impl Partition {
         effects
     }
 
-    /// Checks and appends a marker. A producer without a state is no error: what it wrote here, if anything, was
-    /// decided before it was forgotten.
+    /// Validates and appends a marker. An unknown producer is not an error, because state expires only without an open
+    /// transaction.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER, INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED.
@@ -72,10 +72,9 @@ impl Partition {
     }
 }
 
-/// KIP-1228: a TV2 marker carries the epoch after the data's, so one that is not above the partition's comes from a
-/// transaction that ended before (KAFKA-19446). Two exceptions: with nothing open it is a marker that comes again, and
-/// is harmless (KAFKA-19999); and 32767 can be followed by nothing, so data that reached it can only be ended by it
-/// (KAFKA-20090). A TV1 marker carries the data's own epoch.
+/// KIP-1228: a TV2 marker carries the data's epoch plus one, so a marker that does not exceed the partition's epoch belongs
+/// to an earlier transaction (KAFKA-19446). An equal epoch is allowed as a retry if no transaction is open (KAFKA-19999),
+/// and at 32767, which has no successor (KAFKA-20090). A TV1 marker carries the data's epoch.
 fn producer_epoch_allows(check: &Check<'_>) -> Result<(), ErrorCode> {
     let (marker, stored) = (check.marker.producer_epoch, check.state.epoch);
     let allowed = match check.marker.transaction_version {
@@ -93,7 +92,7 @@ fn producer_epoch_allows(check: &Check<'_>) -> Result<(), ErrorCode> {
     }
 }
 
-/// A coordinator that has lost its leadership does not know it yet (KAFKA-9144).
+/// Fences a zombie coordinator (KAFKA-9144).
 fn coordinator_epoch_is_not_older(check: &Check<'_>) -> Result<(), ErrorCode> {
     let is_older = check.state.coordinator_epoch > Some(check.marker.coordinator_epoch);
     if is_older {

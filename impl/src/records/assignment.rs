@@ -1,5 +1,4 @@
-//! What a member of a classic `consumer` group is assigned. The bytes are the clients' own protocol; the coordinator reads and
-//! writes them where members of both protocols share a group. KIP-848.
+//! The consumer protocol's assignment format. The coordinator needs it for groups that mix classic and KIP-848 members.
 //!
 //! `i16` version, an array of topics with their partitions, and data of the assignor. Source: `ConsumerProtocolAssignment`.
 
@@ -11,7 +10,7 @@ use super::RecordError;
 use super::codec::{Form, Reader, Writer};
 use crate::types::TopicName;
 
-/// The last version that there is; all have the same fields.
+/// The latest version. All have the same fields.
 const LATEST: i16 = 3;
 
 /// Partitions by the names of their topics.

@@ -1,5 +1,4 @@
-//! What the record of a consumer group's member keeps of one that speaks the classic protocol: enough to make a group of that
-//! protocol again.
+//! The metadata of a classic member in a consumer group, which a downgrade needs.
 //!
 //! Source: `ClassicMemberMetadata` in the schema `ConsumerGroupMemberMetadataValue` of Kafka 4.4.
 
@@ -10,18 +9,18 @@ use super::codec::{Form, Reader, Writer};
 
 const FORM: Form = Form::Flexible;
 
-/// What a member of the classic protocol said as it joined.
+/// A classic member's JoinGroup metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ClassicMember {
     /// Milliseconds without a heartbeat after which it is dropped.
     pub session_timeout_ms: i32,
-    /// The protocols that it knows, best first, each with its subscription.
+    /// The supported protocols in order of preference, each with its subscription.
     pub protocols: Vec<(String, Bytes)>,
 }
 
 impl ClassicMember {
-    /// A member that has said this.
+    /// Creates the metadata.
     #[must_use]
     pub fn new(session_timeout_ms: i32, protocols: Vec<(String, Bytes)>) -> Self {
         Self {
@@ -31,8 +30,8 @@ impl ClassicMember {
     }
 }
 
-/// The tagged field of a member's record. It is there for a member of KIP-848 too, and says null: Kafka takes a record without
-/// it for that of a classic member which has said nothing.
+/// The tagged field of a member record. For a KIP-848 member it is an explicit null, because Kafka reads an absent field as
+/// a classic member with empty metadata.
 pub(super) fn field(member: Option<&ClassicMember>) -> Result<Bytes, RecordError> {
     let mut field = Writer::default();
     let Some(member) = member else {

@@ -78,7 +78,7 @@ impl<'a> Reader<'a> {
         Err(RecordError::InvalidLength)
     }
 
-    /// A length that may say "null", checked against the bytes that are left.
+    /// A nullable length, checked against the remaining bytes.
     fn length(&mut self, form: Form, short: bool) -> Result<Option<usize>, RecordError> {
         let length = match form {
             Form::Flexible => i64::from(self.unsigned_varint()?) - 1,
@@ -120,8 +120,8 @@ impl<'a> Reader<'a> {
         self.length(form, false)
     }
 
-    /// The tagged fields that end a structure: `read` gets the tag and a reader over that field alone, and says
-    /// whether it knows the tag. Unknown tags are skipped. Tags must rise.
+    /// Reads a structure's tagged fields, whose tags must increase. `read` gets each tag with a reader limited to that
+    /// field, and returns whether it knows the tag. Unknown tags are skipped.
     pub(super) fn tagged_fields(
         &mut self,
         form: Form,

@@ -13,7 +13,7 @@ use super::classic_member::{self, ClassicMember};
 use super::codec::{Form, Reader, Writer};
 use crate::types::{GroupId, GroupInstanceId, MemberId, Timestamp, TopicName};
 
-/// A topic's id. KIP-516.
+/// A topic's ID. KIP-516.
 pub type TopicId = [u8; 16];
 
 /// Partitions by topic.
@@ -22,30 +22,30 @@ pub type TopicPartitions = BTreeMap<TopicId, BTreeSet<i32>>;
 /// Partitions by topic, each with the epoch since which its member has it.
 pub type HeldPartitions = BTreeMap<TopicId, BTreeMap<i32, i32>>;
 
-/// What a record is about.
+/// The record type and its subject.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConsumerGroupKey {
     /// The group.
     Group(GroupId),
     /// The group's assignment.
     Assignment(GroupId),
-    /// Who a member is, and what it reads.
+    /// A member's metadata and subscription.
     Member(GroupId, MemberId),
-    /// What a member is to have.
+    /// A member's target assignment.
     Target(GroupId, MemberId),
-    /// What a member has.
+    /// A member's current assignment.
     Current(GroupId, MemberId),
 }
 
-/// How far a member is on its way to its target.
+/// A member's reconciliation state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MemberState {
-    /// It has what it is to have.
+    /// It has its target assignment.
     #[default]
     Stable,
-    /// It has yet to give partitions up.
+    /// It has partitions to revoke.
     Revoking,
-    /// It waits for partitions that others have yet to give up.
+    /// It waits for other members to revoke partitions.
     Waiting,
 }
 
@@ -54,27 +54,27 @@ pub enum MemberState {
 pub struct GroupValue {
     /// Its epoch, which rises with each change of its members or topics.
     pub epoch: i32,
-    /// What the topics that it reads were like; only to be compared with another one.
+    /// An opaque hash of the subscribed topics' metadata.
     pub topics_hash: i64,
 }
 
 /// The group's assignment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AssignmentValue {
-    /// The group's epoch for which it was made.
+    /// The group epoch of the assignment.
     pub epoch: i32,
-    /// When it was made.
+    /// When it was computed.
     pub made_at: Option<Timestamp>,
 }
 
-/// Who a member is, and what it reads.
+/// A member's metadata and subscription.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct MemberValue {
-    /// Its static id.
+    /// Its static ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its rack.
     pub rack_id: Option<String>,
-    /// Its client's id.
+    /// Its client's ID.
     pub client_id: String,
     /// Its client's host.
     pub client_host: String,
@@ -82,24 +82,24 @@ pub struct MemberValue {
     pub topics: BTreeSet<TopicName>,
     /// An expression for the names of more topics that it reads.
     pub topic_regex: Option<String>,
-    /// Milliseconds that it may take to give partitions up.
+    /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: i32,
     /// The assignor that it would like.
     pub assignor: Option<String>,
 }
 
-/// What a member has.
+/// A member's current assignment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CurrentValue {
     /// Its epoch; -2 while a static member is away.
     pub epoch: i32,
-    /// The epoch before, with which it comes again if the answer was lost.
+    /// The previous epoch, which a retried heartbeat carries.
     pub previous_epoch: i32,
     /// How far it is.
     pub state: MemberState,
-    /// What it has.
+    /// Its assigned partitions.
     pub assigned: HeldPartitions,
-    /// What it has yet to give up.
+    /// Its partitions pending revocation.
     pub revoking: HeldPartitions,
 }
 
@@ -160,7 +160,7 @@ impl ConsumerGroupKey {
     /// Reads a key.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when the key is another record's; other variants when it is damaged.
+    /// [`RecordError::UnknownVersion`] when the key is another record's; other variants when it is corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut key = Reader::new(bytes);
         let kind = key.i16()?;
@@ -183,7 +183,7 @@ impl ConsumerGroupKey {
     /// Reads the value of a record with this key.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are damaged.
+    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are corrupt.
     pub fn decode_value(&self, bytes: &[u8]) -> Result<ConsumerGroupValue, RecordError> {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;
@@ -203,10 +203,10 @@ impl ConsumerGroupKey {
 }
 
 impl MemberValue {
-    /// The bytes of a member's record; of one that speaks the classic protocol, with what it said as it joined.
+    /// Encodes a member record, with JoinGroup metadata for a classic member.
     ///
     /// # Errors
-    /// [`RecordError::TooLong`] when a text is too long.
+    /// [`RecordError::TooLong`] when a string is too long.
     pub fn encode(&self, classic: Option<&ClassicMember>) -> Result<Bytes, RecordError> {
         let mut value = Writer::versioned(0);
         write_member(self, classic, &mut value)?;
@@ -216,7 +216,7 @@ impl MemberValue {
     /// Reads a member's record.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are damaged.
+    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<(Self, Option<ClassicMember>), RecordError> {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;
@@ -230,10 +230,10 @@ impl MemberValue {
 }
 
 impl ConsumerGroupValue {
-    /// The value's bytes. A member is written as one of KIP-848; [`MemberValue::encode`] knows the others.
+    /// Encodes the value. For a classic member, use [`MemberValue::encode`].
     ///
     /// # Errors
-    /// [`RecordError::TooLong`] when a text is too long.
+    /// [`RecordError::TooLong`] when a string is too long.
     pub fn encode(&self) -> Result<Bytes, RecordError> {
         let mut value = Writer::versioned(0);
         match self {

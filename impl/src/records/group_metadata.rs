@@ -30,7 +30,7 @@ impl GroupMetadataKey {
     /// Reads a key.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when the key is another record's; other variants when it is damaged.
+    /// [`RecordError::UnknownVersion`] when the key is another record's; other variants when it is corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut key = Reader::new(bytes);
         let kind = key.i16()?;
@@ -46,11 +46,11 @@ impl GroupMetadataKey {
 /// One member of a generation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct MemberMetadata {
-    /// The member's id.
+    /// The member's ID.
     pub member_id: String,
-    /// The static instance id. Version 3 and later; other versions do not keep it.
+    /// The static instance ID. Version 3 and later; other versions do not keep it.
     pub group_instance_id: Option<String>,
-    /// The client's id.
+    /// The client's ID.
     pub client_id: String,
     /// The client's host.
     pub client_host: String,
@@ -74,7 +74,7 @@ pub struct GroupMetadataValue {
     pub generation: i32,
     /// The assignment protocol that was chosen.
     pub protocol: Option<String>,
-    /// The member that makes assignments.
+    /// The group leader.
     pub leader: Option<String>,
     /// When the group last changed its state. Version 2 and later; other versions do not keep it.
     pub current_state_timestamp: Option<Timestamp>,
@@ -86,8 +86,7 @@ impl GroupMetadataValue {
     /// The value's bytes in this version, 0 to 4 (Kafka 4.x writes 3). A field that the version lacks is left out.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when there is no such version, [`RecordError::TooLong`] when a text is too
-    /// long.
+    /// [`RecordError::UnknownVersion`] when there is no such version, [`RecordError::TooLong`] when a string is too long.
     pub fn encode(&self, version: i16) -> Result<Bytes, RecordError> {
         let form = form_of(version)?;
         let mut value = Writer::versioned(version);
@@ -124,7 +123,7 @@ impl GroupMetadataValue {
     /// Reads a value of any version.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are damaged.
+    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;

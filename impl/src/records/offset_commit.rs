@@ -36,7 +36,7 @@ impl OffsetCommitKey {
     /// Reads a key of type 0 or 1: they differ in nothing else.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when the key is another record's; other variants when it is damaged.
+    /// [`RecordError::UnknownVersion`] when the key is another record's; other variants when it is corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut key = Reader::new(bytes);
         let kind = key.i16()?;
@@ -67,7 +67,7 @@ pub struct OffsetCommitValue {
     pub commit_timestamp: Timestamp,
     /// When it expires. Version 1 only; other versions do not keep it.
     pub expire_timestamp: Option<Timestamp>,
-    /// The topic's id. Version 4; other versions do not keep it.
+    /// The topic's ID. Version 4; other versions do not keep it.
     pub topic_id: Option<[u8; 16]>,
 }
 
@@ -98,7 +98,7 @@ impl OffsetCommitValue {
     /// Reads a value of any version.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are damaged.
+    /// [`RecordError::UnknownVersion`] when there is no such version; other variants when the bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;

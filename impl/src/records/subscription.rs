@@ -1,5 +1,5 @@
-//! What a member of a `consumer` group subscribes to. The bytes are the clients' own protocol, but Kafka's group
-//! coordinator reads the topics too: offsets of a topic that the group reads are neither deleted nor expired.
+//! The consumer protocol's subscription format. The coordinator reads it because offsets of subscribed topics are neither
+//! deleted nor expired.
 //!
 //! `i16` version, then an array of topics. Later versions add fields behind them. Source:
 //! `ConsumerProtocolSubscription`.
@@ -11,7 +11,7 @@ use super::assignment::{ByTopic, read_partitions};
 use super::codec::{Form, Reader};
 use crate::types::TopicName;
 
-/// A subscription as a group reads it whose members speak both protocols. KIP-848.
+/// A subscription with the fields that a mixed classic and KIP-848 group needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Subscription {
@@ -19,7 +19,7 @@ pub struct Subscription {
     pub version: i16,
     /// The topics that the member reads.
     pub topics: BTreeSet<TopicName>,
-    /// The partitions that it has. From version 1 on; an older client has given up all as it joins. KIP-429.
+    /// The owned partitions, from version 1. An older client revokes everything before it joins (KIP-429).
     pub owned: ByTopic,
     /// Its rack. From version 3 on. KIP-881.
     pub rack_id: Option<String>,
@@ -39,7 +39,7 @@ impl Subscription {
             owned = read_partitions(&mut rest)?;
         }
         if version >= 2 {
-            // The generation in which it had them: assignors compare those, and here the coordinator knows.
+            // The generation of the owned partitions, which only client-side assignors need.
             let _ = rest.i32()?;
         }
         let rack_id = if version >= 3 {

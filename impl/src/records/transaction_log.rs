@@ -1,6 +1,6 @@
-//! The records of `__transaction_state`: one key for each transactional id, its last value wins, a null value removes
-//! the id. Source: the schemas `TransactionLogKey` and `TransactionLogValue` of Kafka 4.4.0; KIP-915 (flexible values),
-//! KIP-939 (the next identity). KAFKA-20357 adds the last producer epoch as tag 4 to a later Kafka; 4.4.0 has none.
+//! The records of `__transaction_state`: one key for each transactional ID, its last value wins, a null value removes the
+//! ID. Source: the schemas `TransactionLogKey` and `TransactionLogValue` of Kafka 4.4.0; KIP-915 (flexible values), KIP-939
+//! (the next producer ID and epoch). KAFKA-20357 adds the last producer epoch as tag 4 to a later Kafka; 4.4.0 has none.
 
 use super::RecordError;
 use super::codec::{Form, Reader, Writer};
@@ -17,10 +17,10 @@ const NEXT_PRODUCER_ID: u32 = 1;
 const CLIENT_TRANSACTION_VERSION: u32 = 2;
 const NEXT_PRODUCER_EPOCH: u32 = 3;
 
-/// The key of a transactional id.
+/// The key of a transactional ID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionLogKey {
-    /// The id.
+    /// The ID.
     pub transactional_id: TransactionalId,
 }
 
@@ -28,7 +28,7 @@ impl TransactionLogKey {
     /// The key's bytes.
     ///
     /// # Errors
-    /// [`RecordError::TooLong`] when the id has more than 32767 bytes.
+    /// [`RecordError::TooLong`] when the ID has more than 32767 bytes.
     pub fn encode(&self) -> Result<Bytes, RecordError> {
         let mut key = Writer::versioned(KEY);
         key.text(Form::Classic, self.transactional_id.as_str())?;
@@ -38,8 +38,8 @@ impl TransactionLogKey {
     /// Reads a key.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when the key is of another kind (Kafka skips such a record); other variants
-    /// when it is damaged.
+    /// [`RecordError::UnknownVersion`] when the key is of another kind (Kafka skips such a record); other variants when it
+    /// is corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut key = Reader::new(bytes);
         let version = key.i16()?;
@@ -55,7 +55,7 @@ impl TransactionLogKey {
 /// The version of a value: the cluster's transaction version decides which is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TransactionLogValueVersion {
-    /// Classic forms. The previous and next identities and the client's transaction version are not kept.
+    /// Classic forms. The previous and next producer IDs and epochs and the client's transaction version are not kept.
     V0,
     /// Flexible forms with tagged fields.
     V1,
@@ -86,14 +86,14 @@ impl TransactionLogValueVersion {
     }
 }
 
-/// The value of a transactional id.
+/// The value of a transactional ID.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TransactionLogValue<P = Vec<TopicPartition>> {
-    /// The producer id in use.
+    /// The producer ID in use.
     pub producer_id: ProducerId,
-    /// The producer id that a client used for the last decision. Tag 0.
+    /// The producer ID that a client used for the last decision. Tag 0.
     pub previous_producer_id: Option<ProducerId>,
-    /// The producer id that the client gets next. Tag 1.
+    /// The producer ID that the client gets next. Tag 1.
     pub next_producer_id: Option<ProducerId>,
     /// The epoch in use; `None` before the first initialisation is logged, so never in a log that Kafka wrote.
     pub producer_epoch: Option<ProducerEpoch>,
@@ -105,7 +105,7 @@ pub struct TransactionLogValue<P = Vec<TopicPartition>> {
     pub transaction_status: i8,
     /// The partitions of the transaction; null on the wire when the state is Empty.
     pub transaction_partitions: Option<P>,
-    /// When the id was last changed.
+    /// When the ID was last changed.
     pub last_update_timestamp: Timestamp,
     /// When the transaction began.
     pub start_timestamp: Option<Timestamp>,
@@ -172,8 +172,8 @@ impl TransactionLogValue {
     /// Reads a value of version 0 or 1.
     ///
     /// # Errors
-    /// [`RecordError::UnknownVersion`] when there is no such version (Kafka skips such a record); other variants when
-    /// the bytes are damaged.
+    /// [`RecordError::UnknownVersion`] when there is no such version (Kafka skips such a record); other variants when the
+    /// bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;

@@ -1,6 +1,6 @@
-//! What storage asks of a disk, and the real one.
+//! The file system interface of storage, and its real implementation.
 //!
-//! Everything is synchronous: who writes has a thread of its own. Paths are relative to the data directory and use `/`.
+//! All operations block. Paths are relative to the data directory and use `/`.
 
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
@@ -14,10 +14,10 @@ use crate::bulk_sync::{self, BulkSync};
 
 /// A directory tree, as far as storage needs one.
 ///
-/// What is written is durable once [`DiskFile::sync`] has returned, and a name once [`Disk::sync_dir`] has returned for
-/// its directory. Before that a power cut may leave any part of it.
+/// Data is durable once [`DiskFile::sync`] returns, and a directory entry once [`Disk::sync_dir`] returns for its
+/// directory. Until then, power loss may preserve any part of it.
 pub trait Disk: Debug + Send + Sync {
-    /// Makes a directory and those above it; one that is there already is fine.
+    /// Creates a directory and its parents, unless they exist.
     ///
     /// # Errors
     /// Those of the operating system.
@@ -35,25 +35,25 @@ pub trait Disk: Debug + Send + Sync {
     /// Those of the operating system.
     fn open(&self, path: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Makes a file, or empties the one that is there.
+    /// Creates or truncates a file.
     ///
     /// # Errors
     /// Those of the operating system.
     fn create(&self, path: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Gives a file another name in its directory, at once and in the place of any file that had it.
+    /// Atomically renames a file within its directory, replacing any existing one.
     ///
     /// # Errors
     /// Those of the operating system.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
-    /// Removes a file; one that is not there is fine.
+    /// Removes a file, if it exists.
     ///
     /// # Errors
     /// Those of the operating system.
     fn remove(&self, path: &str) -> io::Result<()>;
 
-    /// Removes a directory with all that is in it; one that is not there is fine.
+    /// Removes a directory recursively, if it exists.
     ///
     /// # Errors
     /// Those of the operating system.
@@ -70,7 +70,7 @@ pub trait Disk: Debug + Send + Sync {
         None
     }
 
-    /// Locks a file, which is made where it is missing, until the answer is dropped or the process ends.
+    /// Creates a file if necessary, and locks it until the result is dropped or the process ends.
     ///
     /// # Errors
     /// `WouldBlock` when another process has it, and those of the operating system.
@@ -87,7 +87,7 @@ pub trait Disk: Debug + Send + Sync {
         None
     }
 
-    /// A number that nobody can guess.
+    /// An unpredictable number.
     fn random(&self) -> u64 {
         // Each has keys of its own, from the operating system.
         RandomState::new().hash_one(())
@@ -110,7 +110,7 @@ pub type Lock = Box<dyn Debug + Send + Sync>;
 
 /// An open file. Several threads may use it at once.
 pub trait DiskFile: Debug + Send + Sync {
-    /// Fills the buffer from there.
+    /// Fills the buffer from `offset`.
     ///
     /// # Errors
     /// `UnexpectedEof` when the file ends before, and those of the operating system.
@@ -119,14 +119,14 @@ pub trait DiskFile: Debug + Send + Sync {
     /// Reserves space for this length if the file system can, without extending the file. [`Self::set_len`] releases it.
     fn preallocate(&self, _length: u64) {}
 
-    /// Writes all of it there.
+    /// Writes all bytes at `offset`.
     ///
     /// # Errors
     /// Those of the operating system; some of it may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
 
-    /// Makes the bytes durable, and the length where it has grown. After an error nobody knows what is durable: asking
-    /// again would answer that all is well.
+    /// Makes the data and any increased length durable. After an error the durable state is unknown, and a retry may
+    /// falsely succeed.
     ///
     /// # Errors
     /// Those of the operating system.
@@ -174,7 +174,7 @@ impl RealDisk {
         })
     }
 
-    /// The same for data that nobody opens again: nothing is flushed.
+    /// The same for temporary data, without fsync.
     ///
     /// # Errors
     /// As [`Self::new`].
@@ -193,7 +193,7 @@ impl RealDisk {
     }
 }
 
-/// Makes a directory and those above it. Each that gets a name is flushed, or a power cut may take the whole tree.
+/// Creates a directory and its parents, and fsyncs each new entry so that power loss cannot remove the tree.
 fn create_dirs(dir: &Path, sync: &mut impl FnMut(&Path) -> io::Result<()>) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());
@@ -204,7 +204,7 @@ fn create_dirs(dir: &Path, sync: &mut impl FnMut(&Path) -> io::Result<()>) -> io
         .unwrap_or(Path::new("."));
     create_dirs(above, sync)?;
     match fs::create_dir(dir) {
-        // Somebody else was quicker.
+        // Another process created it first.
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists && dir.is_dir() => {}
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
             return Err(io::ErrorKind::NotADirectory.into());
@@ -233,7 +233,7 @@ impl Disk for RealDisk {
         };
         let mut names = Vec::new();
         for entry in entries {
-            // Nothing of ours has a name that is no text; whoever looks for strangers sees it all the same.
+            // Our names are UTF-8, and a lossy name still reveals a foreign file.
             names.push(entry?.file_name().to_string_lossy().into_owned());
         }
         names.sort();

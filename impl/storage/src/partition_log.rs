@@ -1,4 +1,4 @@
-//! One partition's log, as far as it is durable: what segments hold, and what only the journal has yet.
+//! One partition's durable log: its segments, and the tail that is only in the journal.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,16 +11,16 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 use crate::bulk_sync::BulkSync;
 use crate::segments::{Appender, LogFiles, SegmentLimits, StoredLog};
 
-/// What a partition's core begins with.
+/// The recovered state of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveredPartition {
-    /// The first offset of the log: what lies below is deleted.
+    /// The log start offset.
     pub log_start_offset: Offset,
     /// The offset after the last record.
     pub log_end_offset: Offset,
     /// Everything below it is committed. One node alone commits what it flushes.
     pub high_watermark: Offset,
-    /// The leadership that appended last.
+    /// The leader epoch of the last batch.
     pub leader_epoch: Option<LeaderEpoch>,
     /// The producers at the log end.
     pub snapshot: Snapshot,
@@ -35,7 +35,7 @@ pub(crate) struct PartitionLog {
     stored: Arc<StoredLog>,
     /// Batches that are in no segment yet.
     tail: BTreeMap<Offset, RecordBatch>,
-    /// The producers at the end of `stored`, where its end was cut off and no snapshot says so yet.
+    /// The producer state at the end of `stored`, after a truncation that no snapshot reflects yet.
     cut: Option<ProducerStates>,
     /// Whether the next checkpoint closes the active segment.
     must_roll: bool,
@@ -78,8 +78,7 @@ impl PartitionLog {
         true
     }
 
-    /// Takes back what ends after `to`. Answers whether that reached into the segments: then nothing may be written to
-    /// them before a checkpoint says where they end now.
+    /// Truncates to `to`. Returns whether segments were affected; if so, a checkpoint must precede the next write to them.
     pub(crate) fn truncate(&mut self, files: &LogFiles<'_>, to: Offset) -> io::Result<bool> {
         let reaches_segments = to < self.stored.end;
         if reaches_segments {
@@ -90,7 +89,7 @@ impl PartitionLog {
         }
         self.tail.retain(|_, batch| batch.next_offset() <= to);
         self.end = Some(self.end().min(to));
-        // Only a log whose files are gone begins behind it.
+        // Only a log whose files were removed starts after `to`.
         self.start = self.start.map(|start| start.min(to));
         Ok(reaches_segments)
     }
@@ -156,7 +155,7 @@ impl PartitionLog {
         self.stored = Arc::new(stored);
     }
 
-    /// Reads no segments any more that lie wholly below the log start. That the log has changed stays known.
+    /// Drops the segments wholly below the log start offset. The log stays dirty.
     pub(crate) fn forget_deleted(&mut self) {
         let start = self.start();
         if self.stored.segments.iter().any(|it| it.end <= start) {

@@ -1,4 +1,4 @@
-//! Reads a run event by event and says where it first departs from the model.
+//! Validates a recording event by event, and reports its first deviation from the model.
 
 mod clients;
 mod given_up;
@@ -42,22 +42,22 @@ pub struct Validator {
     options: Options,
 }
 
-/// An exchange without its answer yet.
+/// A request that awaits its response.
 #[derive(Debug)]
 struct Open {
     asked: Asked,
-    /// What was asked of which id; for a request that names several, with what the answer calls it.
+    /// The request for each transactional ID, with its key in a batched response.
     messages: Vec<Part>,
-    /// For a Fetch: the last stable offset that was told before, of each partition.
+    /// For a Fetch: each partition's last stable offset as previously returned.
     floors: Vec<i64>,
-    /// For an OffsetFetch: the questions to the ids, by group.
+    /// For an OffsetFetch: the queries to the transactional IDs, by group.
     offsets: Vec<(String, String, OffsetsAsked)>,
 }
 
 #[derive(Debug)]
 struct Part {
     id: String,
-    /// Whose, and where, as the answer says it.
+    /// Whose, and where, as the response says it.
     of: Option<(String, Place)>,
     message: Message,
 }
@@ -90,7 +90,7 @@ impl Validator {
         }
     }
 
-    /// What was judged so far.
+    /// Statistics of the validation so far.
     #[must_use]
     pub fn summary(&self) -> Summary {
         Summary {
@@ -100,25 +100,25 @@ impl Validator {
         }
     }
 
-    /// Answers to the InitProducerIds with which ids begin here: the model has nothing to compare them with.
+    /// The first InitProducerId response of each ID, which the model cannot predict.
     #[must_use]
     pub fn begun(&self) -> u64 {
         self.begun
     }
 
-    /// Requests of transactional producers that were refused for good, not merely to be sent again.
+    /// Transactional requests that failed with a non-retriable error.
     #[must_use]
     pub fn refusals(&self) -> u64 {
         self.clients.refusals
     }
 
-    /// The ids that were given up, in order.
+    /// The IDs whose validation was abandoned, in order.
     #[must_use]
     pub fn given_up(&self) -> &[GivenUp] {
         &self.given_up
     }
 
-    /// What clients did that they should not have, in order: no answer is to blame for it.
+    /// Protocol violations by clients, in order.
     #[must_use]
     pub fn warnings(&self) -> &[Warning] {
         &self.clients.warnings
@@ -127,7 +127,7 @@ impl Validator {
     /// Takes the next event.
     ///
     /// # Errors
-    /// [`Refusal`] where no state of the model gives it.
+    /// [`Refusal`] if no model state allows the event.
     pub fn event(&mut self, event: &Event) -> Result<(), Refusal> {
         self.summary.events += 1;
         let taken = match event {
@@ -165,7 +165,7 @@ impl Validator {
         })
     }
 
-    /// The track of an id; where the run began empty, one that nobody asked for before is new.
+    /// The track of an ID. If the broker started empty, an unseen ID is new.
     fn track(&mut self, id: &str) -> Option<&mut Track> {
         let fresh = self.shows(Inside::TransactionLog) && !self.lost.contains(id);
         if fresh && !self.ids.contains_key(id) {
@@ -252,7 +252,7 @@ impl Validator {
         }
     }
 
-    /// Whose request it is: what it names, or for a batch without an id whoever has its producer id.
+    /// The request's transactional ID, or for a batch without one, the owner of its producer ID.
     fn id_of(&self, asked: &Asked) -> Option<String> {
         match asked {
             Asked::InitProducerId { id, .. } => id.clone(),
@@ -394,7 +394,7 @@ impl Validator {
             self.summary.unseen += 1;
             return Ok(());
         }
-        // Who is refused here, because the coordinator still loads its log for example, is yet to begin.
+        // A rejected producer has not started yet; the coordinator may be loading.
         self.begun += 1;
         if said.error == 0 {
             let track = Track::adopted(&self.world, &self.shown, self.options, producer, two_phase);
@@ -404,7 +404,7 @@ impl Validator {
         Ok(())
     }
 
-    /// A producer id belongs to one id for ever.
+    /// A producer ID belongs to one transactional ID permanently.
     fn given(&mut self, id: &str, error: i16, producer: Pair) -> Result<(), String> {
         if error != 0 || producer.0 < 0 {
             return Ok(());
@@ -423,7 +423,7 @@ impl Validator {
         }
     }
 
-    /// Puts an answer to the model, message by message.
+    /// Checks a response against the model, message by message.
     fn judge(&mut self, open: &Open, said: impl Fn(usize, &Part) -> Said) -> Result<(), String> {
         let mut judged = false;
         for (at, part) in open.messages.iter().enumerate() {

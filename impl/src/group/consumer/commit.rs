@@ -10,8 +10,8 @@ impl ConsumerGroup {
     /// since then: KIP-1251. Source: `ConsumerGroup.validateOffsetCommit`.
     ///
     /// # Errors
-    /// UNKNOWN_MEMBER_ID, and ILLEGAL_GENERATION for an epoch that is not good; OffsetCommit tells members of KIP-848 that as
-    /// STALE_MEMBER_EPOCH.
+    /// UNKNOWN_MEMBER_ID, or ILLEGAL_GENERATION for an invalid epoch, which OffsetCommit maps to STALE_MEMBER_EPOCH for
+    /// KIP-848 members.
     pub(in crate::group) fn may_commit(
         &self,
         member: &MemberIdentity,
@@ -56,8 +56,7 @@ impl GroupCoordinator {
         self.consumers.get(id).is_some()
     }
 
-    /// Whether a member that names its epoch in OffsetFetch may have the group's offsets. Groups of the classic protocol ask
-    /// nobody.
+    /// Validates the member epoch of an OffsetFetch. Classic groups do not check it.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, [`ConsumerGroupError::StaleMemberEpoch`], and for a member of the classic protocol ILLEGAL_GENERATION.

@@ -1,4 +1,4 @@
-//! What an operator is told of consumer groups: ConsumerGroupDescribe, and their part of ListGroups.
+//! ConsumerGroupDescribe, and ListGroups for consumer groups.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use crate::group::{GroupCoordinator, GroupError, Topics};
 use crate::records::consumer_group::{MemberValue, TopicId};
 use crate::types::{GroupId, MemberId, TopicName};
 
-/// What a consumer group is doing.
+/// The state of a consumer group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum ConsumerGroupState {
@@ -16,9 +16,9 @@ pub enum ConsumerGroupState {
     Empty,
     /// It has changed since its last assignment.
     Assigning,
-    /// Members are on their way to what they are to have.
+    /// Members are converging to the target assignment.
     Reconciling,
-    /// Everybody has what they are to have.
+    /// Every member has its target assignment.
     Stable,
 }
 
@@ -38,42 +38,42 @@ impl ConsumerGroupState {
 /// A topic with some of its partitions.
 pub type NamedPartitions = Vec<(TopicId, TopicName, Vec<i32>)>;
 
-/// A group as ConsumerGroupDescribe tells it.
+/// A group in a ConsumerGroupDescribe response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ConsumerGroupDescription {
-    /// What it is doing.
+    /// Its state.
     pub state: ConsumerGroupState,
     /// Its epoch.
     pub epoch: i32,
     /// The epoch of its assignment.
     pub assignment_epoch: i32,
-    /// Who makes its assignments.
+    /// Its assignor.
     pub assignor: Assignor,
-    /// Its members, by id.
+    /// Its members, by ID.
     pub members: Vec<ConsumerMemberDescription>,
 }
 
-/// A member as ConsumerGroupDescribe tells it.
+/// A member in a ConsumerGroupDescribe response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ConsumerMemberDescription {
-    /// Its id.
+    /// Its ID.
     pub member_id: MemberId,
     /// Its epoch.
     pub epoch: i32,
-    /// Who it is, and what it reads.
+    /// Its metadata and subscription.
     pub member: MemberValue,
-    /// Whether it speaks the classic protocol.
+    /// Whether it uses the classic protocol.
     pub speaks_classic: bool,
-    /// What it has, or has yet to give up.
+    /// Its assigned partitions, and those pending revocation.
     pub assignment: NamedPartitions,
-    /// What it is to have.
+    /// Its target assignment.
     pub target: NamedPartitions,
 }
 
 impl ConsumerGroup {
-    /// What it is doing.
+    /// Its state.
     #[must_use]
     pub fn state(&self) -> ConsumerGroupState {
         if self.members.is_empty() {
@@ -146,7 +146,7 @@ impl GroupCoordinator {
     }
 }
 
-/// Topics that are gone are left out.
+/// Deleted topics are omitted.
 fn named<'a, P: Iterator<Item = &'a i32>>(
     held: impl Iterator<Item = (&'a TopicId, P)>,
     topics: &Topics,

@@ -1,4 +1,4 @@
-//! What a group of KIP-848 is in the classic protocol. Source: `ClassicGroup.fromConsumerGroup`.
+//! Converts a KIP-848 group to a classic one. Source: `ClassicGroup.fromConsumerGroup`.
 
 use bytes::Bytes;
 
@@ -11,8 +11,8 @@ use crate::records::subscription::Subscription;
 use crate::types::{GenerationId, MemberId, Timestamp};
 
 impl ConsumerGroup {
-    /// The group without these members; none where another one speaks KIP-848. It has no leader yet: that says, in the log too,
-    /// that its members have still to join again.
+    /// The classic group without these members, or `None` if a KIP-848 member remains. It has no leader, which also marks
+    /// in the log that its members must rejoin.
     pub(super) fn to_classic(
         &self,
         leaving: &[MemberId],
@@ -47,8 +47,8 @@ impl ConsumerMember {
             session_timeout_ms: classic.session_timeout_ms,
             rebalance_timeout_ms: self.value.rebalance_timeout_ms,
             protocols: classic.protocols.clone(),
-            // What it has, and not what it was to have: a member of KIP-848 that comes back before it has joined again must not
-            // get that.
+            // The current assignment rather than the target: a KIP-848 member that returns before the rejoin must not get
+            // those partitions.
             assignment: self.assignment_bytes(topics, true),
             session_deadline: now.plus_millis(i64::from(classic.session_timeout_ms)),
             joining: None,
@@ -56,7 +56,7 @@ impl ConsumerMember {
         })
     }
 
-    /// What a classic member is assigned, in its own words; on demand with what it has yet to give up.
+    /// A classic member's encoded assignment, optionally including partitions pending revocation.
     pub(super) fn assignment_bytes(&self, topics: &Topics, with_revoking: bool) -> Bytes {
         let mut partitions = ByTopic::new();
         let mut add = |held: &HeldPartitions| {

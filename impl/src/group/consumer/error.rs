@@ -1,38 +1,38 @@
-//! Why a member of a consumer group is refused, with Kafka's numbers.
+//! Consumer group errors, with Kafka's codes.
 
 use thiserror::Error;
 
 use crate::error_code::ErrorCode;
 
-/// Why a member of a consumer group is refused.
+/// An error of a consumer group request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 #[non_exhaustive]
 pub enum ConsumerGroupError {
-    /// A refusal that other requests know too.
+    /// An error shared with other APIs.
     #[error("{0:?}")]
     Refused(ErrorCode),
-    /// The request makes no sense.
+    /// The request is invalid.
     #[error("{0}")]
     InvalidRequest(&'static str),
     /// There is no such group.
     #[error("the consumer group does not exist")]
     NotFound,
-    /// The group speaks the classic protocol, and does not change to this one.
+    /// The group is classic and cannot be upgraded.
     #[error("the group uses the classic protocol: {0}")]
     SpeaksClassic(&'static str),
     /// The group has as many members as it may.
     #[error("the group has reached its maximum size")]
     GroupMaxSizeReached,
-    /// The member has to give everything up and join again.
+    /// The member must revoke all partitions and rejoin.
     #[error("the member epoch is fenced: the member must revoke its partitions and rejoin")]
     FencedMemberEpoch,
-    /// Another member has the static id, and has not left.
+    /// Another member has the static ID, and has not left.
     #[error("the instance ID is in use by another member")]
     UnreleasedInstanceId,
-    /// There is no such assignor here.
+    /// The assignor is not supported.
     #[error("the assignor is not supported")]
     UnsupportedAssignor,
-    /// The member is at another epoch by now, and comes again with that.
+    /// The member epoch is stale; the member retries with its new one.
     #[error("the member epoch is stale")]
     StaleMemberEpoch,
 }

@@ -1,4 +1,4 @@
-//! Members of consumer groups that are silent, or do not give up what they should.
+//! Session and rebalance timeouts of consumer group members.
 
 use super::ConsumerGroup;
 use crate::group::{GroupCoordinator, Output};
@@ -8,11 +8,11 @@ use crate::types::{GroupId, MemberId, Timestamp};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum DroppedFor {
-    /// It sent no heartbeat within its session.
+    /// It sent no heartbeat within its session timeout.
     Silence,
-    /// It did not give partitions up within its rebalance timeout.
+    /// It did not revoke partitions within its rebalance timeout.
     Revocation,
-    /// It speaks the classic protocol, and did not join again, or ask for its assignment, within its rebalance timeout.
+    /// A classic member sent no JoinGroup or SyncGroup within its rebalance timeout.
     Absence,
 }
 

@@ -1,4 +1,4 @@
-//! A member of a consumer group, and its way from what it has to what it is to have.
+//! A consumer group member, and the reconciliation of its assignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use crate::records::consumer_group::{
 };
 use crate::types::Timestamp;
 
-/// The epoch of a static member that is away, and may come back within its session.
+/// The epoch of a static member that has left temporarily.
 pub(super) const AWAY: i32 = -2;
 
 /// A member of a consumer group.
@@ -17,24 +17,23 @@ pub(super) const AWAY: i32 = -2;
 pub struct ConsumerMember {
     // The three records are shared, so that a heartbeat that changes nothing neither copies nor compares them.
     pub(super) value: Arc<MemberValue>,
-    /// What it said as it joined, if it speaks the classic protocol.
+    /// Its JoinGroup metadata, if it is a classic member.
     pub(super) classic: Option<ClassicMember>,
     pub(super) target: Arc<TopicPartitions>,
     pub(super) current: Arc<CurrentValue>,
-    /// When it counts as gone, unless it is heard from.
+    /// Its session deadline.
     pub(super) session_deadline: Option<Timestamp>,
-    /// While it has partitions to give up, or as a classic member to join again or to ask for its assignment: when it counts as
-    /// gone if it has not.
+    /// The deadline for a pending revocation, or for a classic member's JoinGroup or SyncGroup.
     pub(super) rebalance_deadline: Option<Timestamp>,
 }
 
-/// What a member is reconciled with.
+/// The inputs of reconciliation.
 pub(super) struct Goal<'a> {
     /// The epoch of the group's assignment.
     pub(super) epoch: i32,
     /// The topics that the member reads.
     pub(super) topics: &'a BTreeSet<TopicId>,
-    /// The partitions that the member says it has; none where it says nothing.
+    /// The owned partitions, if the member reported them.
     pub(super) owned: Option<&'a TopicPartitions>,
     /// Whether it reads other topics than before.
     pub(super) reads_others: bool,
@@ -49,13 +48,13 @@ impl ConsumerMember {
         self.current.epoch
     }
 
-    /// Whether it speaks the classic protocol in a group of both.
+    /// Whether it uses the classic protocol in a group of both.
     #[must_use]
     pub fn speaks_classic(&self) -> bool {
         self.classic.is_some()
     }
 
-    /// The partitions that it has or has yet to give up.
+    /// Its assigned partitions, and those pending revocation.
     pub(super) fn holds(&self, topic: &TopicId, partition: i32) -> bool {
         self.held_since(topic, partition).is_some()
     }
@@ -71,8 +70,8 @@ impl ConsumerMember {
         self.current.state == MemberState::Stable && self.current.epoch == epoch
     }
 
-    /// The next step towards the target. Partitions are given up first; then the member goes to the assignment's epoch, and
-    /// gets what nobody else has. Source: `CurrentAssignmentBuilder`.
+    /// One step towards the target assignment. The member revokes partitions first, then advances to the assignment epoch
+    /// and receives those that have no other owner. Source: `CurrentAssignmentBuilder`.
     pub(super) fn reconcile(&mut self, goal: &Goal<'_>) {
         let still_has = |given_up: &HeldPartitions| {
             goal.owned.is_none_or(|owned| {
@@ -136,7 +135,7 @@ impl ConsumerMember {
         self.move_to(goal.epoch, state, assigned, BTreeMap::new());
     }
 
-    /// The member is not to go on yet, but what it does not read any more it gives up at once.
+    /// Revokes unsubscribed topics immediately, without advancing the member.
     fn give_up_unread(
         &mut self,
         topics: &BTreeSet<TopicId>,

@@ -11,8 +11,8 @@ use crate::group::{GROUP_VALUE_VERSION, GroupCoordinator, Output};
 use crate::records::group_metadata::GroupMetadataKey;
 use crate::types::{GroupId, MemberId, Timestamp};
 
-/// `group.consumer.migration.policy`: which protocol a group with members may change to. One without members takes that of who
-/// joins it, whatever this says.
+/// `group.consumer.migration.policy`: the allowed protocol changes of a non-empty group. An empty group always adopts the
+/// joining member's protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MigrationPolicy {
     /// Either.
@@ -61,7 +61,7 @@ impl MigrationPolicy {
         }
     }
 
-    /// Whether a group goes back to the classic protocol when no member speaks the other one any more.
+    /// Whether a group is downgraded when its last KIP-848 member leaves.
     pub(super) const fn downgrades(self) -> bool {
         match self {
             Self::Bidirectional | Self::Downgrade => true,
@@ -79,8 +79,7 @@ impl MigrationPolicy {
 }
 
 impl GroupCoordinator {
-    /// The consumer group that a member comes to where there is none yet: a new one, or what a group of the classic protocol
-    /// becomes.
+    /// Creates the consumer group for a joining member, or converts a classic one.
     pub(super) fn new_consumers(
         &self,
         id: &GroupId,
@@ -108,8 +107,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// A group of the classic protocol is one of KIP-848 from here on, and keeps its offsets. Its members come again and find
-    /// themselves in that.
+    /// Upgrades a classic group, keeping its offsets. Its members rejoin the new group.
     pub(super) fn upgrade(
         &mut self,
         id: &GroupId,
@@ -136,7 +134,7 @@ impl GroupCoordinator {
         Ok(effects)
     }
 
-    /// Takes members out. Where all that stay speak the classic protocol, the group does again.
+    /// Removes members, and downgrades the group if only classic members remain.
     pub(super) fn drop_consumers(
         &mut self,
         id: &GroupId,
@@ -154,7 +152,7 @@ impl GroupCoordinator {
         self.write_consumer_group(id, Some(group), now)
     }
 
-    /// What the group is in the classic protocol without these members, if it may go back to that.
+    /// The downgraded group without these members, if a downgrade is allowed.
     pub(super) fn classic_without(
         &self,
         group: &ConsumerGroup,
@@ -187,7 +185,7 @@ impl GroupCoordinator {
         self.consumers.written(id, None, batch.next_offset());
         next.record_offset = Some(batch.base_offset());
         if !next.members.is_empty() {
-            // Nobody has joined again yet, so nothing ends here.
+            // No member has rejoined yet, so the rebalance cannot complete here.
             let _ = next.rebalance(Cause::Other, &self.config, now);
         }
         self.groups.insert(id.clone(), next);

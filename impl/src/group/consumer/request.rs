@@ -12,27 +12,27 @@ pub(super) const JOINS: i32 = 0;
 /// The epoch of a heartbeat that leaves.
 pub(super) const LEAVES: i32 = -1;
 
-/// A heartbeat. What is `None` has not changed since the last one.
+/// A heartbeat. `None` means unchanged since the last one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ConsumerHeartbeat {
     /// The group.
     pub group: GroupId,
-    /// The member; empty if it has no id yet.
+    /// The member; empty if it has no ID yet.
     pub member_id: MemberId,
-    /// The id that a member gets which has none. From version 1 on members bring their own.
+    /// The ID that a member gets which has none. From version 1 on members bring their own.
     pub fresh_member_id: Option<MemberId>,
-    /// The member's epoch: 0 joins, -1 leaves, -2 leaves a static member's place free for it to come back.
+    /// The member epoch: 0 joins, -1 leaves, and -2 is a static member's temporary leave.
     pub epoch: i32,
-    /// Its static id.
+    /// Its static ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its rack.
     pub rack_id: Option<String>,
-    /// Its client's id.
+    /// Its client's ID.
     pub client_id: String,
     /// Its client's host.
     pub client_host: String,
-    /// Milliseconds that it may take to give partitions up.
+    /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: Option<i32>,
     /// The topics that it reads by name.
     pub topics: Option<BTreeSet<TopicName>>,
@@ -40,20 +40,20 @@ pub struct ConsumerHeartbeat {
     pub topic_regex: Option<String>,
     /// The assignor that it would like.
     pub assignor: Option<String>,
-    /// What it has.
+    /// Its owned partitions.
     pub owned: Option<TopicPartitions>,
 }
 
 /// The response to a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct HeartbeatAnswer {
-    /// Its id.
+    /// Its ID.
     pub member_id: MemberId,
     /// Its epoch from now on.
     pub epoch: i32,
-    /// When to come again; 0 for one that leaves.
+    /// The heartbeat interval; 0 for a leaving member.
     pub heartbeat_interval_ms: i32,
-    /// What it is to have, where that has changed or it must be told again.
+    /// Its assignment, if it changed or must be resent.
     pub assignment: Option<TopicPartitions>,
 }
 

@@ -75,7 +75,7 @@ impl ConsumerGroup {
         Ok(self.value.topics_hash != before)
     }
 
-    /// Somebody has left, and its topics with it: that is no news of the topics.
+    /// A departed member's subscription is removed, which is not a topic metadata change.
     pub(super) fn look_again(&mut self) {
         if let Some(topics) = self.seen.clone() {
             self.value.topics_hash = self.topics_hash(&topics);
@@ -103,7 +103,7 @@ impl ConsumerGroup {
         Some(names)
     }
 
-    /// A number that changes when the topics do: FNV-1a of all names, ids and partition counts. Kafka has its own, which is
+    /// A number that changes when the topics do: FNV-1a of all names, IDs and partition counts. Kafka has its own, which is
     /// compared with nothing else either.
     fn topics_hash(&self, topics: &Topics) -> i64 {
         let members = self.members.values();
@@ -129,7 +129,7 @@ impl ConsumerGroup {
         if any { hash.cast_signed() } else { 0 }
     }
 
-    /// Partitions by topic id, of all topics that somebody reads.
+    /// The partitions of all subscribed topics, by topic ID.
     pub(super) fn partitions(&self, topics: &Topics) -> BTreeMap<TopicId, i32> {
         let members = self.members.values();
         let names = members.flat_map(|member| member.topic_names(&self.matched));

@@ -1,4 +1,4 @@
-//! What a group of the classic protocol is in that of KIP-848. Source: `ConsumerGroup.fromClassicGroup`.
+//! Converts a classic group to a KIP-848 one. Source: `ConsumerGroup.fromClassicGroup`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl ConsumerGroup {
         let mut taken = BTreeSet::new();
         for (id, member) in &classic.members {
             let mut translated = translated(member, classic.protocol.as_deref(), epoch, topics)?;
-            // An assignor of the members' own may give a partition to two of them. Here it has one, and the other gives it up
+            // A client-side assignor may assign a partition twice. One member becomes its owner, and the other revokes it
             // with the next assignment.
             for (topic, partitions) in &mut Arc::make_mut(&mut translated.current).assigned {
                 partitions.retain(|partition, _| taken.insert((*topic, *partition)));
@@ -64,7 +64,7 @@ fn translated(
     epoch: i32,
     topics: &Topics,
 ) -> Result<ConsumerMember, &'static str> {
-    // Before the first generation no protocol is chosen, and the member's first one says what it reads.
+    // Before the first generation no protocol is selected, so the subscription comes from the member's first.
     let first = member.protocols.first().map(|(name, _)| name.as_str());
     let subscription = member.subscription(protocol.or(first).unwrap_or_default());
     let subscription = Subscription::decode(&subscription).map_err(|_| UNREADABLE)?;
@@ -105,7 +105,7 @@ fn translated(
     })
 }
 
-/// Partitions by their topics' ids. Topics that are gone are left out.
+/// Partitions by topic ID. Deleted topics are omitted.
 pub(super) fn by_id(partitions: &ByTopic, topics: &Topics) -> TopicPartitions {
     let found = partitions.iter().filter_map(|(name, partitions)| {
         let topic = topics.get(name)?;

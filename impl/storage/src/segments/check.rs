@@ -1,4 +1,4 @@
-//! What a start asks of a partition's files before it reads any.
+//! Startup checks of a partition's files.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
@@ -16,8 +16,7 @@ use crate::error::OpenError;
 use crate::metadata::PartitionId;
 
 impl LogFiles<'_> {
-    /// Whether nothing is left of what the log speaks of: whoever runs the broker has taken it away. What an earlier start has
-    /// written since, and no checkpoint knows, lies behind the end of the log and does not count.
+    /// Whether the operator has removed all of the log's files. Uncheckpointed files beyond the log end are ignored.
     pub(crate) fn are_gone(log: &StoredLog, names: &BTreeSet<String>) -> bool {
         if log.segments.is_empty() {
             return log.snapshot.is_some() && names.is_empty();
@@ -34,7 +33,7 @@ impl LogFiles<'_> {
         !names.iter().any(is_left)
     }
 
-    /// Whether the batches from `start` on are there, as far as the lengths of files tell.
+    /// Checks that the segments from `start` on exist and are long enough.
     pub(crate) fn check(&self, log: &StoredLog, start: Offset) -> io::Result<()> {
         for segment in log.segments.iter().filter(|it| it.end > start) {
             let name = Kind::Log.name(segment.base);
@@ -49,12 +48,11 @@ impl LogFiles<'_> {
     }
 }
 
-/// Lies beside the partitions' directories. Where the disk that holds them is not mounted there is a folder all the same, and
-/// an empty one: that looks as if somebody had taken all logs away.
+/// A file beside the partition directories. It distinguishes an empty mount point from logs that the operator removed.
 const MARKER: &str = "mounted";
 
-/// Makes the directory of all partitions, unless it has held some that the journal has not deleted: then it is not there, or
-/// empty, by mistake.
+/// Creates the root of the partition directories. Fails if it is missing or empty although the checkpoint lists live
+/// partitions.
 pub(crate) fn claim_root(
     disk: &dyn Disk,
     stored: &BTreeMap<PartitionId, Arc<StoredLog>>,
@@ -75,7 +73,7 @@ pub(crate) fn claim_root(
         }
         disk.create_dir(DIR)?;
         disk.sync_dir("")?;
-        // Where there is no room for a name, the next start has the partitions to go by.
+        // On a full disk, the next start relies on the partition directories instead.
         unless_full(disk.create(&format!("{DIR}/{MARKER}")).map(drop))?;
         disk.sync_dir(DIR)
     });

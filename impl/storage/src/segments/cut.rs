@@ -1,4 +1,4 @@
-//! Takes back the end of a log.
+//! Log truncation.
 
 use std::io;
 
@@ -20,13 +20,13 @@ impl LogFiles<'_> {
         let mut cut = log.clone();
         cut.end = to;
         cut.last_expiry = None;
-        // Of a log whose files are gone nothing is left below its end.
+        // A log whose files were removed starts at its end.
         cut.start = cut.start.min(to);
         cut.compacted_to = cut.compacted_to.min(to);
         cut.epochs.retain(|(_, start)| *start < to);
         cut.segments.retain(|segment| segment.base < to);
         let Some(last) = cut.segments.pop() else {
-            // What lay before the first segment is deleted, and its producers are known from there.
+            // The first segment's snapshot covers the deleted records before it.
             let producers = match log.segments.is_empty() {
                 true => ProducerStates::default(),
                 false => self.producers_before(log, 0)?,

@@ -1,4 +1,4 @@
-//! Damaged batches: what they hide, and where the log goes on.
+//! Finds the extent of corruption in a segment, and where reading can resume.
 
 use std::io;
 
@@ -24,7 +24,7 @@ pub(super) struct Damage {
     why: String,
     /// Where the next whole batch begins, or the end of the segment.
     pub(super) end: u64,
-    /// The first offset that is readable behind it.
+    /// The first readable offset after it.
     pub(super) next_offset: Offset,
 }
 
@@ -35,7 +35,7 @@ impl From<Damage> for io::Error {
 }
 
 impl LogFiles<'_> {
-    /// How far the damage goes that begins at `position`. Whoever runs the broker hears of it.
+    /// Measures the corruption at `position` and reports it to the operator.
     pub(super) fn damage(&self, segment: &Segment, position: u64, why: String) -> Damage {
         let (end, next_offset) = self.behind(segment, position);
         let path = self.display(&Kind::Log.name(segment.base));
@@ -57,7 +57,7 @@ impl LogFiles<'_> {
         damage
     }
 
-    /// Where the first whole batch lies behind a damaged one, and its offset.
+    /// The position and offset of the first valid batch after a corrupt one.
     fn behind(&self, segment: &Segment, damaged: u64) -> (u64, Offset) {
         let mut position = self.next_position(segment, damaged);
         while position < segment.log_bytes {
@@ -71,8 +71,8 @@ impl LogFiles<'_> {
         (segment.log_bytes, segment.end)
     }
 
-    /// Where the next batch begins. A damaged one may have a length that is not its own: it counts where lengths lead on from
-    /// there to a place that the index knows, which no record can forge.
+    /// The position of the next batch. A corrupt batch's length is trusted only if the chain of lengths reaches an indexed
+    /// position, which no record can forge.
     pub(super) fn next_position(&self, segment: &Segment, position: u64) -> u64 {
         let known = self.position_after(segment, position);
         let mut next = position;
@@ -87,9 +87,9 @@ impl LogFiles<'_> {
         first.filter(|_| next == known).unwrap_or(known)
     }
 
-    /// What the header of a batch says of its length.
+    /// The length in a batch header.
     fn length_at(&self, segment: &Segment, position: u64) -> Option<u64> {
-        /// The base offset, and the length of all that follows these two.
+        /// The base offset and length fields.
         const OVERHEAD: usize = 12;
         let log = self.disk.open(&self.path(&Kind::Log.name(segment.base)));
         let mut front = [0; OVERHEAD];
@@ -100,7 +100,7 @@ impl LogFiles<'_> {
         (length >= HEADER_LEN as u64).then_some(length)
     }
 
-    /// The first offset that the batch there can have.
+    /// The lowest possible base offset of the batch at `position`.
     fn offset_at(&self, segment: &Segment, position: u64) -> Offset {
         let mut offset = segment.base;
         let mut next = self.known_before(segment, position);

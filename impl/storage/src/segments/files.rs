@@ -29,13 +29,13 @@ pub(super) fn invalid(path: &str, why: impl std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{path}: {why}"))
 }
 
-/// Whether a file is missing, short or damaged: another try would go the same way.
+/// Whether a file is missing, truncated or corrupt, so that a retry cannot help.
 pub(crate) fn is_unusable(error: &io::Error) -> bool {
     use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
     matches!(error.kind(), NotFound | InvalidData | UnexpectedEof)
 }
 
-/// How a file was written that can be made anew again: a full disk prevents no start.
+/// Ignores a full disk when writing a file that can be rebuilt, so that the broker still starts.
 pub(super) fn unless_full(written: io::Result<()>) -> io::Result<()> {
     match written {
         Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
@@ -73,7 +73,7 @@ impl<'a> LogFiles<'a> {
         self.disk.display(&self.path(name))
     }
 
-    /// Tells whoever runs the broker, once.
+    /// Reports a problem to the operator, once.
     pub(super) fn found(&self, finding: Finding) {
         self.findings.add(finding);
     }
@@ -95,7 +95,7 @@ impl<'a> LogFiles<'a> {
         self.disk.rename(&self.path(from), &self.path(to))
     }
 
-    /// Removes what does not count any more, or never came to. What somebody else has put there is left alone.
+    /// Removes the broker's own files that the log does not reference.
     pub(crate) fn tidy(&self, log: &StoredLog) -> io::Result<()> {
         let names: HashSet<String> = log.names().into_iter().collect();
         for name in self.names()? {
@@ -121,7 +121,7 @@ impl<'a> LogFiles<'a> {
         renamed.collect()
     }
 
-    /// Cuts off what was written behind the end of the log and never came to count.
+    /// Truncates uncheckpointed bytes at the end of the log.
     pub(crate) fn cut_back(&self, log: &StoredLog) -> io::Result<()> {
         // Files that still have to take their names may stand beside larger ones.
         let Some(last) = log.segments.last().filter(|it| !it.is_swapping) else {
@@ -129,7 +129,7 @@ impl<'a> LogFiles<'a> {
         };
         for kind in Kind::OF_SEGMENT {
             let bytes = last.bytes(kind);
-            // Those that are missing take no room.
+            // A missing file uses no space.
             if let Ok(file) = self.disk.open(&self.path(&kind.name(last.base)))
                 && file.len()? > bytes
             {
@@ -139,7 +139,7 @@ impl<'a> LogFiles<'a> {
         Ok(())
     }
 
-    /// Opens a file to write behind its first `bytes` bytes. What lies there is left from work that was broken off.
+    /// Opens a file to append at `bytes`, truncating anything left by an interrupted write.
     pub(super) fn open_end(&self, name: &str, bytes: u64) -> io::Result<Arc<dyn DiskFile>> {
         let path = self.path(name);
         if bytes == 0 {
@@ -160,7 +160,7 @@ impl<'a> LogFiles<'a> {
         Ok(file)
     }
 
-    /// Writes a small file in the place of the one that may be there. A power cut leaves one of the two, whole.
+    /// Atomically creates or replaces a small file.
     pub(super) fn replace(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let path = self.path(name);
         // A new file may be torn, because no checkpoint references it before the bulk sync.
@@ -202,7 +202,7 @@ impl<'a> LogFiles<'a> {
                 kind @ io::ErrorKind::PermissionDenied => {
                     io::Error::new(kind, format!("{name}: {error}"))
                 }
-                // Compaction asks for the system's own number.
+                // The cleaner needs the raw OS error code.
                 _ => error,
             }
         })

@@ -1,7 +1,6 @@
 //! The entries of Kafka's sparse indexes. Offsets are relative to the segment's base.
 //!
-//! An index is a help, not a source: an entry counts where the log has the batch that it speaks of, and where none does,
-//! looking begins at the start.
+//! An index is only a hint. An entry is used if it matches a batch in the log; otherwise the scan starts at the beginning.
 
 use std::io;
 use std::sync::Arc;
@@ -14,7 +13,7 @@ use super::layout::Kind;
 use super::segment::{OFFSET_ENTRY, Segment, TIME_ENTRY};
 use crate::disk::DiskFile;
 
-/// So many entries are looked at before an index is given up.
+/// The number of entries to try before ignoring an index.
 const TRIES: usize = 16;
 
 /// The entries of an index.
@@ -45,7 +44,7 @@ impl<const SIZE: usize> Entries<SIZE> {
     }
 }
 
-/// A batch that the offset index knows: its last offset, as the index has it, and where it begins.
+/// An offset index entry: a batch's last offset and its position.
 fn known(entry: &[u8; OFFSET_ENTRY]) -> (i64, u64) {
     let [a, b, c, d, e, f, g, h] = *entry;
     let last = i32::from_be_bytes([a, b, c, d]);
@@ -88,14 +87,14 @@ impl LogFiles<'_> {
         Ok(Entries { file, count })
     }
 
-    /// Whether the log has such a batch there. Its records do not matter.
+    /// Whether the entry matches a batch header in the log.
     fn stands(
         &self,
         segment: &Segment,
         log: &dyn DiskFile,
         (last, position): (i64, u64),
     ) -> io::Result<bool> {
-        /// The base offset comes first; up to here lies the last offset delta.
+        /// The header prefix from the base offset through the last offset delta.
         const LOOKED_AT: usize = 27;
         if position + HEADER_LEN as u64 > segment.log_bytes {
             return Ok(false);
@@ -108,7 +107,7 @@ impl LogFiles<'_> {
         Ok(base.checked_add(delta) == Some(segment.base.get() + last))
     }
 
-    /// The first place that both the index and the log know, of entries that are looked at in this order.
+    /// The position of the first of these entries that matches the log.
     fn first_that_stands(
         &self,
         segment: &Segment,
@@ -126,7 +125,7 @@ impl LogFiles<'_> {
         Ok(None)
     }
 
-    /// The last place that the index knows among entries of which `fits` is true up to some point, or the start.
+    /// The last valid indexed position in the prefix of entries that satisfy `fits`, or the start.
     fn last_known(&self, segment: &Segment, fits: impl Fn((i64, u64)) -> bool) -> u64 {
         let find = || {
             let index = self.entries(segment, Kind::OffsetIndex)?;
@@ -136,18 +135,18 @@ impl LogFiles<'_> {
         find().ok().flatten().unwrap_or(0)
     }
 
-    /// A place at or before the first batch that ends after `offset`, and near it.
+    /// A position at or shortly before the first batch that ends after `offset`.
     pub(super) fn position_before(&self, segment: &Segment, offset: Offset) -> u64 {
         let wanted = offset.get() - segment.base.get();
         self.last_known(segment, |(last, _)| last <= wanted)
     }
 
-    /// The last place before `position` that the index knows, or the start.
+    /// The last indexed position before `position`, or the start.
     pub(super) fn known_before(&self, segment: &Segment, position: u64) -> u64 {
         self.last_known(segment, |(_, known)| known < position)
     }
 
-    /// Where the next batch begins that the index knows behind `position`, or the end of the log.
+    /// The first indexed position after `position`, or the end of the segment.
     pub(super) fn position_after(&self, segment: &Segment, position: u64) -> u64 {
         let find = || {
             let index = self.entries(segment, Kind::OffsetIndex)?;

@@ -44,7 +44,7 @@ impl Kind {
         }
     }
 
-    /// The name of the file of this kind that begins there.
+    /// The file name for a base offset.
     pub(crate) fn name(self, base: Offset) -> String {
         format!("{:020}.{}", base.get(), self.suffix())
     }
@@ -68,7 +68,7 @@ pub(crate) fn dir(at: PartitionId) -> String {
     format!("{DIR}/{}-{}", at.topic, at.partition)
 }
 
-/// The partition whose directory has this name; none where the name is not one of ours.
+/// Parses the name of a partition directory.
 fn partition_of(name: &str) -> Option<PartitionId> {
     let (topic, partition) = name.rsplit_once('-')?;
     let at = PartitionId {

@@ -1,5 +1,5 @@
-//! Makes files anew that are missing, as long as the records are there that they follow from. Without indexes readers would go
-//! through whole segments, and the last segment could not be gone on with.
+//! Rebuilds missing indexes and snapshots from the log. Without indexes, reads would scan whole segments and appends would
+//! fail.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -16,7 +16,7 @@ use crate::findings::Finding;
 const KINDS: [Kind; 2] = [Kind::OffsetIndex, Kind::TimeIndex];
 
 impl LogFiles<'_> {
-    /// `names` are those of all files that there are. What ends at or before `start` is deleted.
+    /// `names` lists the existing files. Segments that end at or before `start` are deleted and are skipped.
     pub(crate) fn mend(
         &self,
         log: &StoredLog,
@@ -55,7 +55,7 @@ impl LogFiles<'_> {
         Ok(())
     }
 
-    /// Answers how many have been made. That of the first segment cannot be, and is seldom asked for.
+    /// Returns the number rebuilt. The first segment's snapshot cannot be, and is rarely needed.
     fn mend_snapshots(
         &self,
         log: &StoredLog,
@@ -107,7 +107,7 @@ impl LogFiles<'_> {
         });
         match scanned {
             Err(error) if !is_unusable(&error) => return Err(error),
-            // Behind a damaged batch there are no entries, and looking begins at the last one.
+            // Indexing stops at a corrupt batch, and lookups scan from the last entry.
             Ok(()) | Err(_) => {}
         }
         if kind == Kind::TimeIndex {

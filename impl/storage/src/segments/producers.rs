@@ -1,6 +1,6 @@
-//! What is kept beside the batches and follows from them: the producers at some offsets, and the aborted transactions.
+//! Producer snapshots and transaction indexes, both derived from the log.
 //!
-//! Where such a file is missing or damaged it is rebuilt, from the last snapshot before it and the batches behind that.
+//! A missing or corrupt file is rebuilt from the previous snapshot and the batches after it.
 
 use std::io;
 use std::ops::Deref;
@@ -30,7 +30,7 @@ impl LogFiles<'_> {
         self.producers_at(log, number, log.segments[number].base)
     }
 
-    /// The producers behind the first `count` segments, where a snapshot was taken.
+    /// The producer state after the first `count` segments, from the snapshot there.
     fn producers_at(
         &self,
         log: &StoredLog,
@@ -53,7 +53,7 @@ impl LogFiles<'_> {
         Ok(producers)
     }
 
-    /// Takes a snapshot anew. `error` is what made that necessary.
+    /// Rebuilds a snapshot that failed to load with `error`.
     pub(super) fn take_again(
         &self,
         log: &StoredLog,
@@ -62,13 +62,13 @@ impl LogFiles<'_> {
         error: &io::Error,
     ) -> io::Result<ProducerStates> {
         let producers = self.follow(log, count, error)?;
-        // Durable at once: what it was made from may be deleted.
+        // Synced immediately, because its source may be deleted.
         unless_full(self.write_snapshot(at, &producers))?;
         self.sync_names()?;
         Ok(producers)
     }
 
-    /// What the last readable snapshot and the batches behind it say.
+    /// Replays the log from the last readable snapshot.
     fn follow(
         &self,
         log: &StoredLog,
@@ -102,7 +102,7 @@ impl LogFiles<'_> {
         Ok(producers)
     }
 
-    /// Whether every producer has been forgotten by now that was last heard of before the first segment.
+    /// Whether every producer that last wrote before the first segment has expired.
     fn begins_long_ago(&self, log: &StoredLog) -> bool {
         let latest = log.segments.iter().map(|it| it.max_timestamp).max();
         let first = log.segments.first().map(|it| it.first_timestamp);
@@ -111,7 +111,7 @@ impl LogFiles<'_> {
         })
     }
 
-    /// The producers of the snapshot taken there. Where a log begins there are none.
+    /// Reads the snapshot at an offset. Offset 0 has no producers.
     fn snapshot(&self, at: Offset) -> io::Result<ProducerStates> {
         if at == Offset::ZERO {
             return Ok(ProducerStates::default());

@@ -34,7 +34,7 @@ impl FoundAt {
 /// Batches, or why the first one is none.
 pub(super) type Batches = Result<Vec<RecordBatch>, String>;
 
-/// The whole batches that these bytes begin with, and what ends them.
+/// The complete batches at the start of these bytes, and the error that ends them.
 fn parse(segment: &Segment, bytes: Vec<u8>) -> (Vec<RecordBatch>, Option<BatchError>) {
     let mut rest = Bytes::from(bytes);
     let mut batches = Vec::new();
@@ -54,7 +54,7 @@ fn parse(segment: &Segment, bytes: Vec<u8>) -> (Vec<RecordBatch>, Option<BatchEr
     (batches, None)
 }
 
-/// What may still be read where so many bytes could not, and what to try next: a file may end early, and a sector may be bad.
+/// A smaller read to try after a failed one, because a file may be truncated or have a bad sector.
 fn less(file: &dyn DiskFile, position: u64, size: u64, error: io::Error) -> io::Result<(u64, u64)> {
     const LEAST: u64 = HEADER_LEN as u64;
     let there = file.len()?.saturating_sub(position);
@@ -69,7 +69,7 @@ fn less(file: &dyn DiskFile, position: u64, size: u64, error: io::Error) -> io::
 }
 
 impl LogFiles<'_> {
-    /// Whole batches from `position` on, up to the first damaged one. The first one comes even if it is larger than
+    /// Whole batches from `position` on, up to the first corrupt one. The first one comes even if it is larger than
     /// `max_bytes`.
     pub(super) fn batches(
         &self,
@@ -80,7 +80,7 @@ impl LogFiles<'_> {
         let file = self.disk.open(&self.path(&Kind::Log.name(segment.base)))?;
         let mut left = segment.log_bytes.saturating_sub(position);
         let mut size = (max_bytes.max(HEADER_LEN) as u64).min(left);
-        // Why not all was read that was to be there.
+        // The cause of a short read.
         let mut lacks = None;
         loop {
             let mut bytes = vec![0; size as usize];
@@ -124,7 +124,7 @@ impl LogFiles<'_> {
         self.scan_from(segment, Offset::ZERO, visit)
     }
 
-    /// As [`Self::scan`], but what is damaged may lie below `start`, where the log begins.
+    /// As [`Self::scan`], but tolerates corruption below the log start offset `start`.
     pub(super) fn scan_from(
         &self,
         segment: &Segment,
@@ -134,7 +134,7 @@ impl LogFiles<'_> {
         self.scan_while(segment, start, |batch| visit(batch).map(|()| true))
     }
 
-    /// As [`Self::scan_from`], for as long as `visit` says so.
+    /// As [`Self::scan_from`], while `visit` returns `true`.
     pub(super) fn scan_while(
         &self,
         segment: &Segment,
@@ -164,8 +164,8 @@ impl LogFiles<'_> {
         Ok(())
     }
 
-    /// Passes over batches from `position` on as long as `is_before` says so, and answers with where the next one is. Of
-    /// what is damaged `may_pass` decides.
+    /// Skips batches from `position` while `is_before` holds, and returns the next position. `may_pass` decides whether to
+    /// skip corruption.
     fn pass(
         &self,
         segment: &Segment,
@@ -195,7 +195,7 @@ impl LogFiles<'_> {
         Ok(position)
     }
 
-    /// The first batch that ends after `offset`. An error where that is a damaged one, or may be.
+    /// The first batch that ends after `offset`. Fails if that batch may be corrupt.
     pub(crate) fn find(&self, log: &StoredLog, offset: Offset) -> io::Result<Option<FoundAt>> {
         let first = log.segments.partition_point(|it| it.end <= offset);
         let Some(segment) = log.segments.get(first) else {
@@ -210,7 +210,7 @@ impl LogFiles<'_> {
         }))
     }
 
-    /// Whole batches of one segment, from the place that [`Self::find`] has found.
+    /// Whole batches of one segment, from a result of [`Self::find`].
     pub(crate) fn read(
         &self,
         log: &StoredLog,
@@ -222,7 +222,7 @@ impl LogFiles<'_> {
         Ok(batches.map_err(|why| self.damage(segment, from.position, why))?)
     }
 
-    /// The first batch that ends after `start` and has a record of this time or a later one. What is damaged is passed over.
+    /// The first batch that ends after `start` and has a record at or after this time. Corrupt batches are skipped.
     pub(crate) fn find_time(
         &self,
         log: &StoredLog,
@@ -248,7 +248,7 @@ impl LogFiles<'_> {
         Ok(None)
     }
 
-    /// A place before which no batch has this time or a later one.
+    /// A position before which all batches are older than this time.
     fn position_before_time(&self, segment: &Segment, timestamp: i64) -> u64 {
         let find = || {
             let Some((time, last)) = self.indexed_time(segment, timestamp)? else {

@@ -37,7 +37,7 @@ pub(crate) struct Segment {
     pub(crate) created: Option<Timestamp>,
 }
 
-/// Index entries that a batch gives rise to.
+/// The index entries for one batch.
 #[derive(Debug, Default)]
 pub(super) struct NewEntries {
     pub(super) offset: Option<[u8; OFFSET_ENTRY]>,

@@ -44,7 +44,7 @@ impl StoredLog {
         self.segments.iter().map(|it| it.log_bytes).sum()
     }
 
-    /// Forgets segments that lie wholly below `to`.
+    /// Drops segments that lie wholly below `to`.
     pub(crate) fn delete_below(&mut self, to: Offset) {
         self.start = self.start.max(to);
         self.end = self.end.max(to);

@@ -19,7 +19,7 @@ const BUFFER_BYTES: usize = 1 << 20;
 /// Free space that preallocation leaves, so that it cannot fill the disk.
 const PREALLOCATION_HEADROOM: u64 = 512 << 20;
 
-/// Bytes on their way to the end of a file.
+/// A buffered file appender.
 #[derive(Debug)]
 struct Output {
     file: Arc<dyn DiskFile>,
@@ -48,19 +48,19 @@ impl Output {
     }
 }
 
-/// Goes on with the last of some segments, and begins further ones.
+/// Appends to the last segment, and rolls new ones.
 #[derive(Debug)]
 pub(super) struct SegmentWriter<'a> {
     pub(super) files: LogFiles<'a>,
     limits: SegmentLimits,
     segments: Vec<Segment>,
-    /// The last segment as it was when its files were last flushed: they are written from there on.
+    /// The last segment as of its last flush, where writing resumes.
     flushed: Option<Segment>,
     /// The files of the last segment that get something, in the order of [`Kind::OF_SEGMENT`].
     outputs: [Option<Output>; 4],
     /// Files that are written and not flushed.
     written: Vec<Arc<dyn DiskFile>>,
-    /// Whether the files get names of their own until they take the place of others.
+    /// Whether the files get the `.swap` suffix.
     is_swapping: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Who is to have which partitions.
+//! Server-side partition assignors.
 
 pub(super) mod range;
 pub(super) mod uniform;
@@ -10,10 +10,10 @@ use crate::group::Topics;
 use crate::records::consumer_group::{TopicId, TopicPartitions};
 use crate::types::{GroupInstanceId, MemberId, Timestamp};
 
-/// A way to share partitions among members.
+/// An assignment strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Assignor {
-    /// As many for everybody, and nothing moves without need.
+    /// Balanced and sticky.
     Uniform,
     /// For each topic a range of its partitions, so that members have the same partitions of several topics.
     Range,
@@ -44,12 +44,12 @@ pub(super) struct Candidate {
     pub(super) instance_id: Option<GroupInstanceId>,
     /// The topics that it reads.
     pub(super) topics: BTreeSet<TopicId>,
-    /// What it was to have until now.
+    /// Its previous target assignment.
     pub(super) target: TopicPartitions,
 }
 
 impl ConsumerGroup {
-    /// The assignor that most members ask for, else the first of those that are configured.
+    /// The assignor that most members request, or else the first configured one.
     pub(super) fn assignor(&self, config: &ConsumerGroupConfig) -> Assignor {
         let mut votes: BTreeMap<Assignor, usize> = BTreeMap::new();
         let asked = self.members.values();
@@ -61,7 +61,7 @@ impl ConsumerGroup {
         best.map_or(first.unwrap_or(Assignor::Uniform), |(it, _)| it)
     }
 
-    /// Makes the assignment of the group's epoch.
+    /// Computes the target assignment for the group epoch.
     pub(super) fn assign(&mut self, topics: &Topics, config: &ConsumerGroupConfig, now: Timestamp) {
         let members = self.members.iter();
         let members: Vec<Candidate> = members

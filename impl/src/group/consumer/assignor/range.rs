@@ -1,11 +1,11 @@
-//! Each topic's partitions in ranges, in the order of the members' static ids and then of their ids.
+//! Each topic's partitions in ranges, in the order of the members' static IDs and then of their IDs.
 
 use std::collections::BTreeMap;
 
 use super::Candidate;
 use crate::records::consumer_group::{TopicId, TopicPartitions};
 
-/// What each member is to have, in their order.
+/// The target assignment of each member, in member order.
 pub(in super::super) fn assign(
     members: &[Candidate],
     partitions: &BTreeMap<TopicId, i32>,

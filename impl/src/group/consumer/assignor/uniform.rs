@@ -1,4 +1,4 @@
-//! As many partitions for everybody as subscriptions allow, while members keep what they have.
+//! The uniform assignor: as balanced as subscriptions allow, and sticky.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,14 +22,14 @@ struct Shares<'a> {
     seats: Vec<Vec<usize>>,
 }
 
-/// What each member is to have, in their order.
+/// The target assignment of each member, in member order.
 pub(in super::super) fn assign(
     members: &[Candidate],
     partitions: &BTreeMap<TopicId, i32>,
 ) -> Vec<TopicPartitions> {
     let mut shares = Shares::new(members, partitions);
     let mut free = shares.keep(partitions);
-    // Those that few members read come first, while there is a choice for the others.
+    // Topics with the fewest subscribers go first, because they have the fewest options.
     free.sort_by_key(|(topic, partition)| {
         let audience = &shares.audiences[shares.audience_of[topic]];
         (audience.by_load.len(), *topic, *partition)
@@ -77,7 +77,7 @@ impl<'a> Shares<'a> {
         shares
     }
 
-    /// Members keep what they had, if it exists and they still read it. Answers with the rest.
+    /// Members keep their partitions that still exist and are subscribed. Returns the unassigned ones.
     fn keep(&mut self, partitions: &BTreeMap<TopicId, i32>) -> Vec<(TopicId, i32)> {
         let all = partitions.iter();
         let mut free: BTreeSet<(TopicId, i32)> = all
@@ -128,8 +128,8 @@ impl<'a> Shares<'a> {
         self.loads[of] = load;
     }
 
-    /// Moves partitions from who has more to who has at least two fewer. Answers whether anything has moved: each move brings
-    /// the loads closer together, so that there is an end.
+    /// Moves partitions to members that have at least two fewer, and returns whether any moved. Each move reduces the
+    /// imbalance, so repetition terminates.
     fn even_out(&mut self) -> bool {
         let mut has_moved = false;
         for seat in 0..self.audiences.len() {
