@@ -280,11 +280,11 @@ fn refusals(request: &Asked, word: &str, answer: &Answered) -> Vec<String> {
         | Asked::TxnOffsetCommit { id, .. } => Some(id.as_str()),
         _ => None,
     };
-    let who = printable(id.unwrap_or("a producer without a transactional ID"));
+    let who = printable(id.unwrap_or("a producer without an id"));
     let told = |place: Option<&Place>, error: i16| {
         let to = place.map(|at| format!(" to {}", printable(&named(at))));
         let (to, error) = (to.unwrap_or_default(), refusal(error)?.name());
-        Some(format!("{who}: {word}{to} returned {error}"))
+        Some(format!("{who}: {word}{to} was answered {error}"))
     };
     match answer {
         Answered::Produce { written } => {
