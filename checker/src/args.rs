@@ -11,7 +11,7 @@ mod shard;
 mod simulate;
 mod txn;
 
-pub use bench::{Bench, BrokerLoad, FsyncArg, LoadArg, Rival, Subject};
+pub use bench::{Bench, BrokerLoad, ClientArg, FsyncArg, LoadArg, Rival, Subject};
 pub use broker::Serve;
 pub use check::{Check, CheckProfile, Mode, Switch};
 pub use client::ClientArgs;

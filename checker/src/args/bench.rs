@@ -1,5 +1,7 @@
 //! `fencepost bench` on the command line.
 
+use std::time::Duration;
+
 use clap::{Args, ValueEnum};
 
 use crate::exit::Failure;
@@ -13,7 +15,7 @@ pub enum Subject {
     Conform,
     /// The transaction coordinator: requests per second with 100,000 IDs, and memory per idle ID.
     Core,
-    /// The broker: throughput and latency under Kafka's Java clients.
+    /// The broker: throughput and latency.
     Broker,
 }
 
@@ -57,9 +59,24 @@ pub struct BrokerLoad {
     /// The durability mode [default: both].
     #[arg(long, ignore_case = true)]
     fsync: Option<FsyncArg>,
-    /// Seconds measured per row, after a warm-up of half as long [default: 20].
+    /// Seconds measured per row, divided among its samples [default: 20].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=3600))]
     seconds: Option<u16>,
+    /// Interleaved samples per row of a transactional workload [default: 3].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
+    samples: Option<u16>,
+    /// The longest warm-up of each broker, as in 90s; it ends earlier once throughput is stable [default: 6 times --seconds].
+    #[arg(long, value_name = "T", value_parser = super::time)]
+    warm_up: Option<Duration>,
+    /// The client of the `commits`, `security` and `cluster` workloads [default: java].
+    #[arg(long, ignore_case = true)]
+    client: Option<ClientArg>,
+    /// Transactions per second that the `visible` workload offers [default: 200].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    rate: Option<u16>,
+    /// Override a setting of the tuned Kafka (repeatable).
+    #[arg(long, value_name = "KEY=VALUE", requires = "against", value_parser = property)]
+    pub kafka_set: Vec<String>,
     /// Gigabytes written before the `restart` workload kills the broker [default: 10].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
     gigabytes: Option<u16>,
@@ -70,6 +87,18 @@ pub struct BrokerLoad {
 pub enum LoadArg {
     /// Committed transactions per second.
     Commits,
+    /// Transactions of 1,000 records.
+    Bulk,
+    /// Consume-transform-produce: transactions of 100 records and their offsets.
+    Transform,
+    /// Latency from commit to a read_committed consumer, at a fixed rate.
+    Visible,
+    /// Fencepost's commit throughput with TLS, with 10,000 ACLs, and with both.
+    Security,
+    /// Commit throughput and fail-over time of three nodes. Whatever --fsync says, Fencepost fsyncs and Kafka does not.
+    Cluster,
+    /// The machine's limit for one producer: two loopback round trips and, with fsync, two fdatasyncs.
+    Floor,
     /// Produce and fetch throughput for records of 100 and 10,000 bytes, with and without compression.
     Records,
     /// Commit throughput with 100 and 100,000 transactional IDs.
@@ -82,10 +111,36 @@ pub enum LoadArg {
     Partitions,
 }
 
+impl LoadArg {
+    /// Its name on the command line and in reports.
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+}
+
+/// The producer that drives the brokers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum ClientArg {
+    /// Kafka's Java producer.
+    Java,
+    /// A minimal built-in producer, which leaves more CPU to the broker.
+    Light,
+}
+
+impl ClientArg {
+    /// Its name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Java => "java",
+            Self::Light => "light",
+        }
+    }
+}
+
 /// The broker to compare with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Rival {
-    /// Apache Kafka 4.4.0, fetched through Maven. For commits, it runs with defaults and tuned.
+    /// Apache Kafka 4.4.0, fetched through Maven. For transactions, it runs with defaults and tuned.
     Kafka,
 }
 
@@ -124,6 +179,10 @@ impl Bench {
             ("--partitions", !load.partitions.is_empty()),
             ("--fsync", load.fsync.is_some()),
             ("--seconds", load.seconds.is_some()),
+            ("--samples", load.samples.is_some()),
+            ("--warm-up", load.warm_up.is_some()),
+            ("--client", load.client.is_some()),
+            ("--rate", load.rate.is_some()),
             ("--gigabytes", load.gigabytes.is_some()),
         ];
         let of_others = [
@@ -169,9 +228,37 @@ impl BrokerLoad {
         self.seconds.unwrap_or(20)
     }
 
+    /// Samples per row.
+    pub fn samples(&self) -> u16 {
+        self.samples.unwrap_or(3)
+    }
+
+    /// The longest warm-up of a broker.
+    pub fn warm_up(&self) -> Duration {
+        self.warm_up
+            .unwrap_or(6 * Duration::from_secs(self.seconds().into()))
+    }
+
+    /// The client of the workloads that have a choice.
+    pub fn client(&self) -> ClientArg {
+        self.client.unwrap_or(ClientArg::Java)
+    }
+
+    /// The offered transactions per second.
+    pub fn rate(&self) -> u16 {
+        self.rate.unwrap_or(200)
+    }
+
     /// How much a broker stores before it is killed.
     pub fn gigabytes(&self) -> u16 {
         self.gigabytes.unwrap_or(10)
+    }
+}
+
+fn property(text: &str) -> Result<String, &'static str> {
+    match text.contains('=') && !text.contains(['\n', '\r']) {
+        true => Ok(text.to_owned()),
+        false => Err("expected KEY=VALUE on one line"),
     }
 }
 

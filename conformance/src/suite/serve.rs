@@ -45,7 +45,14 @@ impl Serve {
     /// # Errors
     /// Where it does not start, or does not say that it is ready.
     pub fn start(program: &Path, arguments: &[&str]) -> io::Result<Self> {
-        let data = tempfile::tempdir()?;
+        Self::start_in(program, arguments, tempfile::tempdir()?)
+    }
+
+    /// As [`Self::start`], on a prepared data directory.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_in(program: &Path, arguments: &[&str], data: TempDir) -> io::Result<Self> {
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
         let arguments: Vec<String> = arguments.iter().map(|it| (*it).to_owned()).collect();
         let (process, talk, address) = spawn(program, &arguments, data.path(), any)?;

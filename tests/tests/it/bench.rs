@@ -49,6 +49,7 @@ fn records_are_counted_and_a_killed_broker_comes_back() {
 #[test]
 fn what_is_measured_adds_up() {
     let load = ["--producers", "1,4", "--partitions", "3", "--seconds", "1"];
+    let load = [&load[..], &["--samples", "1", "--warm-up", "3s"]].concat();
     let Some(report) = measured(&load) else {
         return;
     };
@@ -99,6 +100,65 @@ fn what_is_measured_adds_up() {
             (_, Some(1)) => assert!(flushes > 1.5, "{row}"),
             _ => assert!(flushes > 0.1, "{row}"),
         }
+    }
+}
+
+/// A short run with one producer, in which every row must have committed something.
+fn brief(flags: &str) -> Option<Value> {
+    let flags =
+        format!("--producers 1 --partitions 2 --seconds 2 --warm-up 1s --fsync group {flags}");
+    let report = measured(&flags.split(' ').collect::<Vec<_>>())?;
+    for row in report["results"].as_array().expect("a list") {
+        assert!(row["commits_per_second"].as_f64() > Some(0.0), "{row}");
+        assert!(row["p50_ms"].as_f64() > Some(0.0), "{row}");
+    }
+    Some(report)
+}
+
+fn column<'a>(rows: &'a Value, field: &str) -> Vec<&'a Value> {
+    rows.as_array()
+        .expect("a list")
+        .iter()
+        .map(|row| &row[field])
+        .collect()
+}
+
+#[test]
+fn application_workloads_commit_and_the_offered_rate_is_kept() {
+    let Some(report) = brief("--load bulk,transform,visible,floor --rate 5 --samples 1") else {
+        return;
+    };
+    assert_eq!(
+        column(&report["results"], "load"),
+        ["bulk", "transform", "visible"]
+    );
+    // A backlog from the ramp-up may add a few.
+    assert!(
+        report["results"][2]["commits_per_second"].as_f64() < Some(10.0),
+        "{report}"
+    );
+    assert_eq!(column(&report["figures"], "name"), ["floor"]);
+    assert!(report["figures"][0]["value"].as_f64() > Some(0.0));
+}
+
+#[test]
+fn the_light_client_commits_over_tls_and_under_acls() {
+    let report = brief("--load security --client light").expect("it needs no Java");
+    let rows = &report["results"];
+    assert_eq!(
+        column(rows, "broker"),
+        [
+            "fencepost",
+            "fencepost-tls",
+            "fencepost-acls",
+            "fencepost-tls-acls"
+        ]
+    );
+    assert_eq!(column(rows, "failed"), [0; 4]);
+    for row in rows.as_array().expect("a list") {
+        assert_eq!(column(&row["samples"], "failed").len(), 3);
+        // The broker's own count confirms the client's: one fsync for the records and one for the commit.
+        assert!(row["flushes_per_transaction"].as_f64() > Some(1.5), "{row}");
     }
 }
 

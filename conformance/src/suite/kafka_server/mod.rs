@@ -7,6 +7,7 @@
 mod classpath;
 mod folder;
 mod node;
+mod quorum;
 
 use std::fmt;
 use std::fs;

@@ -1,79 +1,119 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Transactions one after the other, by as many producers as a row says: java Commits HOST:PORT TOPIC_PARTITIONS [PID]
- * reads rows from its standard input, "PRODUCERS PARTITIONS WARM_UP_MS MEASURED_MS", until that ends. For each it prints
- * "begin" and "end" around what is measured, and then the result as JSON. PID is an Apache Kafka whose flushes are counted.
+ * Takes one sample of a transactional workload for each line of stdin, whose tab-separated fields the constructor reads.
+ * Prints "begin" and "end" around the measured phase, then the result as JSON.
  */
 public final class Commits {
-    private static final byte[] VALUE = new byte[100];
+    static final byte[] VALUE = new byte[100];
+    private static final int BULK_RECORDS = 1_000;
+    private static final int TRANSFORM_RECORDS = 100;
+    private static final int INPUT_RECORDS = 100_000;
+    private static final TopicPartition INPUT = new TopicPartition("commits-input", 0);
+    private static final Duration POLL = Duration.ofMillis(50);
+    /** By Kafka's process ID. */
+    private static final Map<String, Flushes> FLUSHES = new HashMap<>();
+    /** The brokers whose input topic is filled. */
+    private static final Set<String> FILLED = new HashSet<>();
 
-    private enum Phase { WARM_UP, MEASURED, OVER }
+    private enum Phase { RAMP_UP, MEASURED, OVER }
 
-    private final String bootstrap;
+    private final String load;
     private final String topic;
     private final int topicPartitions;
+    private final int producers;
     private final int partitions;
-    private final AtomicInteger failed = new AtomicInteger();
-    private volatile Phase phase = Phase.WARM_UP;
+    /** Transactions per second over all producers; 0 to commit back to back. */
+    private final int rate;
+    private final long rampUpMs;
+    private final long measuredMs;
+    /** Empty unless Kafka's flushes are counted. */
+    private final String kafkaProcess;
+    private final Map<String, Object> config = new HashMap<>();
+    private final LongAdder commits = new LongAdder();
+    private final LongAdder failed = new LongAdder();
+    private volatile Phase phase = Phase.RAMP_UP;
 
-    private Commits(String bootstrap, int topicPartitions, int partitions) {
-        this.bootstrap = bootstrap;
-        this.topic = "commits-" + topicPartitions;
-        this.topicPartitions = topicPartitions;
-        this.partitions = partitions;
+    private Commits(String line) {
+        var fields = Arrays.asList(line.split("\t")).iterator();
+        load = fields.next();
+        topic = fields.next();
+        topicPartitions = Integer.parseInt(fields.next());
+        producers = Integer.parseInt(fields.next());
+        partitions = Integer.parseInt(fields.next());
+        rate = Integer.parseInt(fields.next());
+        rampUpMs = Long.parseLong(fields.next());
+        measuredMs = Long.parseLong(fields.next());
+        kafkaProcess = fields.next();
+        fields.forEachRemaining(property -> {
+            String[] pair = property.split("=", 2);
+            config.put(pair[0], pair[1]);
+        });
     }
 
     public static void main(String[] arguments) throws Exception {
-        String bootstrap = arguments[0];
-        int topicPartitions = Integer.parseInt(arguments[1]);
-        Records.create(bootstrap, "commits-" + topicPartitions, topicPartitions);
-        var flushes = arguments.length > 2 ? new Flushes(arguments[2]) : null;
-        var rows = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        for (String row = rows.readLine(); row != null; row = rows.readLine()) {
-            int[] numbers = Arrays.stream(row.split(" ")).mapToInt(Integer::parseInt).toArray();
-            var load = new Commits(bootstrap, topicPartitions, numbers[1]);
-            load.run(numbers[0], numbers[2], numbers[3], flushes);
-        }
-    }
-
-    private void run(int producers, int warmUpMs, int measuredMs, Flushes flushes) throws Exception {
-        // A failure in here ends the program, whatever the others do.
-        ExecutorService threads = Executors.newFixedThreadPool(producers, work -> {
+        // Daemon threads, so that any failure ends the program.
+        ExecutorService threads = Executors.newCachedThreadPool(work -> {
             var thread = new Thread(work);
             thread.setDaemon(true);
             return thread;
         });
-        var opening = new ArrayList<Callable<Worker>>();
-        for (int number = 0; number < producers; number++) {
-            int own = number;
-            opening.add(() -> new Worker(own));
+        var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+            new Commits(line).run(threads);
         }
-        var working = new ArrayList<Future<long[]>>();
-        for (Future<Worker> opened : threads.invokeAll(opening)) {
-            working.add(threads.submit(opened.get()));
+    }
+
+    private void run(ExecutorService threads) throws Exception {
+        if (!kafkaProcess.isEmpty() && !FLUSHES.containsKey(kafkaProcess)) {
+            FLUSHES.put(kafkaProcess, new Flushes(kafkaProcess));
+        }
+        Flushes flushes = FLUSHES.get(kafkaProcess);
+        if (load.equals("transform")) {
+            fillInput();
+        }
+        var connecting = new ArrayList<Callable<Callable<LongStream>>>();
+        IntStream.range(0, producers).forEach(number -> connecting.add(() -> new Worker(number)));
+        if (load.equals("visible")) {
+            connecting.add(Watcher::new);
+        }
+        var running = new ArrayList<Future<LongStream>>();
+        for (var connected : threads.invokeAll(connecting)) {
+            running.add(threads.submit(connected.get()));
         }
 
-        Thread.sleep(warmUpMs);
+        Thread.sleep(rampUpMs);
         long flushed = flushes == null ? 0 : flushes.count();
         System.out.println("begin");
         long began = System.nanoTime();
-        failed.set(0);
+        failed.reset();
         phase = Phase.MEASURED;
         Thread.sleep(measuredMs);
         phase = Phase.OVER;
@@ -81,79 +121,177 @@ public final class Commits {
         System.out.println("end");
         String counted = flushes == null ? "null" : Long.toString(flushes.count() - flushed);
 
-        long[] times = new long[0];
-        for (Future<long[]> worker : working) {
-            long[] more = worker.get();
-            int length = times.length;
-            times = Arrays.copyOf(times, length + more.length);
-            System.arraycopy(more, 0, times, length, more.length);
+        var latencies = LongStream.builder();
+        for (var result : running) {
+            result.get().forEach(latencies);
         }
-        threads.shutdown();
-        Arrays.sort(times);
-        System.out.printf("{\"commits\":%d,\"failed\":%d,\"seconds\":%s,\"p50_ms\":%s,\"p99_ms\":%s,\"flushes\":%s}%n",
-            times.length, failed.get(), seconds, percentile(times, 50), percentile(times, 99), counted);
+        long[] sorted = latencies.build().sorted().toArray();
+        System.out.printf("{\"commits\":%s,\"failed\":%s,\"seconds\":%s,\"p50_ms\":%s,\"p99_ms\":%s,\"flushes\":%s}%n",
+            commits, failed, seconds, percentile(sorted, 50), percentile(sorted, 99), counted);
     }
 
-    /** The smallest time that so many per cent do not exceed, in milliseconds; null where there is none. */
+    /** The nearest-rank percentile in milliseconds; null without values. */
     private static String percentile(long[] sorted, int percent) {
         int rank = (int) (((long) sorted.length * percent + 99) / 100);
         return rank == 0 ? "null" : Double.toString(sorted[rank - 1] / 1e6);
     }
 
-    /** One producer, and the times of its transactions that ended while they were measured. */
-    private final class Worker implements Callable<long[]> {
+    static KafkaProducer<byte[], byte[]> producer(Map<String, Object> config, String transactionalId) {
+        var all = new HashMap<>(config);
+        all.put("transactional.id", transactionalId);
+        all.putIfAbsent("linger.ms", 0);
+        var producer = new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
+        producer.initTransactions();
+        return producer;
+    }
+
+    private KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> more) {
+        var all = new HashMap<>(config);
+        all.putAll(Map.of("isolation.level", "read_committed", "enable.auto.commit", false));
+        all.putAll(more);
+        return new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    }
+
+    private void fillInput() throws Exception {
+        String bootstrap = (String) config.get("bootstrap.servers");
+        if (!FILLED.add(bootstrap)) {
+            return;
+        }
+        Records.create(bootstrap, INPUT.topic(), 1);
+        try (var producer = producer(config, INPUT.topic())) {
+            var record = new ProducerRecord<byte[], byte[]>(INPUT.topic(), VALUE);
+            producer.beginTransaction();
+            // Waits until the new partition has a leader, before several batches are in flight.
+            producer.send(record).get();
+            IntStream.range(1, INPUT_RECORDS).forEach(number -> producer.send(record));
+            producer.commitTransaction();
+        }
+    }
+
+    /** One producer. Returns the latencies of the transactions that ended in the measured phase. */
+    private final class Worker implements Callable<LongStream> {
         private final int number;
         private KafkaProducer<byte[], byte[]> producer;
-        private long[] times = new long[1024];
-        private int count;
+        private KafkaConsumer<byte[], byte[]> input;
 
         Worker(int number) {
             this.number = number;
             connect();
+            if (load.equals("transform")) {
+                // A long poll at the end of the input would delay the fetch after rewinding.
+                input = consumer(Map.of("group.id", "commits-" + number, "max.poll.records", TRANSFORM_RECORDS, "fetch.max.wait.ms", 0));
+                input.assign(List.of(INPUT));
+                input.seek(INPUT, 0);
+                transaction(System.nanoTime());
+            }
         }
 
         private void connect() {
-            producer = new KafkaProducer<>(
-                Map.of("bootstrap.servers", bootstrap, "transactional.id", "commits-" + number, "linger.ms", 0),
-                new ByteArraySerializer(), new ByteArraySerializer());
-            producer.initTransactions();
+            var own = new HashMap<>(config);
+            if (load.equals("bulk") || load.equals("transform")) {
+                // As in Kafka Streams: batches fill up, and the commit flushes the last one.
+                own.put("linger.ms", 100);
+            }
+            producer = producer(own, "commits-" + number);
+            producer.partitionsFor(topic);
         }
 
         @Override
-        public long[] call() {
-            while (phase != Phase.OVER) {
-                long began = System.nanoTime();
-                try {
-                    transaction();
-                } catch (KafkaException problem) {
-                    System.err.println("producer " + number + ": " + problem);
-                    failed.incrementAndGet();
-                    // Some errors are for good, and a new producer gets past every one.
-                    producer.close(Duration.ZERO);
-                    connect();
-                    continue;
+        public LongStream call() {
+            var latencies = LongStream.builder();
+            long started = System.nanoTime();
+            for (long slot = number; ; slot += producers) {
+                // The schedule does not slip after a slow transaction, which avoids coordinated omission.
+                long due = rate == 0 ? System.nanoTime() : started + slot * 1_000_000_000 / rate;
+                while (phase != Phase.OVER && due - System.nanoTime() > 0) {
+                    LockSupport.parkNanos(Math.min(due - System.nanoTime(), POLL.toNanos()));
                 }
-                if (phase == Phase.MEASURED) {
-                    keep(System.nanoTime() - began);
+                if (phase == Phase.OVER) {
+                    break;
+                }
+                if (transaction(due) && phase == Phase.MEASURED) {
+                    commits.increment();
+                    latencies.add(System.nanoTime() - due);
                 }
             }
             producer.close();
-            return Arrays.copyOf(times, count);
+            if (input != null) {
+                input.close();
+            }
+            return load.equals("visible") ? LongStream.empty() : latencies.build();
         }
 
-        private void transaction() {
-            producer.beginTransaction();
-            for (int record = 0; record < partitions; record++) {
-                producer.send(new ProducerRecord<>(topic, (number + record) % topicPartitions, null, VALUE));
+        /** Returns whether the transaction committed. */
+        private boolean transaction(long due) {
+            try {
+                producer.beginTransaction();
+                switch (load) {
+                    case "bulk" -> send(BULK_RECORDS, VALUE);
+                    case "visible" -> send(partitions, ByteBuffer.allocate(VALUE.length).putLong(due).array());
+                    case "transform" -> transform();
+                    default -> send(partitions, VALUE);
+                }
+                producer.commitTransaction();
+                return true;
+            } catch (KafkaException problem) {
+                System.err.println(config.get("bootstrap.servers") + ", producer " + number + ": " + problem);
+                failed.increment();
+                // A new producer also gets past fatal errors.
+                producer.close(Duration.ZERO);
+                connect();
+                return false;
             }
-            producer.commitTransaction();
         }
 
-        private void keep(long time) {
-            if (count == times.length) {
-                times = Arrays.copyOf(times, 2 * count);
+        private void transform() {
+            if (input.position(INPUT) >= INPUT_RECORDS) {
+                input.seek(INPUT, 0);
             }
-            times[count++] = time;
+            ConsumerRecords<byte[], byte[]> records = input.poll(Duration.ofMinutes(1));
+            if (records.isEmpty()) {
+                throw new IllegalStateException("no input at offset " + input.position(INPUT));
+            }
+            records.forEach(record -> producer.send(output((int) record.offset(), record.value())));
+            producer.sendOffsetsToTransaction(records.nextOffsets(), input.groupMetadata());
+        }
+
+        private void send(int records, byte[] value) {
+            for (int index = 0; index < records; index++) {
+                producer.send(output(index, value));
+            }
+        }
+
+        private ProducerRecord<byte[], byte[]> output(int index, byte[] value) {
+            return new ProducerRecord<>(topic, (number + index % partitions) % topicPartitions, null, value);
+        }
+    }
+
+    /** A read_committed consumer. Returns the times from when a transaction was due until its records arrived. */
+    private final class Watcher implements Callable<LongStream> {
+        private final long created = System.nanoTime();
+        private final KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of("fetch.max.wait.ms", 100));
+
+        Watcher() {
+            var all = IntStream.range(0, topicPartitions).mapToObj(index -> new TopicPartition(topic, index)).toList();
+            consumer.assign(all);
+            consumer.seekToEnd(all);
+            all.forEach(consumer::position);
+        }
+
+        @Override
+        public LongStream call() {
+            var latencies = LongStream.builder();
+            while (phase != Phase.OVER) {
+                for (var record : consumer.poll(POLL)) {
+                    long due = ByteBuffer.wrap(record.value()).getLong();
+                    // An older record belongs to the previous sample.
+                    if (phase == Phase.MEASURED && due - created > 0) {
+                        latencies.add(System.nanoTime() - due);
+                    }
+                }
+            }
+            consumer.close();
+            return latencies.build();
         }
     }
 }

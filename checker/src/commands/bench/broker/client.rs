@@ -1,31 +1,40 @@
 //! Kafka's own producer, unmodified, and consumer, in Java programs that do what a row says.
 
+use std::cell::OnceCell;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
+use fencepost_conformance::suite::kafka_server;
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 
 use crate::exit::Failure;
 
-const SOURCES: [(&str, &str); 4] = [
+const SOURCES: [(&str, &str); 5] = [
+    ("Failover.java", include_str!("Failover.java")),
     ("Commits.java", include_str!("Commits.java")),
     ("Flushes.java", include_str!("Flushes.java")),
     ("Partitions.java", include_str!("Partitions.java")),
     ("Records.java", include_str!("Records.java")),
 ];
 
-/// The program's classes; they go with this value.
+/// The Java programs, compiled on first use.
+#[derive(Default)]
 pub struct Program {
-    classes: TempDir,
-    classpath: String,
+    /// The classes, and Kafka's classpath.
+    compiled: OnceCell<(TempDir, String)>,
 }
 
 impl Program {
-    /// Compiles it against the client that comes with Apache Kafka.
-    pub fn compile(classpath: String) -> Result<Self, Failure> {
+    /// Compiles them against the client that comes with Apache Kafka.
+    fn compile(&self) -> Result<&(TempDir, String), Failure> {
+        if let Some(compiled) = self.compiled.get() {
+            return Ok(compiled);
+        }
+        let classpath =
+            kafka_server::classpath().map_err(|error| Failure::Unreachable(error.to_string()))?;
+        let classpath = classpath.trim().to_owned();
         let classes = tempfile::tempdir().map_err(failed)?;
         for (name, text) in SOURCES {
             fs::write(classes.path().join(name), text).map_err(failed)?;
@@ -40,16 +49,16 @@ impl Program {
             let says = String::from_utf8_lossy(&output.stderr).into_owned();
             return Err(Failure::Internal(format!("javac: {says}")));
         }
-        Ok(Self { classes, classpath })
+        Ok(self.compiled.get_or_init(|| (classes, classpath)))
     }
 
     /// Starts one of its classes.
     pub fn start(&self, main: &str, arguments: &[String]) -> Result<Client, Failure> {
-        let classes: &Path = self.classes.path();
+        let (classes, classpath) = self.compile()?;
         let mut process = Command::new("java")
             // What goes wrong comes as an exception.
             .args(["-Dorg.apache.logging.log4j.level=OFF", "-cp"])
-            .arg(format!("{}:{}", classes.display(), self.classpath))
+            .arg(format!("{}:{classpath}", classes.path().display()))
             .arg(main)
             .args(arguments)
             .stdin(Stdio::piped())

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::measured::Broker;
+use super::statistics::median;
 
 /// What was measured of one broker.
 #[derive(Clone, Debug, Serialize)]
@@ -15,17 +16,29 @@ pub struct Figure {
     pub name: String,
     pub value: f64,
     pub unit: &'static str,
+    /// The values of which `value` is the median.
+    pub samples: Vec<f64>,
 }
 
 impl Figure {
     /// Of this broker.
     pub fn of(broker: &Broker, name: impl Into<String>, value: f64, unit: &'static str) -> Self {
+        Self::sampled(broker, name, vec![value], unit)
+    }
+
+    pub fn sampled(
+        broker: &Broker,
+        name: impl Into<String>,
+        samples: Vec<f64>,
+        unit: &'static str,
+    ) -> Self {
         Self {
             broker: broker.name(),
             fsync: broker.fsync().name(),
             name: name.into(),
-            value,
+            value: median(&samples).unwrap_or(0.0),
             unit,
+            samples,
         }
     }
 
@@ -58,6 +71,7 @@ mod tests {
             name: "restart".to_owned(),
             value,
             unit: "ms",
+            samples: vec![value],
         };
         let figures = [
             figure("fencepost", "never", 100.0),

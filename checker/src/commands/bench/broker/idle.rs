@@ -5,9 +5,11 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use super::client::Program;
-use super::commits::{Load, Seen, begin};
 use super::figure::Figure;
 use super::measured::Broker;
+use super::sampling::Sampler;
+use super::workload::{Timing, Workload};
+use crate::args::{ClientArg, LoadArg};
 use crate::exit::Failure;
 
 const CONNECTIONS: usize = 10_000;
@@ -18,16 +20,22 @@ const API_VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 0, 0xff, 0xff
 /// Measures commits without the idle connections and beside them.
 pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<Figure>, Failure> {
     let measured = Duration::from_secs(seconds.into());
-    let mut client = begin(program, broker, 10)?;
-    let mut rate = || -> Result<f64, Failure> {
-        let load = Load {
-            producers: PRODUCERS,
-            partitions: 1,
-            warm_up: measured / 2,
-            measured,
-        };
-        let (seen, (), ()) = client.run::<Seen, _>(&load.row(), || ())?;
-        Ok(seen.rate())
+    let workload = Workload {
+        load: LoadArg::Commits,
+        client: ClientArg::Java,
+        producers: PRODUCERS,
+        partitions: 1,
+        rate: None,
+    };
+    let timing = Timing {
+        ramp_up: measured / 2,
+        measured,
+    };
+    let mut sampler = Sampler::new(program);
+    let mut rate = || {
+        sampler
+            .sample(broker, &workload, timing)
+            .map(|it| it.commits_per_second)
     };
     let alone = rate()?;
     let before = broker.resident_bytes();

@@ -1,86 +1,143 @@
-//! A broker that is measured, and what it has used so far.
+//! The brokers under test: their settings and processes.
 
-use std::env;
-use std::fs;
-use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::os::unix::fs::MetadataExt;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::process::Command;
 use std::time::{Duration, Instant};
+use std::{env, io, thread};
 
 use fencepost_conformance::suite::Serve;
-use fencepost_conformance::suite::kafka_server::KafkaServer;
+use fencepost_conformance::suite::kafka_server::{KafkaServer, StartError};
+use fencepost_conformance::suite::wire::{ClientConfig, Endpoint};
+use tempfile::TempDir;
 
+use super::usage::{self, Used};
 use crate::args::FsyncArg;
 use crate::exit::Failure;
 
-/// What the kernel counts a process's time in: a hundredth of a second, on every Linux.
-const TICK_MS: u64 = 10;
-const PATIENCE: Duration = Duration::from_secs(10);
-const FLUSHES: &str = "fencepost_journal_flushes_total ";
-
+pub const FENCEPOST: &str = "fencepost";
 /// The name in reports of Kafka with its defaults.
 pub const KAFKA: &str = "kafka";
-/// The name in reports of Kafka with [`TUNING`].
+/// The name in reports of [`Broker::tuned_kafka`].
 pub const KAFKA_TUNED: &str = "kafka-tuned";
-/// With the default of 20 ms, a back-to-back transaction sleeps whenever it meets the markers of the previous one.
-const TUNING: [(&str, &str); 1] = [("add.partitions.to.txn.retry.backoff.ms", "1")];
+const FLUSH_INTERVAL: &str = "log.flush.interval.messages";
 
-/// A broker of its own, on this machine and in the temporary folder; it goes with this value.
+/// A single node or a cluster on this machine, with temporary data. Nodes are indexed from 0. Dropping it kills them.
 pub struct Broker {
     name: &'static str,
     fsync: FsyncArg,
-    process: Process,
+    processes: Processes,
+    /// Security settings as `KEY=VALUE` for Java clients, and parsed for ours.
+    client: (Vec<String>, ClientConfig),
 }
 
-enum Process {
-    /// Ours, and where it tells its metrics.
-    Fencepost(Box<Serve>, SocketAddr),
-    /// Apache Kafka.
-    Kafka(KafkaServer),
-}
-
-/// What a broker has used since it started. Nothing is known where the system does not tell.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Used {
-    pub cpu_ms: Option<u64>,
-    /// What the disk under the temporary folder has written, for whomever.
-    pub disk_bytes: Option<u64>,
-    /// Apache Kafka's are counted by the clients' program.
-    pub flushes: Option<u64>,
+enum Processes {
+    /// With the addresses of their metrics.
+    Fencepost(Vec<Serve>, Vec<SocketAddr>),
+    /// With the number of nodes.
+    Kafka(KafkaServer, usize),
 }
 
 impl Broker {
-    /// This very program's `serve`.
-    pub fn fencepost(fsync: FsyncArg) -> Result<Self, Failure> {
-        let program = env::current_exe().map_err(failed)?;
-        let any = TcpListener::bind((Ipv4Addr::LOCALHOST, 0));
-        let metrics = any.and_then(|it| it.local_addr()).map_err(failed)?;
-        let at = metrics.to_string();
-        let arguments = ["--fsync", fsync.name(), "--metrics", &at, "--log", "warn"];
-        // With its orders it ends as this program does, however that ends.
-        let arguments = [&arguments[..], &["--orders"]].concat();
-        let serve = Serve::start(&program, &arguments).map_err(failed)?;
-        Ok(Self {
-            name: "fencepost",
-            fsync,
-            process: Process::Fencepost(Box::new(serve), metrics),
-        })
-    }
-
-    /// Apache Kafka as [`KAFKA`] or [`KAFKA_TUNED`].
-    pub fn kafka(fsync: FsyncArg, name: &'static str) -> Result<Self, Failure> {
-        let flushes: &[_] = match fsync {
-            FsyncArg::Group => &[("log.flush.interval.messages", "1")],
-            FsyncArg::Never => &[],
-        };
-        let tuning: &[_] = if name == KAFKA_TUNED { &TUNING } else { &[] };
-        let kafka = KafkaServer::start_as_released(&[flushes, tuning].concat());
-        let kafka = kafka.map_err(|error| Failure::Unreachable(error.to_string()))?;
-        Ok(Self {
+    fn new(name: &'static str, fsync: FsyncArg, processes: Processes) -> Self {
+        Self {
             name,
             fsync,
-            process: Process::Kafka(kafka),
-        })
+            processes,
+            client: Default::default(),
+        }
+    }
+
+    /// One node of this program, with settings as `KEY=VALUE`.
+    pub fn fencepost(
+        name: &'static str,
+        fsync: FsyncArg,
+        settings: &[String],
+    ) -> Result<Self, Failure> {
+        let (node, metrics) = tempfile::tempdir()
+            .and_then(|data| serve(data, fsync, settings))
+            .map_err(failed)?;
+        Ok(Self::new(
+            name,
+            fsync,
+            Processes::Fencepost(vec![node], vec![metrics]),
+        ))
+    }
+
+    /// A cluster of this program, which always fsyncs.
+    pub fn fencepost_cluster(nodes: usize) -> Result<Self, Failure> {
+        let voters = (1..=nodes).map(|id| Ok(format!("{id}@{}", free_address()?)));
+        let voters = &voters
+            .collect::<io::Result<Vec<_>>>()
+            .map_err(failed)?
+            .join(",");
+        // Concurrently, because a node may need a quorum to become ready.
+        let started: io::Result<_> = thread::scope(|scope| {
+            let start =
+                |id| scope.spawn(move || serve(cluster_init(id, voters)?, FsyncArg::Group, &[]));
+            let threads: Vec<_> = (1..=nodes).map(start).collect();
+            threads
+                .into_iter()
+                .map(|it| it.join().expect("starting does not panic"))
+                .collect()
+        });
+        let (nodes, metrics) = started.map_err(failed)?;
+        Ok(Self::new(
+            FENCEPOST,
+            FsyncArg::Group,
+            Processes::Fencepost(nodes, metrics),
+        ))
+    }
+
+    /// One node of Apache Kafka with its defaults.
+    pub fn kafka(fsync: FsyncArg) -> Result<Self, Failure> {
+        let flush = (fsync == FsyncArg::Group).then_some((FLUSH_INTERVAL, "1"));
+        let kafka = KafkaServer::start_as_released(flush.as_slice()).map_err(not_started)?;
+        Ok(Self::new(KAFKA, fsync, Processes::Kafka(kafka, 1)))
+    }
+
+    /// Apache Kafka tuned for short transactions and quick fail-over. docs/SPEED.md gives the reason for each setting.
+    pub fn tuned_kafka(
+        fsync: FsyncArg,
+        nodes: usize,
+        overrides: &[String],
+    ) -> Result<Self, Failure> {
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        let mut properties = vec![
+            "add.partitions.to.txn.retry.backoff.ms=1".to_owned(),
+            "group.coordinator.append.linger.ms=0".to_owned(),
+            format!("num.network.threads={cores}"),
+            match fsync {
+                FsyncArg::Never => format!("num.io.threads={}", 2 * cores),
+                // Request handlers then block on the disk, so their number is not reduced.
+                FsyncArg::Group => format!("{FLUSH_INTERVAL}=1"),
+            },
+        ];
+        if nodes > 1 {
+            let failover = [
+                "broker.session.timeout.ms=3000",
+                "broker.heartbeat.interval.ms=500",
+                "replica.fetch.backoff.ms=100",
+            ];
+            properties.extend(failover.map(String::from));
+        }
+        properties.extend_from_slice(overrides);
+        let kafka = KafkaServer::start_quorum(nodes, &properties).map_err(not_started)?;
+        Ok(Self::new(
+            KAFKA_TUNED,
+            fsync,
+            Processes::Kafka(kafka, nodes),
+        ))
+    }
+
+    /// Sets the properties that its clients need.
+    pub fn with_client(mut self, properties: &[String]) -> Result<Self, Failure> {
+        let config = ClientConfig::parse(properties.join("\n").as_bytes()).map_err(failed)?;
+        self.client = (properties.to_vec(), config);
+        Ok(self)
+    }
+
+    pub fn client_properties(&self) -> &[String] {
+        &self.client.0
     }
 
     /// Its name in reports.
@@ -88,153 +145,148 @@ impl Broker {
         self.name
     }
 
-    /// What its answers wait for.
     pub fn fsync(&self) -> FsyncArg {
         self.fsync
     }
 
-    /// Where clients connect.
+    pub fn nodes(&self) -> usize {
+        match &self.processes {
+            Processes::Fencepost(nodes, _) => nodes.len(),
+            Processes::Kafka(_, nodes) => *nodes,
+        }
+    }
+
+    /// The client address of the first node.
     pub fn address(&self) -> SocketAddr {
-        match &self.process {
-            Process::Fencepost(serve, _) => serve.address(),
-            Process::Kafka(kafka) => kafka.bootstrap(),
+        self.node_address(0)
+    }
+
+    pub fn node_address(&self, node: usize) -> SocketAddr {
+        match &self.processes {
+            Processes::Fencepost(nodes, _) => nodes[node].address(),
+            Processes::Kafka(kafka, _) => kafka.address(node + 1),
         }
     }
 
-    /// The process of an Apache Kafka.
+    pub fn endpoint(&self, node: usize) -> Endpoint {
+        let address = self.node_address(node);
+        Endpoint::new(&address.ip().to_string(), address.port(), &self.client.1)
+    }
+
+    pub fn bootstrap_servers(&self) -> String {
+        let addresses = (0..self.nodes()).map(|node| self.node_address(node).to_string());
+        addresses.collect::<Vec<_>>().join(",")
+    }
+
+    /// The process of a single-node Apache Kafka.
     pub fn kafka_process(&self) -> Option<u32> {
-        match &self.process {
-            Process::Fencepost(..) => None,
-            Process::Kafka(kafka) => kafka.process_id(1),
+        self.process_id(0)
+            .filter(|_| matches!(self.processes, Processes::Kafka(_, 1)))
+    }
+
+    fn process_id(&self, node: usize) -> Option<u32> {
+        match &self.processes {
+            Processes::Fencepost(nodes, _) => Some(nodes[node].process_id()),
+            Processes::Kafka(kafka, _) => kafka.process_id(node + 1),
         }
     }
 
-    fn process_id(&self) -> Option<u32> {
-        match &self.process {
-            Process::Fencepost(serve, _) => Some(serve.process_id()),
-            Process::Kafka(_) => self.kafka_process(),
+    /// Sends SIGKILL to a node.
+    pub fn kill(&mut self, node: usize) -> Result<(), Failure> {
+        match &mut self.processes {
+            Processes::Fencepost(nodes, _) => nodes[node].kill().map_err(failed),
+            Processes::Kafka(kafka, _) => kafka.kill(node + 1).map_err(failed),
         }
     }
 
-    /// Kills the broker, and waits until it serves again.
-    pub fn kill_and_restart(&mut self) -> Result<(), Failure> {
-        let killed = match &mut self.process {
-            Process::Fencepost(serve, _) => serve.kill(),
-            Process::Kafka(kafka) => kafka.kill(1),
-        };
-        killed.map_err(failed)?;
-        self.restart()
-    }
-
-    /// Restarts the broker with SIGTERM, and returns how long it took to exit.
+    /// Restarts the first node with SIGTERM, and returns how long it took to exit.
     pub fn stop_and_restart(&mut self) -> Result<Duration, Failure> {
         let began = Instant::now();
-        let stopped = match &mut self.process {
-            Process::Fencepost(serve, _) => serve.stop(),
-            Process::Kafka(kafka) => kafka.stop(1),
+        let stopped = match &mut self.processes {
+            Processes::Fencepost(nodes, _) => nodes[0].stop(),
+            Processes::Kafka(kafka, _) => kafka.stop(1),
         };
         let took = began.elapsed();
         stopped.map_err(failed)?;
-        self.restart().map(|()| took)
+        self.restart(0).map(|()| took)
     }
 
-    fn restart(&mut self) -> Result<(), Failure> {
-        match &mut self.process {
-            Process::Fencepost(serve, _) => serve.restart().map_err(failed),
-            Process::Kafka(kafka) => kafka
-                .restart(1)
-                .map_err(|error| Failure::Unreachable(error.to_string())),
+    /// Starts a stopped node, and waits until it accepts connections.
+    pub fn restart(&mut self, node: usize) -> Result<(), Failure> {
+        match &mut self.processes {
+            Processes::Fencepost(nodes, _) => nodes[node].restart().map_err(failed),
+            Processes::Kafka(kafka, _) => kafka.restart(node + 1).map_err(not_started),
         }
     }
 
-    /// Its memory, where the system tells.
+    /// The memory of the first node.
     pub fn resident_bytes(&self) -> Option<u64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.process_id()?)).ok()?;
-        let line = status.lines().find_map(|it| it.strip_prefix("VmRSS:"))?;
-        let kibibytes: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;
-        Some(kibibytes * 1024)
+        usage::resident_bytes(self.process_id(0)?)
     }
 
-    /// What it has used so far.
+    /// What all nodes have used so far.
     pub fn used(&self) -> Used {
-        let flushes = match &self.process {
-            Process::Fencepost(_, metrics) => flushes(*metrics),
-            Process::Kafka(_) => None,
+        let metrics = match &self.processes {
+            Processes::Fencepost(_, metrics) => &metrics[..],
+            Processes::Kafka(..) => &[],
         };
-        let process = self.process_id();
-        let stat = process.and_then(|it| fs::read_to_string(format!("/proc/{it}/stat")).ok());
-        Used {
-            cpu_ms: stat.and_then(|it| cpu_ms(&it)),
-            disk_bytes: disk_bytes(),
-            flushes,
+        Used::by((0..self.nodes()).map(|node| self.process_id(node)), metrics)
+    }
+}
+
+impl Drop for Broker {
+    /// Kafka's controlled shutdown would wait for a quorum that no longer exists.
+    fn drop(&mut self) {
+        for node in 0..self.nodes() {
+            // The node may be down already.
+            let _ = self.kill(node);
         }
     }
 }
 
-/// The processor time in `/proc/PID/stat`. The program's name, which may hold anything, ends with the last bracket.
-fn cpu_ms(stat: &str) -> Option<u64> {
-    let (_, fields) = stat.rsplit_once(") ")?;
-    let mut times = fields.split(' ').skip(11).map_while(|it| it.parse().ok());
-    let (user, system): (u64, u64) = (times.next()?, times.next()?);
-    Some((user + system) * TICK_MS)
+/// Starts a node, and returns it with the address of its metrics.
+fn serve(data: TempDir, fsync: FsyncArg, settings: &[String]) -> io::Result<(Serve, SocketAddr)> {
+    let metrics = free_address()?;
+    let address = metrics.to_string();
+    // With --orders, the node exits when this process does.
+    let mut arguments = vec![
+        "--fsync",
+        fsync.name(),
+        "--metrics",
+        &address,
+        "--log",
+        "warn",
+        "--orders",
+    ];
+    arguments.extend(settings.iter().flat_map(|it| ["--set", it]));
+    Ok((
+        Serve::start_in(&env::current_exe()?, &arguments, data)?,
+        metrics,
+    ))
 }
 
-/// The system counts by process as well, but a whole page cache folio of up to a mebibyte for each byte that is changed.
-fn disk_bytes() -> Option<u64> {
-    let device = fs::metadata(env::temp_dir()).ok()?.dev();
-    // As the C library takes a device's number apart.
-    let major = (device >> 32 & 0xffff_f000) | (device >> 8 & 0xfff);
-    let minor = (device >> 12 & 0xffff_ff00) | (device & 0xff);
-    written(&fs::read_to_string("/proc/diskstats").ok()?, major, minor)
-}
-
-/// Sectors of 512 bytes are the tenth number of a disk's line, after its own numbers, its name and six others.
-fn written(disks: &str, major: u64, minor: u64) -> Option<u64> {
-    let line = disks.lines().find_map(|line| {
-        let mut words = line.split_whitespace();
-        let is_it = words.next()?.parse() == Ok(major) && words.next()?.parse() == Ok(minor);
-        is_it.then_some(words)
-    });
-    let sectors: u64 = line?.nth(7)?.parse().ok()?;
-    Some(sectors * 512)
-}
-
-fn number_after(text: &str, name: &str) -> Option<u64> {
-    let number = text.lines().find_map(|line| line.strip_prefix(name))?;
-    number.trim().parse().ok()
-}
-
-fn flushes(metrics: SocketAddr) -> Option<u64> {
-    let asked = || -> io::Result<String> {
-        let mut stream = TcpStream::connect_timeout(&metrics, PATIENCE)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
-        let mut text = String::new();
-        stream.read_to_string(&mut text)?;
-        Ok(text)
-    };
-    number_after(&asked().ok()?, FLUSHES)
-}
-
-fn failed(error: io::Error) -> Failure {
-    Failure::Internal(format!("starting the broker: {error}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_linux_says_of_a_process_is_understood() {
-        let stat = "4242 (a b) c) S 1 4242 4242 0 -1 4194560 99 0 0 0 123 45 6 7 20 0 8 0 99 1 2";
-        assert_eq!(cpu_ms(stat), Some(1_680));
-        assert_eq!(cpu_ms("4242 (cut off) S 1"), None);
-        let disks = " 254  0 vda 6 2 31 14 62 28 1188 59 0\n 254 1 vda1 1 2 3 4 5 6 7 8 0\n";
-        assert_eq!(written(disks, 254, 1), Some(7 * 512));
-        assert_eq!(
-            written(disks, 0, 35),
-            None,
-            "a file system without a disk of its own"
-        );
+fn cluster_init(id: usize, voters: &str) -> io::Result<TempDir> {
+    let data = tempfile::tempdir()?;
+    let output = Command::new(env::current_exe()?)
+        .args(["cluster", "init", "--cluster-id", "bench"])
+        .args(["--node-id", &id.to_string(), "--voters", voters])
+        .arg("--data-dir")
+        .arg(data.path())
+        .output()?;
+    match output.status.success() {
+        true => Ok(data),
+        false => Err(io::Error::other(String::from_utf8_lossy(&output.stderr))),
     }
+}
+
+fn free_address() -> io::Result<SocketAddr> {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::Internal(format!("controlling the broker: {error}"))
+}
+
+fn not_started(error: StartError) -> Failure {
+    Failure::Unreachable(error.to_string())
 }

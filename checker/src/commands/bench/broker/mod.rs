@@ -1,34 +1,47 @@
-//! `fencepost bench broker`: Fencepost and Apache Kafka under the same loads, one after the other on one machine.
+//! `fencepost bench broker`: Fencepost and Apache Kafka under the same workloads on one machine.
 
+mod admin;
 mod client;
-mod commits;
+mod failover;
 mod figure;
+mod floor;
 mod idle;
 mod ids;
+mod light;
 mod measured;
 mod partitions;
 mod records;
 mod restart;
+mod row;
+mod sampling;
+mod security;
+mod statistics;
 mod table;
+mod usage;
+mod workload;
 
 use std::collections::BTreeMap;
 
-use fencepost_conformance::suite::kafka_server;
 use serde::Serialize;
 
-use crate::args::{BrokerLoad, LoadArg, Rival};
+use crate::args::{BrokerLoad, FsyncArg, LoadArg, Rival};
 use crate::exit::{Exit, Failure};
 use crate::open_files;
 use crate::output::{say, say_json};
 use client::Program;
-use commits::Row;
 use figure::Figure;
-use measured::{Broker, KAFKA, KAFKA_TUNED};
+use measured::{Broker, FENCEPOST, KAFKA_TUNED};
+use row::Row;
+use sampling::Sampler;
+use workload::Workload;
 
-#[derive(Serialize)]
+const CLUSTER_NODES: usize = 3;
+
+#[derive(Default, Serialize)]
 struct Report {
+    /// The results of transactional workloads.
     results: Vec<Row>,
-    /// The results of loads other than commits.
+    /// All other results.
     figures: Vec<Figure>,
     /// Fencepost's results divided by Kafka's.
     ratios: BTreeMap<String, f64>,
@@ -36,48 +49,37 @@ struct Report {
 
 /// Runs the benchmark.
 pub fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
-    let classpath = kafka_server::classpath();
-    let classpath = classpath.map_err(|error| Failure::Unreachable(error.to_string()))?;
-    let program = Program::compile(classpath.trim().to_owned())?;
     // The default soft limit is often 1,024 descriptors.
     open_files::allow_many();
     let mut bench = Bench {
         args,
-        program,
-        tells: !json,
-        results: Vec::new(),
-        figures: Vec::new(),
+        program: Program::default(),
+        json,
+        report: Report::default(),
     };
+    let wants = |load| args.loads().contains(&load);
     for fsync in args.fsync() {
-        bench.measure(Broker::fencepost(fsync)?)?;
-        if args.against == Some(Rival::Kafka) {
-            bench.measure(Broker::kafka(fsync, KAFKA)?)?;
-            // The tuning affects only transactions.
-            if args.loads().contains(&LoadArg::Commits) {
-                bench.commits(&Broker::kafka(fsync, KAFKA_TUNED)?)?;
-            }
+        if wants(LoadArg::Floor) {
+            bench.add_figure(floor::measure(fsync, args.samples())?)?;
+        }
+        bench.single_nodes(fsync)?;
+        if wants(LoadArg::Security) {
+            bench.compare(
+                &security::brokers(fsync)?,
+                &Workload::all(LoadArg::Security, args),
+            )?;
         }
     }
-    let Bench {
-        results, figures, ..
-    } = bench;
-    let mut ratios = commits::ratios(&results);
+    let ratios = figure::ratios(&bench.report.figures);
+    if !ratios.is_empty() {
+        bench.print(&table::figures(&bench.report.figures, &ratios))?;
+    }
+    bench.report.ratios.extend(ratios);
+    if wants(LoadArg::Cluster) {
+        bench.clusters()?;
+    }
     if json {
-        ratios.extend(figure::ratios(&figures));
-        let report = Report {
-            results,
-            figures,
-            ratios,
-        };
-        say_json(true, &report)?;
-    } else {
-        if !ratios.is_empty() {
-            say(&table::comparison(&results, &ratios))?;
-        }
-        let ratios = figure::ratios(&figures);
-        if !ratios.is_empty() {
-            say(&table::figures(&figures, &ratios))?;
-        }
+        say_json(true, &bench.report)?;
     }
     Ok(Exit::AsExpected)
 }
@@ -86,65 +88,103 @@ pub fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
 struct Bench<'a> {
     args: &'a BrokerLoad,
     program: Program,
-    /// Whether each result is printed as it comes.
-    tells: bool,
-    results: Vec<Row>,
-    figures: Vec<Figure>,
+    json: bool,
+    report: Report,
 }
 
 impl Bench<'_> {
-    /// Runs every load on a broker, then stops it.
-    fn measure(&mut self, mut broker: Broker) -> Result<(), Failure> {
-        for load in self.args.loads() {
-            match load {
-                LoadArg::Commits => self.commits(&broker)?,
-                LoadArg::Records => {
-                    let figures = records::measure(&broker, &self.program, self.args.seconds())?;
-                    self.others(figures)?;
-                }
-                LoadArg::Ids => {
-                    let figures = ids::measure(&broker, &self.program, self.args.seconds())?;
-                    self.others(figures)?;
-                }
-                LoadArg::Idle => {
-                    let figures = idle::measure(&broker, &self.program, self.args.seconds())?;
-                    self.others(figures)?;
-                }
-                LoadArg::Partitions => {
-                    let figures =
-                        partitions::measure(&mut broker, &self.program, self.args.seconds())?;
-                    self.others(figures)?;
-                }
-                LoadArg::Restart => {
-                    let gigabytes = self.args.gigabytes();
-                    let figures = restart::measure(&mut broker, &self.program, gigabytes)?;
-                    self.others(figures)?;
+    /// Runs the loads that compare plaintext single nodes.
+    fn single_nodes(&mut self, fsync: FsyncArg) -> Result<(), Failure> {
+        let args = self.args;
+        let mut loads = args.loads().to_vec();
+        loads.retain(|it| !matches!(it, LoadArg::Floor | LoadArg::Security | LoadArg::Cluster));
+        if loads.is_empty() {
+            return Ok(());
+        }
+        let workloads: Vec<_> = loads
+            .iter()
+            .flat_map(|load| Workload::all(*load, args))
+            .collect();
+        let mut brokers = vec![Broker::fencepost(FENCEPOST, fsync, &[])?];
+        let against_kafka = args.against == Some(Rival::Kafka);
+        if against_kafka {
+            brokers.push(Broker::kafka(fsync)?);
+        }
+        if !workloads.is_empty() {
+            if against_kafka {
+                brokers.push(Broker::tuned_kafka(fsync, 1, &args.kafka_set)?);
+            }
+            self.compare(&brokers, &workloads)?;
+            // The tuning is for transactions.
+            brokers.retain(|it| it.name() != KAFKA_TUNED);
+        }
+        for mut broker in brokers {
+            for load in &loads {
+                for figure in self.figures(&mut broker, *load)? {
+                    self.add_figure(figure)?;
                 }
             }
         }
         Ok(())
     }
 
-    fn commits(&mut self, broker: &Broker) -> Result<(), Failure> {
-        if self.tells && self.results.is_empty() {
-            say(table::HEAD)?;
+    /// Runs a load if it is measured on one broker at a time.
+    fn figures(&self, broker: &mut Broker, load: LoadArg) -> Result<Vec<Figure>, Failure> {
+        use LoadArg::*;
+        let (program, seconds) = (&self.program, self.args.seconds());
+        match load {
+            Records => records::measure(broker, program, seconds),
+            Ids => ids::measure(broker, program, seconds),
+            Idle => idle::measure(broker, program, seconds),
+            Partitions => partitions::measure(broker, program, seconds),
+            Restart => restart::measure(broker, program, self.args.gigabytes()),
+            Commits | Bulk | Transform | Visible | Security | Cluster | Floor => Ok(Vec::new()),
         }
-        commits::measure(self.args, broker, &self.program, |row| {
-            if self.tells {
-                say(&table::line(&row))?;
-            }
-            self.results.push(row);
-            Ok(())
-        })
     }
 
-    fn others(&mut self, figures: Vec<Figure>) -> Result<(), Failure> {
-        for figure in figures {
-            if self.tells {
-                say(&table::figure(&figure))?;
-            }
-            self.figures.push(figure);
+    fn clusters(&mut self) -> Result<(), Failure> {
+        let mut clusters = vec![Broker::fencepost_cluster(CLUSTER_NODES)?];
+        if self.args.against == Some(Rival::Kafka) {
+            clusters.push(Broker::tuned_kafka(
+                FsyncArg::Never,
+                CLUSTER_NODES,
+                &self.args.kafka_set,
+            )?);
         }
+        self.compare(&clusters, &Workload::all(LoadArg::Cluster, self.args))?;
+        let figures = failover::measure(&mut clusters, &self.program, self.args.samples())?;
+        self.print(&table::failover(&figures))?;
+        if let [ours, kafka] = &figures[..] {
+            self.report.ratios.insert(
+                "tuned_cluster_failover".to_owned(),
+                ours.value / kafka.value,
+            );
+        }
+        self.report.figures.extend(figures);
         Ok(())
+    }
+
+    fn compare(&mut self, brokers: &[Broker], workloads: &[Workload]) -> Result<(), Failure> {
+        self.print(table::HEAD)?;
+        let print = |row: &Row| self.print(&table::line(row));
+        let results = Sampler::new(&self.program).compare(self.args, brokers, workloads, print)?;
+        self.print(&table::comparison(&results))?;
+        self.report
+            .ratios
+            .extend(results.iter().flat_map(|rows| row::ratios(rows)));
+        let mut rows: Vec<_> = results.into_iter().flatten().collect();
+        rows.sort_by_key(|row| brokers.iter().position(|it| it.name() == row.broker));
+        self.report.results.extend(rows);
+        Ok(())
+    }
+
+    fn add_figure(&mut self, figure: Figure) -> Result<(), Failure> {
+        self.print(&table::figure(&figure))?;
+        self.report.figures.push(figure);
+        Ok(())
+    }
+
+    fn print(&self, text: &str) -> Result<(), Failure> {
+        if self.json { Ok(()) } else { say(text) }
     }
 }

@@ -21,7 +21,8 @@ pub fn measure(
     client.run::<Moved, _>(&format!("fill stored {SIZE} none {records}"), || ())?;
     drop(client);
     let killed = Instant::now();
-    broker.kill_and_restart()?;
+    broker.kill(0)?;
+    broker.restart(0)?;
     let time = killed.elapsed().as_secs_f64() * 1e3;
     let name = format!("restart_after_{gigabytes}gb");
     Ok(vec![Figure::of(broker, name, time, "ms")])

@@ -3,74 +3,186 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::commits::{Row, pairs};
 use super::figure::Figure;
+use super::measured::{KAFKA, KAFKA_TUNED};
+use super::row::{Better, Metric, Row, ratio};
+use super::statistics::{median, percentile};
+use crate::numbers::count;
 
-/// Above the rows that come one by one.
-pub const HEAD: &str = "\
-| broker      | fsync | producers × partitions | commits/s |  p50 ms |  p99 ms | cpu ms per 1,000 | flushes each | bytes each | failed |
-|-------------|-------|-----------------------:|----------:|--------:|--------:|-----------------:|-------------:|-----------:|-------:|
+/// Above the rows that are printed as they are measured.
+pub const HEAD: &str = "
+| broker             | fsync | workload                     | commits/s |  p50 ms |  p99 ms | CPU µs each | fsyncs each | bytes each | failed |
+|--------------------|-------|------------------------------|----------:|--------:|--------:|------------:|------------:|-----------:|-------:|
 ";
 
-/// One load on one broker.
+/// The medians of one workload on one broker.
 pub fn line(row: &Row) -> String {
-    let load = format!("{}×{}", row.producers, row.partitions);
+    let median = &row.median;
     format!(
-        "| {:<11} | {:<5} | {load:>22} | {:>9.0} | {:>7} | {:>7} | {:>16} | {:>12} | {:>10} | {:>6} |\n",
+        "| {:<18} | {:<5} | {:<28} | {:>9.0} | {:>7} | {:>7} | {:>11} | {:>11} | {:>10} | {:>6} |\n",
         row.broker,
         row.fsync,
-        row.commits_per_second,
-        number(row.p50_ms, 1),
-        number(row.p99_ms, 1),
-        number(row.cpu_ms_per_1000, 0),
-        number(row.flushes_per_transaction, 2),
-        number(row.disk_bytes_per_transaction, 0),
-        row.failed,
+        workload(row),
+        median.commits_per_second,
+        number(median.p50_ms, 1),
+        number(median.p99_ms, 1),
+        number(median.cpu_ms_per_1000, 0),
+        number(median.flushes_per_transaction, 2),
+        number(median.disk_bytes_per_transaction, 0),
+        median.failed,
     )
 }
 
-/// Ours beside the other's, a line for each load that both had.
-pub fn comparison(rows: &[Row], ratios: &BTreeMap<String, f64>) -> String {
-    let mut text = "\n\
-        | fsync | producers × partitions | against | commits/s | Kafka commits/s | ratio | p99 ms | Kafka p99 ms | ratio | CPU ratio |\n\
-        |---|---|---|---|---|---|---|---|---|---|\n"
-        .to_owned();
-    for (own, other, load) in pairs(rows) {
-        let times = |name: &str| {
-            let ratio = ratios.get(&format!("{load}_{name}")).copied();
-            let digits = if ratio >= Some(9.95) { 0 } else { 1 };
-            number(ratio, if ratio < Some(0.95) { 2 } else { digits })
-        };
-        // Writing to a string does not fail.
-        let _ = writeln!(
-            text,
-            "| {} | {}×{} | {} | {:.0} | {:.0} | {} | {} | {} | {} | {} |",
-            own.fsync,
-            own.producers,
-            own.partitions,
-            other.broker,
-            own.commits_per_second,
-            other.commits_per_second,
-            times("commits"),
-            number(own.p99_ms, 1),
-            number(other.p99_ms, 1),
-            times("p99"),
-            times("cpu"),
-        );
+fn workload(row: &Row) -> String {
+    let rate = row
+        .offered_per_second
+        .map(|it| format!(" at {it}/s"))
+        .unwrap_or_default();
+    format!(
+        "{} {} × {}{rate}, {}",
+        row.load, row.producers, row.partitions, row.client
+    )
+}
+
+/// A table per metric with a column per broker, from the rows of each workload.
+pub fn comparison(workloads: &[Vec<Row>]) -> String {
+    let Some(brokers) = workloads.first() else {
+        return String::new();
+    };
+    // The flag selects the workloads with a fixed rate, whose throughput says nothing.
+    let tables: [(_, _, Metric, Better); _] = [
+        (
+            "Commits/s",
+            false,
+            |it| Some(it.commits_per_second),
+            f64::max,
+        ),
+        (
+            "Broker CPU per commit (µs)",
+            false,
+            |it| it.cpu_ms_per_1000,
+            f64::min,
+        ),
+        (
+            "Commit to visible, p50 (ms)",
+            true,
+            |it| it.p50_ms,
+            f64::min,
+        ),
+        (
+            "Commit to visible, p99 (ms)",
+            true,
+            |it| it.p99_ms,
+            f64::min,
+        ),
+    ];
+    let mut text = String::new();
+    for (title, fixed_rate, metric, better) in tables {
+        let selected = workloads
+            .iter()
+            .filter(|rows| rows[0].offered_per_second.is_some() == fixed_rate);
+        for (index, rows) in selected.enumerate() {
+            let columns: Vec<_> = rows
+                .iter()
+                .map(|row| (row.broker, row.samples.iter().filter_map(metric).collect()))
+                .collect();
+            if index == 0 {
+                text += &head(title, &columns);
+            }
+            text += &compared(&workload(&rows[0]), &columns, better);
+        }
     }
-    text
+    let warm_ups = brokers.iter().map(|row| {
+        let end = if row.warm_up.stable {
+            "stable"
+        } else {
+            "**not yet stable**"
+        };
+        format!("{} {:.0} s, {end}", row.broker, row.warm_up.seconds)
+    });
+    let failed: u64 = workloads
+        .iter()
+        .flatten()
+        .map(|row| row.median.failed)
+        .sum();
+    format!(
+        "{text}\nMedian (range) of {} samples. Failed transactions: {failed}. Warm-up: {}.\n",
+        brokers[0].samples.len(),
+        warm_ups.collect::<Vec<_>>().join("; ")
+    )
+}
+
+/// The fail-over times of each cluster.
+pub fn failover(figures: &[Figure]) -> String {
+    let columns: Vec<_> = figures
+        .iter()
+        .map(|it| (it.broker, it.samples.clone()))
+        .collect();
+    head("Fail-over (ms)", &columns) + &compared("`kill -9` to next commit", &columns, f64::min)
+}
+
+/// A broker and its samples.
+type Column = (&'static str, Vec<f64>);
+
+fn has_kafka(columns: &[Column]) -> bool {
+    columns.iter().any(|it| matches!(it.0, KAFKA | KAFKA_TUNED))
+}
+
+fn head(title: &str, columns: &[Column]) -> String {
+    let mut names: Vec<_> = columns.iter().map(|it| it.0).collect();
+    if has_kafka(columns) {
+        names.push(if columns.len() > 2 {
+            "Ratio to the better Kafka"
+        } else {
+            "Ratio"
+        });
+    }
+    format!(
+        "\n| {title} | {} |\n|---|{}\n",
+        names.join(" | "),
+        "--:|".repeat(names.len())
+    )
+}
+
+/// A line that ends with the ratio to the better Kafka, bold for a loss. Without Kafka, columns are relative to the first.
+fn compared(label: &str, columns: &[Column], better: Better) -> String {
+    let medians: Vec<_> = columns.iter().map(|it| (it.0, median(&it.1))).collect();
+    let mut cells: Vec<_> = columns.iter().map(|it| spread(&it.1)).collect();
+    if has_kafka(columns) {
+        cells.push(match ratio(&medians, &[KAFKA, KAFKA_TUNED], better) {
+            Some(ratio) if better(ratio, 1.0) != ratio => format!("**{ratio:.2}**"),
+            ratio => number(ratio, 2),
+        });
+    } else if let Some(baseline) = medians[0].1.filter(|it| *it > 0.0) {
+        for (cell, (_, value)) in cells.iter_mut().zip(medians).skip(1) {
+            cell.extend(value.map(|it| format!(", {:+.0}%", (it / baseline - 1.0) * 100.0)));
+        }
+    }
+    format!("| {label} | {} |\n", cells.join(" | "))
+}
+
+/// The median, and the range of several samples.
+fn spread(samples: &[f64]) -> String {
+    let [median, min, max] = [50, 0, 100].map(|percent| match percentile(samples, percent) {
+        Some(value) if value >= 10.0 => count(value.round() as u64),
+        value => number(value, 1),
+    });
+    match samples.len() {
+        0 | 1 => median,
+        _ => format!("{median} ({min}–{max})"),
+    }
 }
 
 /// One figure of one broker.
 pub fn figure(figure: &Figure) -> String {
-    let Figure {
-        broker,
-        fsync,
-        name,
-        value,
-        unit,
-    } = figure;
-    format!("{broker:<9} fsync={fsync:<5} {name}: {value:.0} {unit}\n")
+    format!(
+        "{:<9} fsync={:<5} {}: {} {}\n",
+        figure.broker,
+        figure.fsync,
+        figure.name,
+        spread(&figure.samples),
+        figure.unit
+    )
 }
 
 /// Our figures beside the other's.

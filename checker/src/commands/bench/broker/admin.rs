@@ -1,0 +1,83 @@
+//! The requests that set a benchmark up.
+
+use std::error::Error;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use fencepost_conformance::suite::wire::{
+    Connection, CoordinatorAnswer, CoordinatorKey, ErrorCode,
+};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::CreateTopicsRequest;
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::protocol::StrBytes;
+
+use super::measured::Broker;
+use crate::exit::Failure;
+
+pub const TIMEOUT: Duration = Duration::from_secs(120);
+const BACKOFF: Duration = Duration::from_millis(50);
+
+/// The result of an attempt that may be repeated.
+pub type Attempt<T> = Result<T, Box<dyn Error>>;
+
+/// Tries the nodes in turn until `attempt` succeeds: a new cluster is still electing leaders and loading coordinators.
+pub fn retry<T>(
+    broker: &Broker,
+    what: &str,
+    mut attempt: impl FnMut(Connection) -> Attempt<T>,
+) -> Result<T, Failure> {
+    let (started, mut node) = (Instant::now(), 0);
+    loop {
+        let connection = Connection::connect(&broker.endpoint(node), TIMEOUT);
+        match connection.map_err(Into::into).and_then(&mut attempt) {
+            Ok(value) => return Ok(value),
+            Err(_) if started.elapsed() < TIMEOUT => thread::sleep(BACKOFF),
+            Err(error) => {
+                return Err(Failure::Unreachable(format!(
+                    "{}: {what}: {error}",
+                    broker.name()
+                )));
+            }
+        }
+        node = (node + 1) % broker.nodes();
+    }
+}
+
+pub fn check(code: ErrorCode) -> Attempt<()> {
+    match code {
+        ErrorCode::NONE => Ok(()),
+        code => Err(code.name().into()),
+    }
+}
+
+pub fn text<T: From<StrBytes>>(text: &str) -> T {
+    StrBytes::from_string(text.to_owned()).into()
+}
+
+pub fn coordinator(
+    connection: &mut Connection,
+    transactional_id: &str,
+) -> Attempt<CoordinatorAnswer> {
+    let found = connection.find_coordinator(CoordinatorKey::Transaction(transactional_id))?;
+    check(found.error).map(|()| found)
+}
+
+/// Creates a topic with a replica on every node, unless it exists.
+pub fn create_topic(broker: &Broker, name: &str, partitions: u16) -> Result<(), Failure> {
+    let topic = CreatableTopic::default()
+        .with_name(text(name))
+        .with_num_partitions(partitions.into())
+        .with_replication_factor(broker.nodes() as i16);
+    let request = CreateTopicsRequest::default().with_topics(vec![topic]);
+    retry(broker, "CreateTopics", |mut connection| {
+        let codes = connection
+            .call(5, &request)?
+            .topics
+            .into_iter()
+            .map(|it| ErrorCode(it.error_code));
+        codes
+            .filter(|it| it.0 != ResponseError::TopicAlreadyExists.code())
+            .try_for_each(check)
+    })
+}

@@ -1,0 +1,111 @@
+//! The brokers that show the cost of TLS and of ACLs.
+
+use fencepost_conformance::suite::wire::{Connection, ErrorCode, Frame};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};
+use kafka_protocol::protocol::{Decodable, Encodable};
+
+use super::admin::{Attempt, TIMEOUT, check, text};
+use super::measured::{Broker, FENCEPOST};
+use super::workload::PREFIX;
+use crate::args::FsyncArg;
+use crate::exit::Failure;
+
+const ACLS: usize = 10_000;
+/// How many of them match the benchmark's topics and transactional IDs. Only the last two name its principal.
+const MATCHING_ACLS: usize = 100;
+const CREATE_ACLS: Frame = Frame {
+    api_key: 30,
+    api_version: 3,
+    request_header: 2,
+    response_header: 1,
+};
+
+/// Fencepost without security, with TLS, with ACLs, and with both.
+pub fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
+    let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).map_err(failed)?;
+    let [certificate, key] = [generated.cert.pem(), generated.signing_key.serialize_pem()]
+        .map(|pem| pem.replace('\n', " "));
+    // The key protects nothing, so it may appear on a command line.
+    let tls = [
+        "listener.security.protocol.map=PLAINTEXT:SSL".to_owned(),
+        "ssl.keystore.type=PEM".to_owned(),
+        format!("ssl.keystore.certificate.chain={certificate}"),
+        format!("ssl.keystore.key={key}"),
+    ];
+    let client = [
+        "security.protocol=SSL".to_owned(),
+        "ssl.truststore.type=PEM".to_owned(),
+        format!("ssl.truststore.certificates={certificate}"),
+    ];
+    // A super user would bypass the ACLs. Instead the cluster resource has none, which lets the client create the others.
+    let acls = [
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer".to_owned(),
+        "allow.everyone.if.no.acl.found=true".to_owned(),
+    ];
+    let with_acls = |broker| create_acls(&broker).map(|()| broker).map_err(failed);
+    Ok(vec![
+        Broker::fencepost(FENCEPOST, fsync, &[])?,
+        Broker::fencepost("fencepost-tls", fsync, &tls)?.with_client(&client)?,
+        with_acls(Broker::fencepost("fencepost-acls", fsync, &acls)?)?,
+        with_acls(
+            Broker::fencepost("fencepost-tls-acls", fsync, &[&tls[..], &acls].concat())?
+                .with_client(&client)?,
+        )?,
+    ])
+}
+
+fn create_acls(broker: &Broker) -> Attempt<()> {
+    let mut body = Vec::new();
+    CreateAclsRequest::default()
+        .with_creations((0..ACLS).map(acl).collect())
+        .encode(&mut body, CREATE_ACLS.api_version)?;
+    let mut connection = Connection::connect(&broker.endpoint(0), TIMEOUT)?;
+    let mut response = connection.call_raw(CREATE_ACLS, &body)?;
+    for result in CreateAclsResponse::decode(&mut response, CREATE_ACLS.api_version)?.results {
+        check(ErrorCode(result.error_code))?;
+    }
+    let (error, _) = connection.leaders(&acl(0).resource_name)?;
+    match error.0 == ResponseError::TopicAuthorizationFailed.code() {
+        true => Ok(()),
+        false => Err(format!(
+            "ACLs are not enforced: Metadata for a forbidden topic returned {error}"
+        )
+        .into()),
+    }
+}
+
+/// Alternates between topics and transactional IDs, and between literal and prefixed patterns.
+fn acl(number: usize) -> AclCreation {
+    const TOPIC: i8 = 2;
+    const TRANSACTIONAL_ID: i8 = 5;
+    const LITERAL: i8 = 3;
+    const PREFIXED: i8 = 4;
+    const ALL: i8 = 2;
+    const ALLOW: i8 = 3;
+    let (name, pattern) = match number < ACLS - MATCHING_ACLS {
+        true => (
+            format!("{PREFIX}tenant-{number}"),
+            [LITERAL, PREFIXED][number / 2 % 2],
+        ),
+        false => (PREFIX.to_owned(), PREFIXED),
+    };
+    let name = if number == 0 { "forbidden" } else { &name };
+    let principal = match number < ACLS - 2 {
+        true => format!("User:tenant-{number}"),
+        false => "User:ANONYMOUS".to_owned(),
+    };
+    AclCreation::default()
+        .with_resource_type([TOPIC, TRANSACTIONAL_ID][number % 2])
+        .with_resource_name(text(name))
+        .with_resource_pattern_type(pattern)
+        .with_principal(text(&principal))
+        .with_host(text("*"))
+        .with_operation(ALL)
+        .with_permission_type(ALLOW)
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::Internal(format!("setting up security: {error}"))
+}

@@ -1,0 +1,110 @@
+//! The resources that a broker has used, from `/proc` and its metrics.
+
+use std::env;
+use std::fs;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::os::unix::fs::MetadataExt;
+use std::time::Duration;
+
+/// What the kernel counts a process's time in: a hundredth of a second, on every Linux.
+const TICK_MS: u64 = 10;
+const TIMEOUT: Duration = Duration::from_secs(10);
+const FLUSHES: &str = "fencepost_journal_flushes_total ";
+
+/// What a broker has used since it started. Nothing is known where the system does not tell.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Used {
+    pub cpu_ms: Option<u64>,
+    /// What the disk under the temporary folder has written, for whomever.
+    pub disk_bytes: Option<u64>,
+    /// Apache Kafka's are counted by the clients' program.
+    pub flushes: Option<u64>,
+}
+
+impl Used {
+    /// The sum over these processes, and over the metrics endpoints if there are any.
+    pub fn by(processes: impl Iterator<Item = Option<u32>>, metrics: &[SocketAddr]) -> Self {
+        let cpu = |process: Option<u32>| {
+            cpu_ms(&fs::read_to_string(format!("/proc/{}/stat", process?)).ok()?)
+        };
+        Self {
+            cpu_ms: processes.map(cpu).sum(),
+            disk_bytes: disk_bytes(),
+            flushes: metrics
+                .first()
+                .and_then(|_| metrics.iter().copied().map(flushes).sum()),
+        }
+    }
+}
+
+pub fn resident_bytes(process: u32) -> Option<u64> {
+    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let line = status.lines().find_map(|it| it.strip_prefix("VmRSS:"))?;
+    let kibibytes: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;
+    Some(kibibytes * 1024)
+}
+
+/// The processor time in `/proc/PID/stat`. The program's name, which may hold anything, ends with the last bracket.
+fn cpu_ms(stat: &str) -> Option<u64> {
+    let (_, fields) = stat.rsplit_once(") ")?;
+    let mut times = fields.split(' ').skip(11).map_while(|it| it.parse().ok());
+    let (user, system): (u64, u64) = (times.next()?, times.next()?);
+    Some((user + system) * TICK_MS)
+}
+
+/// The system counts by process as well, but a whole page cache folio of up to a mebibyte for each byte that is changed.
+fn disk_bytes() -> Option<u64> {
+    let device = fs::metadata(env::temp_dir()).ok()?.dev();
+    // As the C library takes a device's number apart.
+    let major = (device >> 32 & 0xffff_f000) | (device >> 8 & 0xfff);
+    let minor = (device >> 12 & 0xffff_ff00) | (device & 0xff);
+    written(&fs::read_to_string("/proc/diskstats").ok()?, major, minor)
+}
+
+/// Sectors of 512 bytes are the tenth number of a disk's line, after its own numbers, its name and six others.
+fn written(disks: &str, major: u64, minor: u64) -> Option<u64> {
+    let line = disks.lines().find_map(|line| {
+        let mut words = line.split_whitespace();
+        let is_it = words.next()?.parse() == Ok(major) && words.next()?.parse() == Ok(minor);
+        is_it.then_some(words)
+    });
+    let sectors: u64 = line?.nth(7)?.parse().ok()?;
+    Some(sectors * 512)
+}
+
+fn number_after(text: &str, name: &str) -> Option<u64> {
+    let number = text.lines().find_map(|line| line.strip_prefix(name))?;
+    number.trim().parse().ok()
+}
+
+fn flushes(metrics: SocketAddr) -> Option<u64> {
+    let asked = || -> io::Result<String> {
+        let mut stream = TcpStream::connect_timeout(&metrics, TIMEOUT)?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
+        let mut text = String::new();
+        stream.read_to_string(&mut text)?;
+        Ok(text)
+    };
+    number_after(&asked().ok()?, FLUSHES)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_linux_says_of_a_process_is_understood() {
+        let stat = "4242 (a b) c) S 1 4242 4242 0 -1 4194560 99 0 0 0 123 45 6 7 20 0 8 0 99 1 2";
+        assert_eq!(cpu_ms(stat), Some(1_680));
+        assert_eq!(cpu_ms("4242 (cut off) S 1"), None);
+        let disks = " 254  0 vda 6 2 31 14 62 28 1188 59 0\n 254 1 vda1 1 2 3 4 5 6 7 8 0\n";
+        assert_eq!(written(disks, 254, 1), Some(7 * 512));
+        assert_eq!(
+            written(disks, 0, 35),
+            None,
+            "a file system without a disk of its own"
+        );
+    }
+}

@@ -1,0 +1,89 @@
+//! Transactional workloads, and what a client observes in one sample.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use crate::args::{BrokerLoad, ClientArg, LoadArg};
+
+/// The prefix of every topic and transactional ID, which `Commits.java` also uses.
+pub const PREFIX: &str = "commits-";
+/// A topic has at least this many partitions, so that single-partition transactions are spread out.
+pub const MIN_PARTITIONS: u16 = 10;
+
+/// What the clients do.
+#[derive(Clone, Copy, Debug)]
+pub struct Workload {
+    pub load: LoadArg,
+    pub client: ClientArg,
+    pub producers: u16,
+    /// Partitions per transaction.
+    pub partitions: u16,
+    /// Offered transactions per second over all producers; `None` to commit back to back.
+    pub rate: Option<u16>,
+}
+
+impl Workload {
+    /// The workloads of a `--load`; none if it is not measured in interleaved samples.
+    pub fn all(load: LoadArg, args: &BrokerLoad) -> Vec<Self> {
+        use LoadArg::*;
+        let first = Self {
+            load,
+            client: ClientArg::Java,
+            producers: args.producers()[0],
+            partitions: args.partitions()[0],
+            rate: (load == Visible).then(|| args.rate()),
+        };
+        let with_partitions = |&partitions| {
+            args.producers().iter().map(move |&producers| Self {
+                client: args.client(),
+                producers,
+                partitions,
+                ..first
+            })
+        };
+        match load {
+            Commits | Security | Cluster => {
+                args.partitions().iter().flat_map(with_partitions).collect()
+            }
+            Bulk | Transform | Visible => vec![first],
+            Records | Ids | Idle | Restart | Partitions | Floor => Vec::new(),
+        }
+    }
+
+    /// The name of the output topic, and its number of partitions.
+    pub fn topic(&self) -> (String, u16) {
+        let partitions = self.partitions.max(MIN_PARTITIONS);
+        (
+            format!("{PREFIX}{}-{partitions}", self.load.name()),
+            partitions,
+        )
+    }
+}
+
+/// The phases of a sample, which begin once the clients are connected.
+#[derive(Clone, Copy, Debug)]
+pub struct Timing {
+    pub ramp_up: Duration,
+    pub measured: Duration,
+}
+
+/// What the clients observed in the measured phase.
+#[derive(Debug, Deserialize)]
+pub struct Observed {
+    pub commits: u64,
+    /// Transactions that did not commit, whatever the reason.
+    pub failed: u64,
+    pub seconds: f64,
+    pub p50_ms: Option<f64>,
+    pub p99_ms: Option<f64>,
+    /// Kafka's log flushes, which only the Java client can count.
+    pub flushes: Option<u64>,
+}
+
+impl Observed {
+    /// Commits per second.
+    pub fn rate(&self) -> f64 {
+        self.commits as f64 / self.seconds
+    }
+}
