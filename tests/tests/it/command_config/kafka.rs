@@ -107,17 +107,23 @@ fn connect(address: SocketAddr, properties: &str) -> Option<Connection> {
     .ok()
 }
 
-/// Bob may do everything except use transactional IDs.
+/// Every user may use the topics and the cluster. Nora may also describe transactional IDs; Bob may not.
 fn create_users(kafka: &Listeners) {
     kafka.plaintext.init("shop");
-    let (topic, cluster, all, allow) = (2, 4, 2, 3);
-    let acls = [(topic, "*"), (cluster, "kafka-cluster")].map(|(kind, name)| {
+    let (topic, cluster, transactional_id) = (2, 4, 5);
+    let (all, describe, allow) = (2, 8, 3);
+    let acls = [
+        ("User:*", all, topic, "*"),
+        ("User:*", all, cluster, "kafka-cluster"),
+        ("User:Nora", describe, transactional_id, "*"),
+    ];
+    let acls = acls.map(|(principal, operation, kind, name)| {
         AclCreation::default()
             .with_resource_type(kind)
             .with_resource_name(name.into())
-            .with_principal("User:bob".into())
+            .with_principal(principal.into())
             .with_host("*".into())
-            .with_operation(all)
+            .with_operation(operation)
             .with_permission_type(allow)
     });
     kafka
@@ -338,13 +344,16 @@ fn conform_and_replay_pass(kafka: &Listeners) {
     );
 
     let line = format!("conform end/01 --json --bootstrap {}", kafka.sasl_plaintext);
-    let denied = json(&expect(
-        &line,
-        &PLAIN.replace("alice", "bob"),
-        1,
-        "AUTHORIZATION_FAILED",
-    ));
-    assert_eq!(denied["inconclusive"], 1);
+    // Bob is denied FindCoordinator, and Nora the request under test.
+    for user in ["bob", "Nora"] {
+        let denied = expect(
+            &line,
+            &PLAIN.replace("alice", user),
+            1,
+            "AUTHORIZATION_FAILED",
+        );
+        assert_eq!(json(&denied)["inconclusive"], 1, "{user}");
+    }
 }
 
 #[track_caller]
