@@ -241,6 +241,13 @@ impl Metrics {
         }
     }
 
+    /// Exports a listener's failures as 0, or an alert on their rate would miss the first ones.
+    pub(crate) fn add_listener(&self, name: &str) {
+        self.authentications
+            .get_or_create(&OnListener(name.to_owned(), Authentication::Failed))
+            .inc_by(0);
+    }
+
     pub(crate) fn authentication(&self, listener: &str, result: Authentication) {
         self.authentications
             .get_or_create(&OnListener(listener.to_owned(), result))

@@ -93,3 +93,44 @@ fn fields(mut text: &str) -> Option<(BTreeMap<&str, &str>, &str)> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::security::tests::support::mutations;
+
+    const ENTRY: &str =
+        r#"SCRAM-SHA-512=[name=a,salt=c2FsdA==,iterations=4097,password="hunter2,]="]"#;
+
+    #[test]
+    fn a_password_and_its_salted_form_give_the_same_credential() {
+        let salted =
+            ScramMechanism::Sha512.salted_password("hunter2,]=", b"salt", 4097.try_into().unwrap());
+        let salted = BASE64_STANDARD.encode(salted);
+        let users = parse(&format!(
+            "{ENTRY}, SCRAM-SHA-512=[name=b,iterations=4097,salt=c2FsdA==,saltedpassword={salted}]"
+        ))
+        .unwrap();
+        let [a, b] = ["a", "b"].map(|it| &users[&(it.to_owned(), ScramMechanism::Sha512)]);
+        assert_eq!(a, b);
+    }
+
+    #[test]
+    fn invalid_entries_are_rejected_without_being_quoted() {
+        for (valid, invalid) in [
+            ("512", "1"),
+            ("name=a,", ""),
+            ("4097", "4095"),
+            ("4097", "16385"),
+            ("salt", "slat"),
+            ("\"", ""),
+        ] {
+            assert!(parse(&ENTRY.replace(valid, invalid)).is_err(), "{valid}");
+        }
+        assert!(parse(&ENTRY.repeat(2)).is_err());
+        for text in mutations(ENTRY.as_bytes(), 200) {
+            let result = parse(&String::from_utf8_lossy(&text));
+            assert!(!format!("{result:?}").contains("hunter"));
+        }
+    }
+}

@@ -1,7 +1,6 @@
 //! Authentication and authorization.
 
 pub(crate) mod authorization;
-#[allow(dead_code)]
 pub(crate) mod credentials;
 pub(crate) mod initial_credentials;
 pub(crate) mod listener;
@@ -9,4 +8,6 @@ mod principal_mapping;
 pub(crate) mod refreshed;
 pub(crate) mod sasl;
 pub(crate) mod session;
+#[cfg(test)]
+mod tests;
 pub(crate) mod tls;

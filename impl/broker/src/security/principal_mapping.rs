@@ -164,3 +164,75 @@ fn parse_replacement(text: &str, pattern: &Regex) -> Option<Vec<Part>> {
     }
     Some(parts)
 }
+
+#[cfg(test)]
+mod tests {
+    use fencepost_storage::Random;
+
+    use super::*;
+
+    const SUBJECT: &str = "CN=Ann,OU=Ops,O=a/b";
+
+    /// The expected names come from Kafka 4.4's `SslPrincipalMapper`.
+    #[test]
+    fn names_are_the_same_as_in_kafka() {
+        for (rules, name) in [
+            ("DEFAULT", Some(SUBJECT)),
+            ("RULE:^CN=(.*?),OU=Ops.*$/$1/", Some("Ann")),
+            ("RULE:^CN=(.*?),OU=(.*?),O=(.*)$/$1@$2/L", Some("ann@ops")),
+            (
+                "RULE:^CN=x$/y/, RULE:^.*[Oo][Uu]=([a-zA-Z]{1,9}).*$/$1/U ,DEFAULT",
+                Some("OPS"),
+            ),
+            ("RULE:CN=Ann/x/,DEFAULT", Some(SUBJECT)),
+            ("RULE:CN=Ann/x/", None),
+            ("RULE:(.*)/<$1>/", Some("<CN=Ann,OU=Ops,O=a/b><>")),
+            ("RULE:CN=(.*?)/$1/", Some("Ann,OU=Ops,O=a/b")),
+            (r"RULE:^CN=(\w+).*a\/b$/$1_x\/\$/", Some("Ann_x/$")),
+            (r"RULE:^CN=(?<n>\w+).*/${n}$10/", Some("AnnAnn0")),
+            (r"RULE:^CN=(x)?(\w+).*/$1$2/", Some("Ann")),
+        ] {
+            let mapping = PrincipalMapping::parse(rules).expect(rules);
+            assert_eq!(mapping.name(SUBJECT).as_deref(), name, "{rules}");
+        }
+    }
+
+    #[test]
+    fn invalid_rules_are_rejected() {
+        for rules in [
+            "",
+            "default",
+            "RULE:a/b",
+            "RULE:a/b//L",
+            "RULE:a/b/ DEFAULT",
+            "RULE:(a)/$2/",
+            "RULE:a)(/b/",
+            "RULE:(?!a).*/b/",
+        ] {
+            assert!(PrincipalMapping::parse(rules).is_err(), "{rules}");
+        }
+    }
+
+    #[test]
+    fn a_random_rule_never_gives_an_empty_name() {
+        const PARTS: [&str; 10] = ["(.*)", ".*?", "é", "\\", "/", "$", "1", "{", "|", ","];
+        let mut named = 0;
+        for seed in 0..5000 {
+            let mut random = Random::new(seed);
+            let mut text = || {
+                (0..random.below(4))
+                    .map(|_| PARTS[random.below(10) as usize])
+                    .collect::<String>()
+            };
+            let rules = format!("RULE:{}/{}/", text(), text());
+            if let Some(name) = PrincipalMapping::parse(&rules)
+                .ok()
+                .and_then(|it| it.name("CN=é"))
+            {
+                assert_ne!(name, "", "{rules}");
+                named += 1;
+            }
+        }
+        assert!(named > 100, "{named}");
+    }
+}

@@ -100,6 +100,11 @@ impl Listeners {
         permits: Arc<Semaphore>,
         inbox: mpsc::Sender<Message>,
     ) -> io::Result<impl Future<Output = ()>> {
+        if let Some(metrics) = &limits.metrics {
+            for (endpoint, _) in self.endpoints() {
+                metrics.add_listener(&endpoint.name);
+            }
+        }
         let bound = self
             .bound
             .into_iter()

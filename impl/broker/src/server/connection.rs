@@ -37,7 +37,7 @@ pub(super) struct Limits {
     frames: FrameLimits,
     max_stall: Duration,
     checking: Checking,
-    metrics: Option<Arc<Metrics>>,
+    pub(super) metrics: Option<Arc<Metrics>>,
 }
 
 impl Limits {

@@ -42,7 +42,7 @@ pub(super) struct Login<'a> {
     session: Arc<Session>,
     opened: Instant,
     /// When the current authentication or re-authentication began.
-    began: Instant,
+    began: Option<Instant>,
     /// Outlasts a client that disconnects before it is told.
     failure: Option<String>,
 }
@@ -69,7 +69,7 @@ impl<'a> Login<'a> {
                 listener: listener.endpoint.clone(),
             }),
             opened: now,
-            began: now,
+            began: Some(now),
             failure: None,
         }
     }
@@ -85,12 +85,14 @@ impl<'a> Login<'a> {
         }
     }
 
-    /// The maximum request size and the deadline, while SASL authentication is incomplete.
-    pub(super) fn restrictions(&self) -> Option<(usize, Instant)> {
+    /// The maximum request size and the deadline, while SASL authentication is incomplete. The time for a re-authentication
+    /// starts at the first call, because its handshake may have waited behind a slow request.
+    pub(super) fn restrictions(&mut self) -> Option<(usize, Instant)> {
         let sasl = self.sasl.as_ref().filter(|it| !it.is_authenticated())?;
+        let began = *self.began.get_or_insert_with(Instant::now);
         Some((
             sasl.config().max_request_bytes,
-            self.began + self.listener.security.timeout,
+            began + self.listener.security.timeout,
         ))
     }
 
@@ -106,9 +108,6 @@ impl<'a> Login<'a> {
             true => Authentication::Reauthenticated,
             false => Authentication::Successful,
         };
-        if sasl.is_authenticated() {
-            self.began = Instant::now();
-        }
         match sasl.receive(frame, Clock::system(self.opened)) {
             Step::Forward => Verdict::Forward,
             Step::Respond(response) => {
@@ -159,6 +158,7 @@ impl<'a> Login<'a> {
     fn authenticated(&mut self, principal: String, result: Authentication) {
         debug!(peer = %self.peer, principal, "authenticated");
         Arc::make_mut(&mut self.session).principal = principal;
+        self.began = None;
         self.count(result);
     }
 

@@ -105,7 +105,10 @@ fn is_foreign(key: &str) -> bool {
 
 /// The text up to what may be a mistyped separator, so that a secret after it is not printed.
 fn key_part(text: &str) -> &str {
-    text.split([' ', '\t', ':']).next().unwrap_or_default()
+    text.trim()
+        .split([' ', '\t', ':'])
+        .next()
+        .unwrap_or_default()
 }
 
 fn malformed_escape(key: &str) -> String {
@@ -313,9 +316,15 @@ impl Settings {
     /// # Errors
     /// As [`Self::set`], or the `=` is missing.
     pub fn set_pair(&mut self, pair: &str, origin: &str) -> Result<(), SettingError> {
-        let (key, value) = pair.split_once('=').ok_or_else(|| SettingError::Line {
+        let parts = pair
+            .split_once('=')
+            .filter(|(key, _)| key_part(key) == key.trim());
+        let (key, value) = parts.ok_or_else(|| SettingError::Line {
             origin: origin.to_owned(),
-            why: format!("`{}` is not KEY=VALUE", key_part(pair)),
+            why: format!(
+                "expected KEY=VALUE, but no `=` follows `{}`",
+                key_part(pair)
+            ),
         })?;
         self.set(key.trim(), value, origin)
     }
@@ -346,7 +355,7 @@ impl Settings {
                 let why = "not a setting; if it continues a value, end the previous line with a backslash".to_owned();
                 strays.push(SettingError::Line { origin, why });
             } else {
-                may_be_secret |= security::covers(&it.key);
+                may_be_secret |= it.key.contains("ssl.") || it.key.contains("sasl.");
                 source.push((it.key, it.value, origin));
             }
         }
@@ -471,11 +480,7 @@ impl Settings {
     pub fn passed_over(&self) -> impl Iterator<Item = &str> {
         let names = self.listeners.names();
         let is_used = names.iter().any(|it| self.listeners.is_secured(it));
-        let security = self
-            .security
-            .ignored(&names, is_used)
-            .into_iter()
-            .map(key_part);
+        let security = self.security.ignored(&names, is_used);
         itertools::merge(self.ignored.iter().map(String::as_str), security)
     }
 

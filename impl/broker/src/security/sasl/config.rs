@@ -116,12 +116,25 @@ fn oauthbearer(scope: &Scope<'_>) -> Result<OAuthBearer, String> {
         value => Ok(value),
     };
     let url = required(jwks_source::URL)?;
+    let expected = |key, waiver| match required(key) {
+        Err(_) if scope.text(waiver) == "true" => Ok(None),
+        result => result.map(Some),
+    };
+    let audiences = expected(
+        "sasl.oauthbearer.expected.audience",
+        "sasl.oauthbearer.allow.unverified.audience",
+    )?;
     let validator = Validator {
-        issuer: required("sasl.oauthbearer.expected.issuer")?,
-        audiences: items(&required("sasl.oauthbearer.expected.audience")?)
-            .filter(|it| !it.is_empty())
-            .map(str::to_owned)
-            .collect(),
+        issuer: expected(
+            "sasl.oauthbearer.expected.issuer",
+            "sasl.oauthbearer.allow.unverified.issuer",
+        )?,
+        audiences: audiences.map(|list| {
+            items(&list)
+                .filter(|it| !it.is_empty())
+                .map(str::to_owned)
+                .collect()
+        }),
         subject_claim: required("sasl.oauthbearer.sub.claim.name")?,
         clock_skew: Duration::from_secs(scope.number("sasl.oauthbearer.clock.skew.seconds")),
     };

@@ -13,8 +13,10 @@ const MALFORMED: Rejection = "the token is not a signed JWT";
 const MAX_HEADER_BYTES: usize = 16 << 10;
 
 pub(super) struct Validator {
-    pub(super) issuer: String,
-    pub(super) audiences: Vec<String>,
+    /// `None` accepts any.
+    pub(super) issuer: Option<String>,
+    /// `None` accepts any.
+    pub(super) audiences: Option<Vec<String>>,
     pub(super) subject_claim: String,
     pub(super) clock_skew: Duration,
 }
@@ -29,16 +31,15 @@ impl Validator {
     ) -> Result<(String, Duration), Rejection> {
         let claims = verified_claims(token, keys)?;
         // CVE-2026-110952: a provider signs tokens for other tenants and services with the same keys.
-        if claims["iss"] != self.issuer {
+        if self.issuer.as_ref().is_some_and(|it| claims["iss"] != *it) {
             return Err("the token's issuer is not sasl.oauthbearer.expected.issuer");
         }
         let audiences = match &claims["aud"] {
             Value::Array(several) => several.as_slice(),
             one => std::slice::from_ref(one),
         };
-        if !audiences
-            .iter()
-            .any(|it| self.audiences.iter().any(|expected| it == expected))
+        if let Some(expected) = &self.audiences
+            && !itertools::iproduct!(audiences, expected).any(|(it, expected)| it == expected)
         {
             return Err("the token's audience is not in sasl.oauthbearer.expected.audience");
         }

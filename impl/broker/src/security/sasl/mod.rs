@@ -10,6 +10,8 @@ mod mechanism;
 mod oauthbearer;
 mod plain;
 mod scram;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use authenticator::{Authenticator, Step};
 pub(crate) use config::SaslConfig;

@@ -3,7 +3,9 @@
 use fencepost_tls::ClientAuth;
 
 use crate::settings::key::{Definition, setting};
-use crate::settings::value::{Domain, INT_FROM_0, INT_FROM_1, LONG_FROM_0, LONG_FROM_1, Type};
+use crate::settings::value::{
+    BOOLEAN, Domain, INT_FROM_0, INT_FROM_1, LONG_FROM_0, LONG_FROM_1, Type,
+};
 
 /// Validated when a listener uses it.
 const fn any(kind: Type, expected: &'static str) -> Domain {
@@ -83,6 +85,18 @@ pub(super) const ALL: &[Definition] = &[
         any(Type::Password, "a JAAS login module with options"),
         "",
         "with the prefix listener.name.NAME.MECHANISM.: the users of PLAIN, or the JWKS trust store of OAUTHBEARER"
+    ),
+    key!(
+        "sasl.oauthbearer.allow.unverified.audience",
+        BOOLEAN,
+        "false",
+        "makes sasl.oauthbearer.expected.audience optional; without it, tokens for other services are accepted"
+    ),
+    key!(
+        "sasl.oauthbearer.allow.unverified.issuer",
+        BOOLEAN,
+        "false",
+        "makes sasl.oauthbearer.expected.issuer optional; without it, every issuer that uses the signing keys is accepted"
     ),
     key!(
         "sasl.oauthbearer.clock.skew.seconds",

@@ -3,6 +3,8 @@
 //! They are stored as given and checked together, because a prefix is valid only if the listener exists, and because a broker
 //! without security ignores them. No error quotes a value.
 
+#[cfg(test)]
+mod tests;
 mod unsupported;
 
 use std::collections::BTreeMap;
@@ -136,13 +138,12 @@ fn check(key: &str, value: Option<&str>, listeners: &[&str]) -> Result<(), Strin
 
 fn classify(key: &str, listeners: &[&str]) -> Result<Class, String> {
     let (mut name, mut has_mechanism) = (key, false);
-    let shown = super::key_part(key);
     if key.starts_with(LISTENER) {
         let prefixes: Vec<_> = listeners.iter().map(|it| listener_prefix(it)).collect();
         let rests = prefixes.iter().filter_map(|it| key.strip_prefix(it));
         name = rests.min_by_key(|it| it.len()).ok_or_else(|| {
             format!(
-                "`{shown}` names no listener; the valid prefixes are `{}`",
+                "`{key}` names no listener; the valid prefixes are `{}`",
                 prefixes.join("`, `")
             )
         })?;
@@ -164,7 +165,7 @@ fn classify(key: &str, listeners: &[&str]) -> Result<Class, String> {
     let Some(definition) = keys::find_authentication(name) else {
         let suggestion = super::suggestion(name).filter(|it| *it != name);
         let hint = suggestion.map(|it| format!("; did you mean `{prefix}{it}`?"));
-        return Err(format!("no setting `{shown}`{}", hint.unwrap_or_default()));
+        return Err(format!("no setting `{key}`{}", hint.unwrap_or_default()));
     };
     let allows_prefix = match name {
         INITIAL_CREDENTIALS => prefix.is_empty(),

@@ -346,3 +346,6 @@ pub(super) fn resolve((host, port): (String, u16)) -> Result<SocketAddr, String>
     let first = found.ok().and_then(|mut it| it.next());
     first.ok_or_else(|| format!("cannot resolve host `{host}`"))
 }
+
+#[cfg(test)]
+mod tests;
