@@ -3,7 +3,8 @@
 #![cfg(unix)]
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_fencepost");
@@ -109,4 +110,81 @@ fn what_changes_nothing_is_named_in_a_warning() {
     let kept = "fencepost_broker::broker: ignoring transaction.version=1, which applies only to a new data directory; this one has 2";
     assert_eq!(warnings(&["--transaction-version", "1"]), [kept]);
     assert!(warnings(&["--transaction-version", "2"]).is_empty());
+}
+
+/// The container image's usual configuration, with a second listener and a controller.
+#[test]
+fn kafka_variables_apply_only_with_kafka_env() {
+    let how = "exec env KAFKA_NODE_ID=1 KAFKA_HEAP_OPTS=-Xmx1G KAFKA_CONTROLLER_LISTENER_NAMES=RAFT \
+        KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:0,OUTSIDE://127.0.0.1:0,RAFT://127.0.0.1:0 \
+        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=RAFT:PLAINTEXT,OUTSIDE:PLAINTEXT";
+    for (arguments, listeners) in [(&[][..], 1), (&["--kafka-env"], 2)] {
+        let process = started(how, arguments);
+        send("-TERM", &process);
+        let log = ended(process).1;
+        assert_eq!(
+            log.matches("listening listener=").count(),
+            listeners,
+            "{log}"
+        );
+    }
+}
+
+#[test]
+fn cve_2026_33558_no_password_reaches_the_log_or_the_settings_list() {
+    let arguments = [
+        "--log=trace",
+        "--set=listeners=SASL_PLAINTEXT://127.0.0.1:0",
+        "--set=sasl.enabled.mechanisms=PLAIN",
+        "--set=listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required user_charlie=\"-hunter2-0123456789-0123456789-0123456789-0123456789\";",
+        "--add-scram=SCRAM-SHA-256=[name=admin,password=hunter2]",
+    ];
+    let listed = serve(&[&arguments[..], &["--settings"]].concat()).stdout;
+    let mut printed = String::from_utf8(listed).expect("text");
+    assert!(
+        printed.contains(".plain.sasl.jaas.config=[hidden]"),
+        "{printed}"
+    );
+    let mut process = started("exec", &arguments);
+    let mut log = BufReader::new(process.stderr.take().expect("a pipe"))
+        .lines()
+        .map_while(Result::ok);
+    let address = log.find_map(|line| {
+        printed.push_str(&line);
+        Some(
+            line.split_once(" address=")?
+                .1
+                .split_once(' ')?
+                .0
+                .to_owned(),
+        )
+    });
+    let address = address.expect("a listener");
+    // Read as a request header, this message has the password as its client ID.
+    let right = &b"\0charlie\0-hunter2-0123456789-0123456789-0123456789-0123456789"[..];
+    let sized = |bytes: &[u8]| [&(bytes.len() as u32).to_be_bytes(), bytes].concat();
+    for message in [right, b"\0charlie\0hunter2", b"\0hunter2\0charlie"] {
+        let request = [b"\0\x24\0\0\0\0\0\0\xff\xff", &sized(message)[..]].concat();
+        for (version, frame) in [(0, message), (1, message), (1, &request)] {
+            let handshake = [&[0, 17, 0, version][..], b"\0\0\0\0\xff\xff\0\x05PLAIN"].concat();
+            let mut stream = TcpStream::connect(&address).expect("a connection");
+            // The empty frame makes the broker close an authenticated connection too.
+            let frames = [&handshake[..], frame, b""].map(sized).concat();
+            stream.write_all(&frames).expect("a socket");
+            let _ = stream.read_to_end(&mut Vec::new());
+        }
+    }
+    send("-TERM", &process);
+    printed.extend(log);
+    process.wait().expect("its state");
+    assert_eq!(
+        printed.matches("principal=\"User:charlie\"").count(),
+        2,
+        "{printed}"
+    );
+    assert!(
+        printed.contains("PLAIN: wrong password") && !printed.contains("hunter2"),
+        "{printed}"
+    );
 }
