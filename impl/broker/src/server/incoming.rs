@@ -174,3 +174,29 @@ fn decoded_bytes(frame: &Bytes) -> Option<usize> {
         .ok()?;
     Some(size.decoded_bytes())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_request_is_charged_for_its_decoded_size() {
+        const TOPICS: usize = 100_000;
+        // Metadata v0 with empty topic names: two bytes each on the wire.
+        let request = [
+            &[0, 3, 0, 0, 0, 0, 0, 0, 0, 0][..],
+            &(TOPICS as u32).to_be_bytes(),
+            &vec![0; 2 * TOPICS],
+        ]
+        .concat();
+        let sent = [&(request.len() as u32).to_be_bytes()[..], &request].concat();
+        let limits = FrameLimits::new(&ServerConfig::new(([127, 0, 0, 1], 0).into()));
+        let mut incoming = Incoming::new(Box::new(io::Cursor::new(sent)), &limits);
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .build()
+            .unwrap();
+        let (_, kibibytes) = runtime.block_on(incoming.frame(None)).unwrap();
+        assert!(kibibytes.num_permits() > TOPICS * 256 / 1024);
+    }
+}

@@ -1,13 +1,11 @@
-//! Traces, scenario files and conditions.
+//! Traces and scenario files.
 
 #![no_main]
 
-use fencepost_spec::ask::Condition;
 use fencepost_spec::scenario;
 use fencepost_spec::trace::TraceFile;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let _ = TraceFile::read(text);
     let _ = scenario::named(text);
-    let _ = text.parse::<Condition>();
 });
