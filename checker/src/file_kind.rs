@@ -1,7 +1,7 @@
 //! Told by its beginning: whether a file is a trace or a recording, so that one given for the other is named, and what has to
 //! be made a text first.
 
-use fencepost_conformance::observed::Event;
+use fencepost_conformance::recording::Event;
 use std::path::Path;
 
 /// The keys of a trace's header.

@@ -3,7 +3,7 @@
 use crate::exit::Failure;
 use crate::file_kind::begins_trace;
 use crate::input;
-use fencepost_conformance::observed::Event;
+use fencepost_conformance::recording::Event;
 use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 

@@ -5,8 +5,8 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use fencepost_conformance::kafka_server::StartError;
-use fencepost_conformance::wire::Connection;
+use fencepost_conformance::suite::kafka_server::StartError;
+use fencepost_conformance::suite::wire::Connection;
 use fencepost_tests::clients::{
     Broker, CLIENTS, Gap, KNOWN_GAPS, Missing, Outcome, Row, Running, STEPS, early_commit,
     markdown, run, unexpected,

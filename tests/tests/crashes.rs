@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::thread::sleep;
 use std::time::Duration;
 
-use fencepost_conformance::kafka_server::{KafkaConfig, KafkaServer, StartError};
+use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use fencepost_tests::clients::Missing;
 use fencepost_tests::crashes::{Trouble, Troubled, run};
 use fencepost_tests::program::program;

@@ -3,7 +3,7 @@
 use super::client::ClientArgs;
 use super::{RulesArg, Shard};
 use clap::{Args, ValueEnum};
-use fencepost_conformance::cases::{Configuration, Format, Level, UnknownFormat};
+use fencepost_conformance::suite::{Configuration, Format, Level, UnknownFormat};
 use std::path::PathBuf;
 
 /// Which scenarios `conform` takes where none is named.

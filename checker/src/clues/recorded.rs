@@ -6,7 +6,7 @@ use super::question::{Clues, Weight};
 use crate::causes::Seen;
 use crate::exit::Failure;
 use crate::recording::Recording;
-use fencepost_conformance::observed::{Answered, Asked, Event, Pair, Place};
+use fencepost_conformance::recording::{Answered, Asked, Event, Pair, Place};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
 use std::collections::{BTreeMap, BTreeSet};

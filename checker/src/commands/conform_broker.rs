@@ -6,11 +6,11 @@ use crate::exit::{Exit, Failure};
 use crate::input;
 use crate::output::{say, say_json};
 use crate::traces;
-use fencepost_conformance::cases::{
-    self, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report, SuiteError,
-    Walks,
+use fencepost_conformance::suite::wire::{ApiVersionsAnswer, Connection, Endpoint};
+use fencepost_conformance::suite::{
+    self as cases, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report,
+    SuiteError, Walks,
 };
-use fencepost_conformance::wire::{ApiVersionsAnswer, Connection, Endpoint};
 use fencepost_spec::trace::TraceFile;
 use std::env;
 use std::fmt::Write;

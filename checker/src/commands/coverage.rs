@@ -7,7 +7,7 @@ use crate::output::{bold, say, say_json};
 use crate::own::Own;
 use crate::select::{self, Run};
 use crate::{grid, progress, run, tables};
-use fencepost_conformance::lockstep::CROWDS;
+use fencepost_lockstep::CROWDS;
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use serde::Serialize;

@@ -2,7 +2,7 @@
 
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, say, say_json};
-use fencepost_conformance::lockstep::{self, Divergence, ReplayError};
+use fencepost_lockstep::{self as lockstep, Divergence, ReplayError};
 use fencepost_spec::trace::TraceFile;
 use serde::Serialize;
 use std::path::Path;

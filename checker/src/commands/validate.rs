@@ -6,7 +6,7 @@ use crate::exit::{Exit, Failure};
 use crate::numbers::several;
 use crate::output::{say, say_json};
 use crate::recording::Recording;
-use fencepost_conformance::observed::{GivenUp, Refusal, Summary, Validator, Warning};
+use fencepost_conformance::recording::{GivenUp, Refusal, Summary, Validator, Warning};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;

@@ -160,7 +160,7 @@ fn form(request: CellRequest) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_conformance::cases::{UNDRIVEN, is_toured};
+    use fencepost_conformance::suite::{UNDRIVEN, is_toured};
     use std::collections::BTreeSet;
 
     #[test]

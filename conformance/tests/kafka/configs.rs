@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::kafka_server::KafkaServer;
-use fencepost_conformance::wire::{Connection, CoordinatorKey, Frame};
+use fencepost_conformance::suite::wire::{Connection, CoordinatorKey, Frame};
 use kafka_protocol::messages::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsTopic,
 };

@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::net::SocketAddr;
 
-use fencepost_conformance::kafka_server::{KafkaConfig, KafkaServer, StartError};
+use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError};
 
 use crate::program::program;
 use crate::serve::Serve;

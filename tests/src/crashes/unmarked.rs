@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use fencepost::batch::RecordBatch;
 use fencepost_conformance::audit::{Flaw, LiveError, LogAudit, read_live};
-use fencepost_conformance::wire::{Connection, TopicPartition};
+use fencepost_conformance::suite::wire::{Connection, TopicPartition};
 
 /// A producer's name, and the number of its transaction.
 pub type Transaction = (String, u64);

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::IsolationLevel;
+use fencepost_conformance::suite::wire::IsolationLevel;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
 use fencepost_tests::setup::{Missing, folder, install, java, skip};

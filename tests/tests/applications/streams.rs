@@ -1,7 +1,7 @@
 //! Kafka Streams restores exact counts from a compressed changelog that the broker has compacted.
 
 use fencepost::batch::Compression;
-use fencepost_conformance::wire::IsolationLevel;
+use fencepost_conformance::suite::wire::IsolationLevel;
 use fencepost_tests::setup::java;
 
 use crate::harness::{Harness, Input};

@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use fencepost::batch::{Header, NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
 use fencepost_conformance::audit::read_live;
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::wire::{
     Connection, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
 };
 

@@ -3,7 +3,7 @@
 use crate::support::{code, fencepost, json, root, stderr};
 use fencepost::coordinator::{EndTxn, Input, Request};
 use fencepost::types::{TransactionResult, TransactionVersion};
-use fencepost_conformance::loopback::{Loopback, LoopbackConfig, Tamper};
+use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
 use std::process::Output;
 
 /// The case that this fault fails: whatever was asked for, the transaction is committed.

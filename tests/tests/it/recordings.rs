@@ -7,7 +7,7 @@ mod faults;
 use crate::support::{code, command, fencepost, json, stderr};
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Producer, TestBroker};
-use fencepost_conformance::loopback::{Loopback, LoopbackConfig};
+use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig};
 use fencepost_conformance::suite::wire::{
     Batch, Connection, ErrorCode, InitProducerId, TopicPartition, TransactionResult,
 };

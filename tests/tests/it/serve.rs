@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::wire::{
     Batch, Connection, CoordinatorKey, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
     TransactionResult,
 };
@@ -278,7 +278,8 @@ fn retention_follows_the_clock_offset() {
             client.create_topic(&topic).expect("a response"),
             ErrorCode::NONE
         );
-        let mut batch = Batch::transactional(fencepost_conformance::wire::Producer::NONE, -1, "a");
+        let mut batch =
+            Batch::transactional(fencepost_conformance::suite::wire::Producer::NONE, -1, "a");
         batch.transactional = false;
         let at = TopicPartition::new(name, 0);
         assert_eq!(

@@ -3,7 +3,7 @@
 use super::rows::{Row, fastest, tell};
 use crate::args::Bench;
 use crate::exit::{Exit, Failure};
-use fencepost_conformance::lockstep::{self, DEFAULT, MUTATION, Options};
+use fencepost_lockstep::{self as lockstep, DEFAULT, MUTATION, Options};
 use std::time::Instant;
 
 /// Runs it: the cases of `conform --profile mutation`, or with `--large` the default ones, on all cores.

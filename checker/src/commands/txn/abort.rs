@@ -1,6 +1,6 @@
 //! `fencepost txn abort`: fences the producer of a transactional ID with InitProducerId, which aborts an undecided transaction.
 
-use fencepost_conformance::wire::{Connection, InitProducerId, Producer};
+use fencepost_conformance::suite::wire::{Connection, InitProducerId, Producer};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::InitProducerIdRequest;
 use serde::Serialize;

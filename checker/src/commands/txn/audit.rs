@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fencepost::types::TransactionResult;
 use fencepost_conformance::audit::{Finding, Flaw, LiveError, LogAudit, read_live, read_partition};
-use fencepost_conformance::wire::TopicPartition;
+use fencepost_conformance::suite::wire::TopicPartition;
 use serde::Serialize;
 
 use super::cluster::Cluster;

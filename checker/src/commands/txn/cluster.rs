@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::{Connection, CoordinatorKey, Endpoint, TopicPartition};
+use fencepost_conformance::suite::wire::{Connection, CoordinatorKey, Endpoint, TopicPartition};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use fencepost_conformance::wire::TransactionDescription;
+use fencepost_conformance::suite::wire::TransactionDescription;
 use serde::Serialize;
 
 use super::cluster::Cluster;

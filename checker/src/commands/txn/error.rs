@@ -1,6 +1,6 @@
 //! Why an admin request failed, and whether a retry can help.
 
-use fencepost_conformance::wire::{ErrorCode, WireError};
+use fencepost_conformance::suite::wire::{ErrorCode, WireError};
 use kafka_protocol::error::ResponseError;
 
 use crate::exit::Failure;

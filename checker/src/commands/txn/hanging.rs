@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencepost_conformance::wire::TopicPartition;
+use fencepost_conformance::suite::wire::TopicPartition;
 use serde::Serialize;
 
 use super::cluster::{Cluster, TRANSACTION_STATE};

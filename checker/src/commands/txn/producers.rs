@@ -1,6 +1,6 @@
 //! Open transactions as partition leaders hold them, and the abort marker that ends one (KIP-664).
 
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::wire::{
     Connection, Marker, Producer, TopicPartition, TransactionResult,
 };
 use kafka_protocol::messages::describe_producers_request::TopicRequest;

@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use fencepost_conformance::wire::TopicPartition;
+use fencepost_conformance::suite::wire::TopicPartition;
 
 pub use crate::clues::printable;
 

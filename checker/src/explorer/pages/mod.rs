@@ -13,7 +13,7 @@ pub use start::start;
 use super::address;
 use crate::model::Target;
 use axum::response::Html;
-use fencepost_conformance::lockstep::CROWDS;
+use fencepost_lockstep::CROWDS;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use maud::{DOCTYPE, Markup, html};

@@ -6,7 +6,7 @@ use crate::explorer::saved::Listed;
 use crate::explorer::tour::STOPS;
 use crate::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
 use axum::response::Html;
-use fencepost_conformance::lockstep::CROWDS;
+use fencepost_lockstep::CROWDS;
 use fencepost_spec::properties::{PROPERTIES, Row};
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::scenario::{KNOWN_BREAKS, Profile};

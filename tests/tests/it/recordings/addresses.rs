@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use fencepost_conformance::recording::Proxy;
-use fencepost_conformance::wire::{Connection, Frame};
+use fencepost_conformance::suite::wire::{Connection, Frame};
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
 

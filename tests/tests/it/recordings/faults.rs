@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use fencepost::coordinator::Authorization;
 use fencepost_broker::testing::{Api, ErrorCode, Order, Refusal, TestBroker, TransactionVersion};
-use fencepost_conformance::loopback::{Blocks, Rights};
 use fencepost_conformance::recording::Proxy;
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::loopback::{Blocks, Rights};
+use fencepost_conformance::suite::wire::{
     Batch, Connection, GroupMember, InitProducerId, IsolationLevel, Producer, TopicPartition,
     TransactionResult, TxnOffsetCommit, WireError,
 };

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::wire::{
     Batch, Connection, CoordinatorKey, ErrorCode, Frame, InitProducerId, IsolationLevel, Producer,
     TopicPartition, TopicSpec, TransactionResult,
 };

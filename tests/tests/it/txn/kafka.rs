@@ -4,7 +4,7 @@ use std::thread;
 
 use fencepost::coordinator::partition_for;
 use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer};
-use fencepost_conformance::wire::{Producer, TopicPartition, TransactionResult};
+use fencepost_conformance::suite::wire::{Producer, TopicPartition, TransactionResult};
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };

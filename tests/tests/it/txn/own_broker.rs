@@ -3,8 +3,8 @@
 use fencepost::coordinator::partition_for;
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Api, ErrorCode, TestBroker};
-use fencepost_conformance::loopback::{Loopback, LoopbackConfig, Order};
-use fencepost_conformance::wire::Producer;
+use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Order};
+use fencepost_conformance::suite::wire::Producer;
 use fencepost_tests::serve::Serve;
 
 use super::fixture::Fixture;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::wire::{
+use fencepost_conformance::suite::wire::{
     Batch, Connection, ErrorCode, GroupMember, InitProducerId, Producer, TopicPartition, TopicSpec,
     TransactionResult, read_batches,
 };
