@@ -1,7 +1,7 @@
 //! EndTxn: a producer commits or aborts its transaction; and the coordinator's own abort, which fences the producer.
 //!
 //! Sent by a producer. The request version selects the rules: [`super::end_txn_tv1`] up to 4, [`super::end_txn_tv2`] from
-//! 5. Coordinator-initiated aborts use the cluster's transaction version. Source: KIP-98, KIP-890.
+//! version 5. Coordinator-initiated aborts use the cluster's transaction version. Source: KIP-98, KIP-890.
 
 use super::decision::{known, require, valid_transactional_id};
 use super::effect::{Effect, Effects, ErrorForm, Then};
