@@ -52,7 +52,7 @@ fn an_answer_that_is_cut_short_is_told_with_its_request() {
     ends_with(
         case,
         "EndTxn v4 commit (X,2)",
-        "malformed answer: ends too early at byte 0",
+        "malformed response: ends too early at byte 0",
     );
     let junit = report.render(Format::Junit);
     assert!(junit.contains("&gt; EndTxn v4 commit (X,2)"), "{junit}");
