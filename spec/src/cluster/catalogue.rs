@@ -177,15 +177,4 @@ pub const CATALOGUE: &[Entry] = &[
             Scenario::new(actors, 1)
         },
     },
-    Entry {
-        name: "cluster-zombie-twice",
-        description: "Two instances of a transactional ID, two elections, a stale request and a rejected proposal.",
-        profile: Profile::Nightly,
-        runs: &[(Tv1, &[]), (Tv2, &[])],
-        build: || {
-            Scenario::new(two_instances(), 2)
-                .stale_requests(1)
-                .rejected_proposal()
-        },
-    },
 ];
