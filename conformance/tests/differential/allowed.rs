@@ -31,12 +31,12 @@ pub const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: APIs",
-        kafka: "also lists the APIs of share groups, streams groups, KRaft, quotas, SCRAM, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
+        kafka: "also lists the APIs of share groups, streams groups, KRaft, quotas, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
         fencepost: "does not list them",
         reason: "They are not implemented. Clients report an unsupported API, or fall back from DescribeTopicPartitions to Metadata.",
         covers: |it| {
             it.is("ApiVersions", "ApiKeys")
-                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 48..=51 | 55 | 64 | 71..)
+                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 48 | 49 | 55 | 64 | 71..)
         },
     },
     Allowed {
@@ -324,12 +324,13 @@ pub const ALLOWED: &[Allowed] = &[
         covers: |it| it.is("DescribeConfigs", "Documentation") && it.fencepost.is_null(),
     },
     Allowed {
-        case: "An ACL request with an UNKNOWN enum value",
-        kafka: "closes the connection",
-        fencepost: "SECURITY_DISABLED, as for every ACL request",
-        reason: "Both reject it.",
+        case: "CreateAcls with ANY or MATCH, or a SCRAM credential with an empty salted password",
+        kafka: "UNKNOWN_SERVER_ERROR",
+        fencepost: "INVALID_REQUEST, or UNACCEPTABLE_CREDENTIAL",
+        reason: "Both reject it, and the specific error names the cause.",
         covers: |it| {
-            it.request.api.ends_with("Acls") && it.change.ends_with("=0") && it.kafka == CLOSED
+            it.errors("CreateAcls", &[-1], &[42])
+                || it.errors("AlterUserScramCredentials", &[-1], &[93])
         },
     },
     Allowed {

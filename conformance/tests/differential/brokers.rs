@@ -12,6 +12,8 @@ use crate::schema::Schemas;
 use crate::value::{find, items};
 
 const BOTH: &str = include_str!("both.properties");
+const SECURED: &str = include_str!("secured.properties");
+const SASL: &str = "SASL_PLAINTEXT";
 const KAFKA_ONLY: &str = include_str!("kafka.properties");
 
 /// Every topic, group and transactional ID of this test starts with it.
@@ -20,30 +22,45 @@ pub const NAMESPACE: &str = "diff-";
 pub struct Kafka {
     pub schemas: Rc<Schemas>,
     pub client: Client,
+    /// The unprivileged client of a broker with an authorizer.
+    pub user: Option<Client>,
     /// None for a broker that was already running.
     server: Option<KafkaServer>,
 }
 
 impl Kafka {
-    pub fn start(running_at: Option<String>) -> Result<Self, StartError> {
+    /// `running_at` is the address of a running broker, followed by that of its SASL listener if it is secured.
+    pub fn start(running_at: Option<String>, is_secured: bool) -> Result<Self, StartError> {
         let schemas = Rc::new(Schemas::load(&classpath()?));
-        let (address, server) = match running_at {
-            Some(address) => (address.parse().expect("IP:PORT"), None),
+        let mut config = KafkaConfig::one_node(2);
+        let files = [BOTH, KAFKA_ONLY]
+            .into_iter()
+            .chain(is_secured.then_some(SECURED));
+        let pairs = files
+            .flat_map(str::lines)
+            .filter_map(|it| it.split_once('='));
+        config.properties = pairs
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect();
+        let (addresses, server) = match running_at {
+            Some(list) => (
+                list.split(',')
+                    .map(|it| it.parse().expect("IP:PORT"))
+                    .collect(),
+                None,
+            ),
+            None if is_secured => {
+                let (server, [sasl]) = KafkaServer::start_with_listeners(&config, [SASL])?;
+                (vec![server.bootstrap(), sasl], Some(server))
+            }
             None => {
-                let mut config = KafkaConfig::one_node(2);
-                let pairs = BOTH
-                    .lines()
-                    .chain(KAFKA_ONLY.lines())
-                    .filter_map(|it| it.split_once('='));
-                config.properties = pairs
-                    .map(|(key, value)| (key.into(), value.into()))
-                    .collect();
                 let server = KafkaServer::start(&config)?;
-                (server.bootstrap(), Some(server))
+                (vec![server.bootstrap()], Some(server))
             }
         };
-        let client = Client::new(address, &schemas);
+        let client = Client::new(addresses[0], &schemas);
         let mut kafka = Self {
+            user: is_secured.then(|| Client::user(addresses[1], &schemas)),
             schemas,
             client,
             server,
@@ -82,6 +99,7 @@ impl Kafka {
             | "DeleteTopics"
             | "IncrementalAlterConfigs"
             | "Metadata" => self.await_metadata() && self.await_group_log(),
+            "AlterUserScramCredentials" | "CreateAcls" | "DeleteAcls" => self.await_metadata(),
             "JoinGroup" | "LeaveGroup" | "SyncGroup" => self.await_group_log(),
             _ => true,
         }
@@ -164,16 +182,19 @@ impl Kafka {
 
 pub struct Fencepost {
     pub client: Client,
+    pub user: Option<Client>,
     broker: Option<Broker>,
     directory: TempDir,
 }
 
 impl Fencepost {
-    pub fn start(schemas: &Rc<Schemas>) -> Self {
+    pub fn start(like: &Kafka) -> Self {
+        let schemas = &like.schemas;
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let broker = serve(&directory);
+        let broker = serve(&directory, like.user.is_some());
         Self {
             client: Client::new(broker.address(), schemas),
+            user: broker.listener(SASL).map(|it| Client::user(it, schemas)),
             broker: Some(broker),
             directory,
         }
@@ -181,17 +202,23 @@ impl Fencepost {
 
     pub fn restart(&mut self, schemas: &Rc<Schemas>) {
         self.broker = None;
-        let broker = self.broker.insert(serve(&self.directory));
+        let broker = self.broker.insert(serve(&self.directory, false));
         self.client = Client::new(broker.address(), schemas);
     }
 }
 
-fn serve(directory: &TempDir) -> Broker {
+fn serve(directory: &TempDir, is_secured: bool) -> Broker {
     let mut settings = Settings::default();
     settings
         .read_properties(BOTH.as_bytes(), "both.properties")
         .expect("valid settings");
     settings.listen = ([127, 0, 0, 1], 0).into();
+    if is_secured {
+        let file = format!("{SECURED}listeners=PLAINTEXT://127.0.0.1:0,{SASL}://127.0.0.1:0");
+        settings
+            .read_properties(file.as_bytes(), "secured.properties")
+            .expect("valid settings");
+    }
     settings.data_dir = Some(directory.path().into());
     Broker::start(&settings).expect("Fencepost starts")
 }

@@ -32,6 +32,7 @@ pub struct Client {
     pub address: SocketAddr,
     schemas: Rc<Schemas>,
     stream: Option<TcpStream>,
+    is_user: bool,
 }
 
 impl Client {
@@ -41,7 +42,26 @@ impl Client {
             address,
             schemas: Rc::clone(schemas),
             stream: None,
+            is_user: false,
         }
+    }
+
+    /// A client that authenticates as the unprivileged user of `secured.properties`.
+    pub fn user(address: SocketAddr, schemas: &Rc<Schemas>) -> Self {
+        Self {
+            is_user: true,
+            ..Self::new(address, schemas)
+        }
+    }
+
+    fn log_in(&mut self) {
+        self.call(&request("SaslHandshake", 1, json!({"Mechanism": "PLAIN"})));
+        let response = self.call(&request(
+            "SaslAuthenticate",
+            2,
+            json!({"AuthBytes": "\0alice\0secret"}),
+        ));
+        assert_eq!(response["ErrorCode"], 0, "{response}");
     }
 
     pub fn call(&mut self, request: &Request) -> Value {
@@ -63,6 +83,9 @@ impl Client {
     }
 
     pub fn send(&mut self, request: &Request) {
+        if self.is_user && self.stream.is_none() && !request.api.starts_with("Sasl") {
+            self.log_in();
+        }
         let codec = self.schemas.request(request.api, request.version);
         let mut frame = Vec::new();
         frame.put_i16(codec.api_key());

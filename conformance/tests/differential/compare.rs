@@ -8,7 +8,7 @@ use crate::value::{int, visit};
 
 /// Fields that identify an array element. Kafka returns most arrays in hash order, so elements are matched by the first of these
 /// that they have.
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 17] = [
     "Name",
     "Topic",
     "TopicName",
@@ -17,6 +17,7 @@ const KEYS: [&str; 16] = [
     "TransactionalId",
     "ResourceName",
     "Feature",
+    "User",
     "ApiKey",
     "Index",
     "Partition",

@@ -20,21 +20,38 @@ use std::ops::Range;
 use allowed::ALLOWED;
 use brokers::{Fencepost, Kafka};
 use session::{Outcome, Session, advertised};
-use workloads::{WORKLOADS, Workload};
+use workloads::{SECURED, WORKLOADS, Workload};
 
 /// A difference counts if it occurs in this many consecutive runs of its sequence, or if Fencepost's responses vary between them.
 const ATTEMPTS: usize = 3;
 
 #[test]
 fn responses_match_apache_kafka() {
+    compare(WORKLOADS, "DIFFERENTIAL_KAFKA", false);
+}
+
+#[test]
+fn authorization_matches_apache_kafka() {
+    compare(SECURED, "DIFFERENTIAL_SECURED_KAFKA", true);
+}
+
+fn compare(workloads: &[Workload], running_at: &str, is_secured: bool) {
+    let only = env::var("DIFFERENTIAL_ONLY").ok();
+    let is_selected = |it: &Workload| !seeds(it, only.as_deref()).is_empty();
+    assert!(
+        WORKLOADS.iter().chain(SECURED).any(is_selected),
+        "no sequence was selected"
+    );
+    if !workloads.iter().any(is_selected) {
+        return;
+    }
     let _turn = cluster::Turn::wait();
-    let Some(mut kafka) = cluster::started(Kafka::start(env::var("DIFFERENTIAL_KAFKA").ok()))
+    let Some(mut kafka) = cluster::started(Kafka::start(env::var(running_at).ok(), is_secured))
     else {
         return;
     };
-    let only = env::var("DIFFERENTIAL_ONLY").ok();
     let mut total = Outcome::default();
-    for workload in WORKLOADS {
+    for workload in workloads {
         if workload.name == "restart" && !kafka.can_restart() {
             println!("skipped: restart, because the test did not start this Kafka");
             continue;
@@ -54,8 +71,8 @@ fn responses_match_apache_kafka() {
         "{} kinds of difference, printed above",
         total.unexpected.len()
     );
-    if only.is_none() {
-        for (api, versions) in advertised(&kafka, &mut Fencepost::start(&kafka.schemas)) {
+    if only.is_none() && !is_secured {
+        for (api, versions) in advertised(&kafka, &mut Fencepost::start(&kafka)) {
             for version in versions {
                 assert!(
                     total.compared.contains_key(&(api.clone(), version)),

@@ -89,7 +89,7 @@ pub struct Session<'a> {
     pub nth_version: Option<usize>,
     kafka: &'a mut Kafka,
     fencepost: Fencepost,
-    advertised: BTreeMap<String, RangeInclusive<i16>>,
+    pub advertised: BTreeMap<String, RangeInclusive<i16>>,
     prefix: String,
     started_ms: i64,
     ids: Ids,
@@ -117,7 +117,7 @@ pub fn advertised(
 impl<'a> Session<'a> {
     /// Starts a fresh Fencepost. Kafka is shared between sequences, which a random name prefix keeps apart.
     pub fn new(kafka: &'a mut Kafka, seed: u64) -> Self {
-        let mut fencepost = Fencepost::start(&kafka.schemas);
+        let mut fencepost = Fencepost::start(kafka);
         Self {
             rng: Rng::with_seed(seed),
             boundary_percent: 0,
@@ -193,13 +193,44 @@ impl<'a> Session<'a> {
         self.kafka.client.send(&original);
         let fencepost = self.fencepost.client.call(&translated);
         let kafka = self.kafka.client.receive(&original);
+        self.conclude(&original, kafka, fencepost)
+    }
+
+    /// As `send_version`, from the unprivileged user.
+    pub fn send_as_user(&mut self, api: &'static str, version: i16, body: Value) -> Step<Value> {
+        let [original, translated] = self.requests(api, version, body);
+        let [kafka, fencepost] = [
+            (&mut self.kafka.user, &original),
+            (&mut self.fencepost.user, &translated),
+        ]
+        .map(|(client, request)| {
+            let client = client.as_mut().expect("a secured broker");
+            let mut response = client.call(request);
+            visit(&mut response, &mut |field, value| {
+                if field == "Port" && *value == client.address.port() {
+                    *value = json!("SASL listener");
+                }
+            });
+            response
+        });
+        self.conclude(&original, kafka, fencepost)
+    }
+
+    /// Undoes what earlier sequences did to Kafka's cluster-wide state.
+    pub fn reset_kafka(&mut self, api: &'static str, body: Value) {
+        self.kafka.client.call(&request(api, 1, body));
+        assert!(self.kafka.settle(api), "Kafka did not apply {api}");
+    }
+
+    fn conclude(&mut self, original: &Request, kafka: Value, fencepost: Value) -> Step<Value> {
+        let api = original.api;
         let settled = self.kafka.settle(api);
         self.require(settled, &format!("Kafka to settle after {api}"))?;
         if !is_read_only(api) {
             // Whether two appends fall into one millisecond shows in ListOffsets.
             std::thread::sleep(Duration::from_millis(1));
         }
-        self.check(&original, kafka, fencepost)
+        self.check(original, kafka, fencepost)
     }
 
     /// Sends a request whose response depends on later requests.
@@ -315,8 +346,14 @@ impl<'a> Session<'a> {
         let is_foreign =
             |name: &str| name.starts_with(NAMESPACE) && !name.starts_with(&self.prefix);
         visit(response, &mut |field, value| match value {
+            // These are in hash order and have no key.
+            Value::Array(elements)
+                if ["Resources", "Acls", "MatchingAcls", "CredentialInfos"].contains(&field) =>
+            {
+                elements.sort_by_cached_key(Value::to_string)
+            }
             Value::Array(elements) => elements.retain(|it| {
-                !["Name", "Topic", "GroupId", "TransactionalId"]
+                !["Name", "Topic", "GroupId", "TransactionalId", "User"]
                     .iter()
                     .any(|key| it[key].as_str().is_some_and(is_foreign))
             }),

@@ -279,6 +279,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.any_replication_factor = settings.any_replication_factor;
     node.protocol_fixes = settings.protocol_fixes;
     node.delete_topics = settings.delete_topics;
+    node.group_limits = settings.group_limits;
     node.authorizer = settings.authorizer.clone();
     node.producer_expiry_interval = settings.producer_expiration_check;
     node.offset_expiry_interval = settings.offsets_retention_check;

@@ -94,7 +94,11 @@ impl Loading {
     }
 
     /// The whole log was read. The members' sessions begin again now.
-    pub(super) fn finish(mut self, consumer_session_ms: i32, now: Timestamp) -> Self {
+    pub(super) fn finish(
+        mut self,
+        consumer_session_ms: impl Fn(&GroupId) -> i32,
+        now: Timestamp,
+    ) -> Self {
         self.consumers.finish(consumer_session_ms, now);
         let with_members: Vec<GroupId> = self
             .groups

@@ -62,7 +62,7 @@ use crate::error_code::ErrorCode;
 use crate::partition::waiting::Waiting;
 use crate::partition::{self, Partition, PartitionConfig};
 use crate::types::{GroupId, LeaderEpoch, Offset, RequestId, Timestamp};
-use consumer::{ConsumerGroupConfig, ConsumerGroups};
+use consumer::{ConsumerGroupConfig, ConsumerGroups, GroupOverrides};
 use deadlines::Deadlines;
 use delete::Removed;
 use load::Loading;
@@ -123,6 +123,7 @@ pub struct GroupCoordinator {
     offsets: Timeline<Offsets>,
     groups: OrdMap<GroupId, Group>,
     consumer_config: ConsumerGroupConfig,
+    overrides: OrdMap<GroupId, GroupOverrides>,
     /// The groups of KIP-848.
     consumers: ConsumerGroups,
     /// Groups whose tombstones are not replicated yet, in the order of the log.
@@ -152,6 +153,7 @@ impl GroupCoordinator {
             offsets: Timeline::new(Offsets::default()),
             groups: OrdMap::new(),
             consumer_config: ConsumerGroupConfig::default(),
+            overrides: OrdMap::new(),
             consumers: ConsumerGroups::default(),
             removed: VecDeque::new(),
             parked: OrdMap::new(),
@@ -266,6 +268,11 @@ impl GroupCoordinator {
     #[must_use]
     pub fn partition(&self) -> &Partition {
         &self.partition
+    }
+
+    /// Changes the settings of the partition.
+    pub fn set_partition_config(&mut self, config: PartitionConfig) {
+        self.partition.set_config(config);
     }
 
     /// As [`Partition::forget`], of the partition under it.

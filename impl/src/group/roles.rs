@@ -146,12 +146,11 @@ impl GroupCoordinator {
         if self.status != Status::Loading(leader_epoch) {
             return None;
         }
-        let session_ms = self.consumer_config.session_timeout_ms;
         let loaded = self
             .loading
             .take()
             .unwrap_or_default()
-            .finish(session_ms, now);
+            .finish(|group| self.config_of(group).session_timeout_ms, now);
         self.offsets = loaded.offsets;
         // The high watermark may have moved since the last piece.
         self.offsets.replicate(self.partition.high_watermark());

@@ -130,6 +130,11 @@ impl Partition {
         self.protocol_fixes = enabled;
     }
 
+    /// Changes the settings for later events.
+    pub fn set_config(&mut self, config: PartitionConfig) {
+        self.config = config;
+    }
+
     /// Applies one event and returns the effects to carry out, in order. `now` need not be monotonic.
     pub fn handle(&mut self, event: Event, now: Timestamp) -> Vec<Effect> {
         match event {

@@ -130,6 +130,7 @@ pub use options::{Fsync, Options};
 pub use partition_log::RecoveredPartition;
 pub use random::Random;
 pub use reader::Reader;
+pub use settings::{DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID};
 pub use sim_disk::SimDisk;
 
 /// The parts of an open data directory, each for a thread of its own. The directory stays locked as long as one lives.

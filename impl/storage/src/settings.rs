@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use fencepost::types::Timestamp;
+use uuid::Uuid;
 
 use crate::metadata::{Config, MetadataImage, PartitionId};
 use crate::options::Options;
@@ -11,6 +12,12 @@ use crate::segments::{CompactionLimits, SegmentLimits};
 /// The default segment size of compacted topics, because only closed segments are compacted. Kafka uses it for
 /// `offsets.topic.segment.bytes` and `transaction.state.log.segment.bytes`.
 const COMPACTED_SEGMENT_BYTES: u64 = 100 << 20;
+
+/// The topic ID of the broker's metadata log.
+pub const METADATA_TOPIC_ID: Uuid = Uuid::from_u128(1);
+/// A config of that topic with this prefix overrides the broker's default for all topics. Such defaults are journaled, so they apply
+/// during recovery and on every replica.
+pub const DYNAMIC_DEFAULT_PREFIX: &str = "default.";
 
 /// The broker-wide settings.
 #[derive(Clone, Debug)]
@@ -24,12 +31,18 @@ pub(crate) struct Defaults {
 
 impl Defaults {
     pub(crate) fn of<'a>(&'a self, image: &'a MetadataImage, at: PartitionId) -> Settings<'a> {
-        self.with(image.topics.get(&at.topic).map(|topic| &topic.config))
+        let config = |id| image.topics.get(&id).map(|topic| &topic.config);
+        self.with(config(at.topic), config(METADATA_TOPIC_ID))
     }
 
-    pub(crate) fn with<'a>(&'a self, config: Option<&'a Config>) -> Settings<'a> {
+    pub(crate) fn with<'a>(
+        &'a self,
+        config: Option<&'a Config>,
+        dynamic: Option<&'a Config>,
+    ) -> Settings<'a> {
         Settings {
             defaults: self,
+            dynamic,
             config,
         }
     }
@@ -39,6 +52,8 @@ impl Defaults {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings<'a> {
     defaults: &'a Defaults,
+    /// The configs of the metadata topic.
+    dynamic: Option<&'a Config>,
     config: Option<&'a Config>,
 }
 
@@ -52,8 +67,14 @@ impl Settings<'_> {
     }
 
     fn get<T: FromStr>(&self, name: &str) -> Option<T> {
-        self.of_topic(name)
-            .or_else(|| parse(&self.defaults.config, name))
+        self.of_topic(name).or_else(|| self.of_broker(name))
+    }
+
+    fn of_broker<T: FromStr>(&self, name: &str) -> Option<T> {
+        let dynamic = self
+            .dynamic
+            .and_then(|it| parse(it, &[DYNAMIC_DEFAULT_PREFIX, name].concat()));
+        dynamic.or_else(|| parse(&self.defaults.config, name))
     }
 
     fn has_policy(&self, policy: &str) -> Option<bool> {

@@ -10,6 +10,7 @@ mod explorer;
 mod fixed;
 mod json;
 mod judged;
+mod kafka_tools;
 mod modes;
 mod pairs;
 mod recordings;

@@ -25,6 +25,7 @@ pub const ACTIONS: &[Action] = &[
     (1, describe_cluster),
     (1, describe_log_dirs),
     (1, acls),
+    (3, scram),
     (1, elect_leaders),
     (1, reassignments),
     (2, update_features),
@@ -60,6 +61,24 @@ fn acls(s: &mut Session, _: &mut Fixture) -> Step {
     s.fuzz("CreateAcls", json!({"Creations": [binding]}))?;
     s.fuzz("DeleteAcls", json!({"Filters": [filter]}))?;
     s.fuzz("DescribeAcls", filter).map(drop)
+}
+
+fn scram(s: &mut Session, _: &mut Fixture) -> Step {
+    // Kafka's broker can lose an upsertion that comes with the deletion of its mechanism's last user.
+    let mechanism = s.rng.u8(1..3);
+    let users = ["u", "v", "w"].map(|it| s.name(it));
+    let body = json!({
+        "Deletions": [{"Name": s.pick(&users), "Mechanism": 3 - mechanism}],
+        "Upsertions": [{
+            "Name": s.pick(&users), "Mechanism": mechanism, "Iterations": s.pick(&[4096, 16384]), "Salt": "s", "SaltedPassword": "p",
+        }],
+    });
+    s.fuzz("AlterUserScramCredentials", body)?;
+    s.fuzz(
+        "DescribeUserScramCredentials",
+        json!({"Users": users.map(|it| json!({"Name": it}))}),
+    )
+    .map(drop)
 }
 
 fn elect_leaders(s: &mut Session, _: &mut Fixture) -> Step {

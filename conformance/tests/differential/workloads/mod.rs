@@ -1,12 +1,15 @@
 //! The request sequences. An action writes its request once, with the fields of all versions; the session picks the version.
 
+mod acls;
 mod cleanup;
 mod cluster;
+mod configs;
 mod consumer_groups;
 mod fixture;
 mod groups;
 mod log;
 mod offsets;
+mod permissions;
 mod topics;
 mod transactions;
 
@@ -38,6 +41,7 @@ pub const WORKLOADS: &[Workload] = &[
     workload("versions", 15, versions),
     workload("cluster", 1, |s, _| random(s, 150, &[cluster::ACTIONS])),
     workload("topics", 3, |s, _| random(s, 40, &[topics::ACTIONS])),
+    workload("configs", 1, |s, _| configs::run(s)),
     workload("log", 5, |s, _| random(s, 150, &[log::ACTIONS])),
     workload("transactions", 5, |s, _| {
         random(s, 150, &[transactions::ACTIONS])
@@ -51,6 +55,15 @@ pub const WORKLOADS: &[Workload] = &[
     workload("compaction", 1, |s, _| cleanup::compaction(s)),
     workload("retention", 2, cleanup::retention),
     workload("restart", 1, |s, _| restart(s)),
+];
+
+/// For brokers with an authorizer.
+pub const SECURED: &[Workload] = &[
+    workload("permissions", permissions::ROWS, permissions::run),
+    workload("acls", 6, |s, _| {
+        acls::clear(s);
+        random(s, 80, &[acls::ACTIONS])
+    }),
 ];
 
 /// Every action once, with every API in its nth version.

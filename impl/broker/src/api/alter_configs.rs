@@ -1,4 +1,4 @@
-//! AlterConfigs (KIP-133), which replaces all configs of a topic.
+//! AlterConfigs (KIP-133), which replaces all configs of a resource.
 
 use std::collections::HashSet;
 
@@ -11,12 +11,12 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
-use super::describe_configs::{TOPIC, authorize};
+use super::describe_configs::authorize;
 use crate::protocol::rejection::ApiError;
 use crate::security::authorization::access::Access;
-use crate::state::topic_admin::TopicAdmin;
+use crate::state::config_admin::{ConfigAdmin, ConfigResource};
 
-pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, mut admin: ConfigAdmin<'_>) -> Handled {
     let request: AlterConfigsRequest = cx.decode()?;
     let resources = Resources::new(
         &cx.access,
@@ -27,14 +27,19 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
     );
     let mut alter = |resource: &AlterConfigsResource| {
         let (name, configs) = (&resource.resource_name, &resource.configs);
-        resources.check(
+        let resource = resources.check(
             (resource.resource_type, name),
             configs.iter().map(|it| (&it.name, it.value.is_none())),
         )?;
         let config = configs
             .iter()
             .filter_map(|it| Some((it.name.to_string(), it.value.as_ref()?.to_string())));
-        admin.alter(name, config.collect(), request.validate_only)
+        admin.alter(
+            &cx.session.principal,
+            resource,
+            config.collect(),
+            request.validate_only,
+        )
     };
     let responses = request.resources.iter().map(|resource| {
         let (code, message) = error_fields(&alter(resource));
@@ -68,9 +73,9 @@ impl<'a> Resources<'a> {
     /// `configs` yields the name of each config and whether it lacks a required value.
     pub(super) fn check<'c>(
         &self,
-        resource: (i8, &StrBytes),
+        resource: (i8, &'c StrBytes),
         configs: impl Iterator<Item = (&'c StrBytes, bool)>,
-    ) -> Result<(), ApiError> {
+    ) -> Result<ConfigResource<'c>, ApiError> {
         let invalid = |message: &str| Err(ApiError::new(ResponseError::InvalidRequest, message));
         if self.duplicates.contains(&resource) {
             return invalid("The request names this resource more than once.");
@@ -84,13 +89,9 @@ impl<'a> Resources<'a> {
                 return invalid(&format!("The value of {name} is null."));
             }
         }
-        authorize(self.access, resource.0, resource.1)?;
-        match resource {
-            (TOPIC, name) if name.is_empty() => invalid("The topic name is empty."),
-            (TOPIC, _) => Ok(()),
-            _ => invalid(
-                "Only topic configs can be changed at run time. Broker settings require a restart.",
-            ),
+        match authorize(self.access, resource.0, resource.1)? {
+            ConfigResource::Topic("") => invalid("The topic name is empty."),
+            resource => Ok(resource),
         }
     }
 }

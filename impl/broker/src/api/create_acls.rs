@@ -10,15 +10,36 @@ use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
-use super::describe_acls::admit;
+use super::describe_acls::{admit, reject_unknown};
 use crate::metadata_log::record::Record;
 use crate::protocol::rejection::ApiError;
 use crate::security::authorization::acl::{Acl, Operation, PatternType, Permission, ResourceType};
+use crate::security::authorization::filter::{ANY, MATCH};
 use crate::state::metadata_writer::MetadataWriter;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Handled {
     let request: CreateAclsRequest = cx.decode()?;
-    let admitted = admit(&cx.access);
+    let codes = |it: &AclCreation| {
+        [
+            it.resource_type,
+            it.resource_pattern_type,
+            it.operation,
+            it.permission_type,
+        ]
+    };
+    reject_unknown(request.creations.iter().flat_map(codes))?;
+    let mut admitted = admit(&cx.access);
+    // As in Kafka, this fails the whole request.
+    if request
+        .creations
+        .iter()
+        .any(|it| codes(it).contains(&ANY) || it.resource_pattern_type == MATCH)
+    {
+        admitted = admitted.and(Err(ApiError::new(
+            ResponseError::InvalidRequest,
+            "ANY and MATCH are valid only in filters.",
+        )));
+    }
     let acls = request
         .creations
         .iter()

@@ -11,7 +11,7 @@ use kafka_protocol::messages::{DeleteAclsRequest, DeleteAclsResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::{error_fields, text};
-use super::describe_acls::admit;
+use super::describe_acls::{admit, reject_unknown};
 use crate::metadata_log::record::Record;
 use crate::protocol::limits::MAX_EXPANDED_BYTES;
 use crate::protocol::rejection::ApiError;
@@ -29,6 +29,7 @@ type Matches = Result<Vec<Acl>, ApiError>;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Handled {
     let request: DeleteAclsRequest = cx.decode()?;
+    reject_unknown(request.filters.iter().flat_map(|it| from_wire(it).codes()))?;
     let matches = admit(&cx.access)
         .and_then(|()| select(log.image.authorizer(), &request.filters))
         .unwrap_or_else(|error| vec![Err(error); request.filters.len()]);

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{DescribeAclsRequest, DescribeAclsResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::{error_fields, text};
-use crate::protocol::rejection::ApiError;
+use crate::protocol::rejection::{ApiError, RequestError};
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::Resource;
 use crate::security::authorization::filter::AclFilter;
@@ -24,6 +24,7 @@ pub(super) fn handle(cx: RequestContext<'_>) -> Handled {
         operation: request.operation,
         permission: request.permission_type,
     };
+    reject_unknown(filter.codes())?;
     let resources = admit(&cx.access).map(|()| describe(&cx.access, &filter));
     let (code, message) = error_fields(&resources);
     cx.respond(
@@ -32,6 +33,16 @@ pub(super) fn handle(cx: RequestContext<'_>) -> Handled {
             .with_error_message(message)
             .with_resources(resources.unwrap_or_default()),
     )
+}
+
+/// As in Kafka, the enum value UNKNOWN closes the connection.
+pub(super) fn reject_unknown(codes: impl IntoIterator<Item = i8>) -> Result<(), RequestError> {
+    match codes.into_iter().any(|it| it == 0) {
+        true => Err(RequestError::Malformed(
+            "an ACL field is UNKNOWN".to_owned(),
+        )),
+        false => Ok(()),
+    }
 }
 
 /// The precondition of all ACL requests.

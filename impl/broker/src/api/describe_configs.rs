@@ -1,7 +1,6 @@
 //! DescribeConfigs (KIP-133, KIP-226), for topics, groups and this broker.
 
 use std::borrow::Cow;
-use std::cell::LazyCell;
 use std::collections::HashSet;
 
 use kafka_protocol::ResponseError;
@@ -13,20 +12,28 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::error_fields;
+use crate::metadata_log::image::Image;
 use crate::protocol::rejection::ApiError;
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::Resource;
 use crate::settings::describe::Entry;
+use crate::settings::dynamic::{self, Scope};
 use crate::settings::value::Type;
 use crate::state::config::NodeConfig;
+use crate::state::config_admin::ConfigResource;
 use crate::state::topic_admin::{check_legal_name, unknown_topic};
 use crate::state::topics::Topics;
 
-pub(super) const TOPIC: i8 = 2;
+const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 const GROUP: i8 = 32;
 
-pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topics) -> Handled {
+pub(super) fn handle(
+    cx: RequestContext<'_>,
+    config: &NodeConfig,
+    image: &Image,
+    topics: &Topics,
+) -> Handled {
     let request: DescribeConfigsRequest = cx.decode()?;
     limit_repeats(
         request
@@ -36,24 +43,25 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
     )?;
     let node = config.topology.node;
     let describer = config.describer();
-    let group = LazyCell::new(|| describer.group());
     let owned = |entries: Vec<Entry>| entries.into_iter().map(Cow::Owned).collect();
-    let invalid = |message: &str| ApiError::new(ResponseError::InvalidRequest, message);
-    let entries_of = |resource_type, name: &str| match (resource_type, name) {
-        (TOPIC, _) => {
+    let entries_of = |resource| match resource {
+        ConfigResource::Topic(name) => {
             check_legal_name(name)?;
             Ok(describer.topic(&topics.topic(name).ok_or_else(unknown_topic)?.config))
         }
-        (BROKER, "") => Ok(owned(describer.cluster())),
-        (BROKER, _) if name == node.to_string() => Ok(owned(describer.broker())),
-        (BROKER, _) => Err(invalid(&format!("The broker ID must be {node} or empty."))),
-        (GROUP, "") => Err(invalid("The group name must not be empty.")),
-        (GROUP, _) => Ok(group.iter().map(Cow::Borrowed).collect()),
-        _ => Err(invalid("Only topics, groups and brokers have configs.")),
+        ConfigResource::Dynamic(Scope::Cluster) => Ok(owned(describer.cluster())),
+        ConfigResource::Dynamic(Scope::Broker(id)) if id == node => Ok(owned(describer.broker())),
+        ConfigResource::Dynamic(Scope::Broker(_)) => Err(ApiError::new(
+            ResponseError::InvalidRequest,
+            format!("The broker ID must be {node} or empty."),
+        )),
+        ConfigResource::Dynamic(group @ Scope::Group(_)) => {
+            Ok(owned(describer.group(&image.config(&group))))
+        }
     };
     let results = request.resources.iter().map(|resource| {
         let entries = authorize(&cx.access, resource.resource_type, &resource.resource_name)
-            .and_then(|()| entries_of(resource.resource_type, &resource.resource_name));
+            .and_then(entries_of);
         let (code, message) = error_fields(&entries);
         // As in Kafka, an empty list of keys selects all.
         let keys: HashSet<_> = resource.configuration_keys.iter().flatten().collect();
@@ -61,8 +69,11 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             .iter()
             .flatten()
             .filter(|it| keys.is_empty() || keys.contains(&it.name));
-        let configs =
-            configs.map(|it| result(it, &request).with_read_only(resource.resource_type != TOPIC));
+        let configs = configs.map(|it| {
+            result(it, &request).with_read_only(
+                resource.resource_type == BROKER && dynamic::domain(&it.name).is_none(),
+            )
+        });
         DescribeConfigsResult::default()
             .with_resource_type(resource.resource_type)
             .with_resource_name(resource.resource_name.clone())
@@ -74,12 +85,30 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
     cx.respond(&DescribeConfigsResponse::default().with_results(results))
 }
 
-pub(super) fn authorize(access: &Access, resource_type: i8, name: &str) -> Result<(), ApiError> {
-    Ok(access.require(match resource_type {
+/// Authorizes a resource of a config request, and then parses it.
+pub(super) fn authorize<'a>(
+    access: &Access,
+    resource_type: i8,
+    name: &'a str,
+) -> Result<ConfigResource<'a>, ApiError> {
+    access.require(match resource_type {
         TOPIC => Resource::Topic(name),
         GROUP => Resource::Group(name),
         _ => Resource::Cluster,
-    })?)
+    })?;
+    let invalid = |message: &str| Err(ApiError::new(ResponseError::InvalidRequest, message));
+    let scope = match (resource_type, name) {
+        (TOPIC, _) => return Ok(ConfigResource::Topic(name)),
+        (BROKER, "") => Ok(Scope::Cluster),
+        (BROKER, _) => name
+            .parse()
+            .map(Scope::Broker)
+            .or_else(|_| invalid("The broker ID must be a number or empty.")),
+        (GROUP, "") => invalid("The group name must not be empty."),
+        (GROUP, _) => Ok(Scope::Group(name.to_owned())),
+        _ => invalid("Only topics, groups and brokers have configs."),
+    };
+    scope.map(ConfigResource::Dynamic)
 }
 
 fn result(entry: &Entry, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {

@@ -14,16 +14,16 @@ use super::alter_configs::Resources;
 use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use crate::protocol::rejection::ApiError;
-use crate::settings::topic;
 use crate::settings::value::{Type, items};
-use crate::state::topic_admin::TopicAdmin;
+use crate::settings::{dynamic, topic};
+use crate::state::config_admin::{ConfigAdmin, ConfigResource};
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, mut admin: ConfigAdmin<'_>) -> Handled {
     let request: IncrementalAlterConfigsRequest = cx.decode()?;
     let resources = Resources::new(
         &cx.access,
@@ -40,14 +40,17 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
                 it.value.is_none() && it.config_operation != DELETE,
             )
         });
-        resources.check((resource.resource_type, name), configs)?;
-        let mut config = admin
-            .topics
-            .topic(name)
-            .map(|it| it.config.clone())
-            .unwrap_or_default();
-        changes.iter().try_for_each(|it| apply(&mut config, it))?;
-        admin.alter(name, config, request.validate_only)
+        let resource = resources.check((resource.resource_type, name), configs)?;
+        let mut config = admin.current(&resource);
+        changes
+            .iter()
+            .try_for_each(|it| apply(&resource, &mut config, it))?;
+        admin.alter(
+            &cx.session.principal,
+            resource,
+            config,
+            request.validate_only,
+        )
     };
     let responses = request.resources.iter().map(|resource| {
         let (code, message) = error_fields(&alter(resource));
@@ -61,7 +64,11 @@ pub(super) fn handle(cx: RequestContext<'_>, mut admin: TopicAdmin<'_>) -> Handl
     cx.respond(&IncrementalAlterConfigsResponse::default().with_responses(responses))
 }
 
-fn apply(config: &mut Config, change: &AlterableConfig) -> Result<(), ApiError> {
+fn apply(
+    resource: &ConfigResource<'_>,
+    config: &mut Config,
+    change: &AlterableConfig,
+) -> Result<(), ApiError> {
     let invalid = |message: String| ApiError::new(ResponseError::InvalidConfig, message);
     let (name, value) = (
         change.name.as_str(),
@@ -74,7 +81,11 @@ fn apply(config: &mut Config, change: &AlterableConfig) -> Result<(), ApiError> 
             return Ok(());
         }
         operation @ (APPEND | SUBTRACT) => {
-            let list = topic::find(name).filter(|it| it.domain.kind == Type::List);
+            let definition = match resource {
+                ConfigResource::Topic(_) => topic::find(name),
+                ConfigResource::Dynamic(_) => dynamic::topic_config_of(name),
+            };
+            let list = definition.filter(|it| it.domain.kind == Type::List);
             let list = list.ok_or_else(|| invalid(format!("{name} is not a list.")))?;
             topic::check_length(name, value).map_err(invalid)?;
             // As in Kafka, an unset list starts from its built-in default, not from the broker's.

@@ -74,6 +74,7 @@ use crate::security::authorization::access::Access;
 use crate::state::State;
 use crate::state::checks::Request;
 use crate::state::config::NodeConfig;
+use crate::state::config_admin::ConfigAdmin;
 use crate::state::connections::ConnectionId;
 use crate::state::controller::Controller;
 use crate::state::hooks::Hooks;
@@ -223,19 +224,35 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::CreateAcls => create_acls::handle(cx, log(image, store)),
         ApiKey::DeleteAcls => delete_acls::handle(cx, log(image, store)),
         ApiKey::DescribeAcls => describe_acls::handle(cx),
-        ApiKey::DescribeConfigs => describe_configs::handle(cx, config, &replicas.topics),
-        ApiKey::AlterConfigs => {
-            alter_configs::handle(cx, TopicAdmin::new(config, replicas, store, ids))
-        }
+        ApiKey::DescribeConfigs => describe_configs::handle(cx, config, image, &replicas.topics),
+        ApiKey::AlterConfigs => alter_configs::handle(
+            cx,
+            ConfigAdmin {
+                config,
+                ids,
+                image,
+                replicas,
+                store,
+                now,
+            },
+        ),
         ApiKey::DescribeLogDirs => describe_log_dirs::handle(cx, replicas, store),
         ApiKey::CreatePartitions => {
             create_partitions::handle(cx, TopicAdmin::new(config, replicas, store, ids))
         }
         ApiKey::DeleteGroups => delete_groups::handle(cx),
         ApiKey::ElectLeaders => elect_leaders::handle(cx, replicas),
-        ApiKey::IncrementalAlterConfigs => {
-            incremental_alter_configs::handle(cx, TopicAdmin::new(config, replicas, store, ids))
-        }
+        ApiKey::IncrementalAlterConfigs => incremental_alter_configs::handle(
+            cx,
+            ConfigAdmin {
+                config,
+                ids,
+                image,
+                replicas,
+                store,
+                now,
+            },
+        ),
         ApiKey::AlterPartitionReassignments => {
             alter_partition_reassignments::handle(cx, replicas, &config.topology)
         }

@@ -50,6 +50,7 @@ pub(super) fn restart(state: &mut State, injector: &mut Injector, is_clean: bool
         .map(|it| recover(config, stored(it.partition(), is_clean).map(compacted)));
     *groups = Groups::new(&state.config, replicas);
     state.fetches.clear_sessions();
+    state.config_admin().activate();
     lead_all(&mut Router::new(state, injector));
 }
 

@@ -1,16 +1,18 @@
 //! The state that the records of the metadata log add up to.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
 use fencepost::batch::RecordBatch;
 use fencepost::types::Offset;
-use fencepost_storage::Reader;
+use fencepost_storage::{Config, Reader};
 
 use super::record::Record;
 use super::{METADATA_PARTITION, METADATA_TOPIC};
 use crate::security::authorization::authorizer::Authorizer;
 use crate::security::credentials::{CredentialStore, ScramUsers};
+use crate::settings::dynamic::Scope;
 
 const READ_BYTES: usize = 4 << 20;
 
@@ -19,6 +21,7 @@ const READ_BYTES: usize = 4 << 20;
 pub(crate) struct Image {
     authorizer: Authorizer,
     users: ScramUsers,
+    configs: BTreeMap<Scope, Config>,
     published: Option<CredentialStore>,
     end_offset: Offset,
 }
@@ -29,6 +32,7 @@ impl Image {
         Self {
             authorizer,
             users: ScramUsers::new(),
+            configs: BTreeMap::new(),
             published: None,
             end_offset: Offset::ZERO,
         }
@@ -73,6 +77,10 @@ impl Image {
         for record in records {
             match record {
                 Record::Acl { acl, exists } => acls.set(acl, exists),
+                Record::Configs { scope, config } if config.is_empty() => {
+                    drop(self.configs.remove(&scope))
+                }
+                Record::Configs { scope, config } => drop(self.configs.insert(scope, config)),
                 Record::Scram {
                     user,
                     mechanism,
@@ -104,6 +112,19 @@ impl Image {
 
     pub(crate) fn users(&self) -> &ScramUsers {
         &self.users
+    }
+
+    pub(crate) fn configs(&self) -> &BTreeMap<Scope, Config> {
+        &self.configs
+    }
+
+    pub(crate) fn config(&self, scope: &Scope) -> Config {
+        self.configs.get(scope).cloned().unwrap_or_default()
+    }
+
+    /// Whether the log has never had a record.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.end_offset == Offset::ZERO
     }
 
     pub(crate) fn end_offset(&self) -> Offset {

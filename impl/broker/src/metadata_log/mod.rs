@@ -5,18 +5,40 @@
 pub(crate) mod image;
 pub(crate) mod record;
 
-use fencepost_storage::{Metadata, PartitionId};
-use uuid::Uuid;
+use fencepost_storage::{Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId};
 
 /// Kafka reserves this name and this topic ID for its own metadata log.
 pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 pub(crate) const METADATA_PARTITION: PartitionId = PartitionId {
-    topic: Uuid::from_u128(1),
+    topic: METADATA_TOPIC_ID,
     partition: 0,
 };
 
 /// The journal entry that precedes the first record.
 pub(crate) fn creation() -> Metadata {
+    Metadata::TopicCreated {
+        id: METADATA_PARTITION.topic,
+        name: METADATA_TOPIC.to_owned(),
+        partitions: 1,
+        config: topic_config(),
+    }
+}
+
+/// The journal entry that passes the dynamic defaults of topic configs to storage, which does not read the records.
+pub(crate) fn topic_defaults_entry(defaults: &Config) -> Metadata {
+    let mut config = topic_config();
+    config.extend(
+        defaults
+            .iter()
+            .map(|(name, value)| (format!("{DYNAMIC_DEFAULT_PREFIX}{name}"), value.clone())),
+    );
+    Metadata::TopicConfigured {
+        id: METADATA_PARTITION.topic,
+        config,
+    }
+}
+
+fn topic_config() -> Config {
     let config = [
         ("cleanup.policy", "compact"),
         // A revoked permission must stay revoked after a power loss, also with fsync=never.
@@ -24,12 +46,7 @@ pub(crate) fn creation() -> Metadata {
         ("min.compaction.lag.ms", "0"),
         ("segment.bytes", "1048576"),
     ];
-    Metadata::TopicCreated {
-        id: METADATA_PARTITION.topic,
-        name: METADATA_TOPIC.to_owned(),
-        partitions: 1,
-        config: config
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .into(),
-    }
+    config
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .into()
 }

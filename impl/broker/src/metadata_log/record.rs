@@ -4,12 +4,17 @@
 //! 32-bit length. A tombstone deletes its key.
 
 use bytes::{Buf, BufMut, Bytes};
+use fencepost_storage::Config;
 
 use crate::security::authorization::acl::{Acl, Operation, PatternType, Permission, ResourceType};
 use crate::security::credentials::{ScramCredential, ScramMechanism};
+use crate::settings::dynamic::Scope;
 
 const ACL: u8 = 1;
 const SCRAM: u8 = 2;
+const CLUSTER_CONFIGS: u8 = 3;
+const BROKER_CONFIGS: u8 = 4;
+const GROUP_CONFIGS: u8 = 5;
 const VERSION: u8 = 0;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +27,11 @@ pub(crate) enum Record {
         user: String,
         mechanism: ScramMechanism,
         credential: Option<ScramCredential>,
+    },
+    /// All dynamic configs of a scope.
+    Configs {
+        scope: Scope,
+        config: Config,
     },
 }
 
@@ -52,10 +62,22 @@ impl Record {
                 });
                 (fields(&[SCRAM, *mechanism as u8], [user]), value)
             }
+            Self::Configs { scope, config } => {
+                let key = match scope {
+                    Scope::Cluster => Bytes::from_static(&[CLUSTER_CONFIGS]),
+                    Scope::Broker(id) => [BROKER_CONFIGS]
+                        .into_iter()
+                        .chain(id.to_be_bytes())
+                        .collect(),
+                    Scope::Group(name) => fields(&[GROUP_CONFIGS], [name]),
+                };
+                let pairs = config.iter().flat_map(|(name, value)| [name, value]);
+                (key, (!config.is_empty()).then(|| fields(&[VERSION], pairs)))
+            }
         }
     }
 
-    /// `None` for anything that [`Self::encode`] does not write.
+    /// `None` for an unknown kind or version, or a malformed record.
     pub(crate) fn decode(mut key: &[u8], value: Option<&[u8]>) -> Option<Self> {
         let exists = value.is_some();
         let (key, value) = (
@@ -76,6 +98,9 @@ impl Record {
                     None
                 },
             },
+            CLUSTER_CONFIGS => take_configs(Scope::Cluster, value)?,
+            BROKER_CONFIGS => take_configs(Scope::Broker(key.try_get_i32().ok()?), value)?,
+            GROUP_CONFIGS => take_configs(Scope::Group(take_text(key)?), value)?,
             _ => return None,
         };
         (key.is_empty() && value.is_empty()).then_some(record)
@@ -112,6 +137,14 @@ fn take_credential(from: &mut &[u8]) -> Option<ScramCredential> {
     })
 }
 
+fn take_configs(scope: Scope, from: &mut &[u8]) -> Option<Record> {
+    let mut config = Config::new();
+    while !from.is_empty() {
+        config.insert(take_text(from)?, take_text(from)?);
+    }
+    Some(Record::Configs { scope, config })
+}
+
 fn take_text(from: &mut &[u8]) -> Option<String> {
     String::from_utf8(take_bytes(from)?).ok()
 }
@@ -119,4 +152,64 @@ fn take_text(from: &mut &[u8]) -> Option<String> {
 fn take_bytes(from: &mut &[u8]) -> Option<Vec<u8>> {
     let length = from.try_get_u32().ok()? as usize;
     Some(from.split_off(..length)?.to_vec())
+}
+
+#[cfg(test)]
+mod tests {
+    use fencepost_storage::Random;
+
+    use super::*;
+
+    /// Stored bytes, and what they mean in every later release.
+    #[rustfmt::skip]
+    fn samples() -> [(&'static [u8], &'static [u8], Record); 5] {
+        let acl = Acl {
+            principal: "U:a".into(), resource_type: ResourceType::Group, name: "g".into(), pattern_type: PatternType::Prefixed,
+            host: "*".into(), operation: Operation::Describe, permission: Permission::Deny,
+        };
+        let credential = Some(ScramCredential { salt: "a".into(), stored_key: "b".into(), server_key: "c".into(), iterations: 4096 });
+        let scram = Record::Scram { user: "u".into(), mechanism: ScramMechanism::Sha512, credential };
+        let (pair, configs) = (b"\0\0\0\0\x01k\0\0\0\x01v", |scope| Record::Configs { scope, config: [("k".into(), "v".into())].into() });
+        [
+            (b"\x01\x03\x04\x08\x02\0\0\0\x01g\0\0\0\x03U:a\0\0\0\x01*", b"\0", Record::Acl { acl, exists: true }),
+            (b"\x02\x02\0\0\0\x01u", b"\0\0\0\x10\0\0\0\0\x01a\0\0\0\x01b\0\0\0\x01c", scram),
+            (b"\x03", pair, configs(Scope::Cluster)),
+            (b"\x04\0\0\0\x07", pair, configs(Scope::Broker(7))),
+            (b"\x05\0\0\0\x01g", pair, configs(Scope::Group("g".into()))),
+        ]
+    }
+
+    #[test]
+    fn the_stored_format_is_stable() {
+        for (key, value, record) in samples() {
+            assert_eq!(record.encode(), (key.into(), Some(value.into())));
+            assert_eq!(Record::decode(key, Some(value)), Some(record));
+            assert_eq!(
+                Record::decode(key, None).unwrap().encode(),
+                (key.into(), None)
+            );
+        }
+    }
+
+    #[test]
+    fn no_byte_of_a_record_is_ignored() {
+        for (seed, (key, value, record)) in (0..5000).zip(samples().iter().cycle()) {
+            let (mut random, mut parts) = (Random::new(seed), [key.to_vec(), value.to_vec()]);
+            let part = &mut parts[random.below(2) as usize];
+            let (at, byte) = (
+                random.below(part.len() as u64) as usize,
+                1 + random.below(255) as u8,
+            );
+            match random.below(3) {
+                0 => part[at] ^= byte,
+                1 => part.truncate(at),
+                _ => part.push(byte),
+            }
+            assert_ne!(
+                Record::decode(&parts[0], Some(&parts[1])).as_ref(),
+                Some(record),
+                "seed {seed}"
+            );
+        }
+    }
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencepost_storage::Config;
 use kafka_protocol::protocol::StrBytes;
 
+use super::dynamic::{DynamicSettings, GROUP_CONFIGS};
 use super::topic::{self, TOPIC_CONFIGS};
 use super::value::Type;
 use super::{Settings, keys, topic_defaults, unsupported};
@@ -13,20 +14,15 @@ use super::{Settings, keys, topic_defaults, unsupported};
 /// Since KIP-966 Kafka records this as a cluster-wide default when a cluster is created.
 const MIN_ISR: &str = "min.insync.replicas";
 
-/// The broker settings that apply to each group, under the same name without `group.` (KIP-848).
-const GROUP_SETTINGS: [&str; 3] = [
-    "group.consumer.assignment.interval.ms",
-    "group.consumer.heartbeat.interval.ms",
-    "group.consumer.session.timeout.ms",
-];
-
 /// Where a value comes from, numbered as on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
     Topic = 1,
+    Broker = 2,
     Cluster = 3,
     StaticBroker = 4,
     Default = 5,
+    Group = 8,
 }
 
 #[derive(Clone, Debug)]
@@ -65,6 +61,7 @@ struct Setting {
 /// Describes the resources of one broker. Build it once per request.
 pub(crate) struct Describer<'a> {
     settings: BTreeMap<&'a str, Setting>,
+    dynamic: &'a DynamicSettings,
     /// The entries of a topic without overrides.
     topic_defaults: Vec<Entry>,
 }
@@ -75,6 +72,7 @@ impl<'a> Describer<'a> {
         values: &'a [(String, String)],
         explicit: &BTreeSet<&'static str>,
         topic_defaults: &Config,
+        dynamic: &'a DynamicSettings,
     ) -> Self {
         let fixed = |kind, default| Setting {
             kind,
@@ -100,16 +98,19 @@ impl<'a> Describer<'a> {
             let default = definition.map(|it| (it.key.get)(&defaults));
             let is_configured = explicit.contains(name.as_str()) || default.as_ref() != Some(value);
             let kind = definition.map_or(Type::String, |it| it.kind);
+            // Any other empty default stands for null.
+            let empty_kind = keys::find_authentication(name).map_or(Type::String, |_| Type::List);
             let setting = Setting {
                 kind,
                 configured: is_configured.then(|| value.clone()),
-                default: default.filter(|it| !it.is_empty() || kind == Type::String),
+                default: default.filter(|it| !it.is_empty() || kind == empty_kind),
                 documentation: definition.map(|it| it.key.says),
             };
             settings.insert(name, setting);
         }
         let mut describer = Self {
             settings,
+            dynamic,
             topic_defaults: Vec::new(),
         };
         for config in TOPIC_CONFIGS {
@@ -132,40 +133,35 @@ impl<'a> Describer<'a> {
     }
 
     pub(crate) fn broker(&self) -> Vec<Entry> {
-        let entries = self.settings.iter().map(|(name, setting)| {
-            let synonyms = self.synonyms(name);
-            Entry {
-                name: text(name),
-                value: setting
-                    .configured
-                    .as_deref()
-                    .or(setting.default.as_deref())
-                    .map(text),
-                kind: setting.kind,
-                synonyms,
-                documentation: setting.documentation,
-            }
-        });
-        entries.collect()
+        self.settings
+            .keys()
+            .filter_map(|it| self.entry(it))
+            .collect()
     }
 
     /// The cluster-wide defaults: the broker resource with an empty name.
     pub(crate) fn cluster(&self) -> Vec<Entry> {
-        let mut entries = self.broker();
-        entries.retain(|it| it.source() == Source::Cluster);
-        for entry in &mut entries {
-            entry.synonyms.truncate(1);
-        }
-        entries
+        let entries = self.broker().into_iter().filter_map(|mut entry| {
+            entry.synonyms.retain(|it| it.source == Source::Cluster);
+            entry.value = Some(entry.synonyms.first()?.value.clone());
+            Some(entry)
+        });
+        entries.collect()
     }
 
-    pub(crate) fn group(&self) -> Vec<Entry> {
-        let mut entries = self.broker();
-        entries.retain(|it| GROUP_SETTINGS.contains(&it.name.as_str()));
-        for entry in &mut entries {
-            entry.name = text(entry.name.trim_start_matches("group."));
-        }
-        entries
+    pub(crate) fn group(&self, overrides: &Config) -> Vec<Entry> {
+        let entries = GROUP_CONFIGS.into_iter().filter_map(|name| {
+            let mut entry = self.entry(&format!("group.{name}"))?;
+            entry.name = text(name);
+            if let Some(value) = overrides.get(name) {
+                entry.value = Some(text(value));
+                entry
+                    .synonyms
+                    .insert(0, synonym(name, value, Source::Group));
+            }
+            Some(entry)
+        });
+        entries.collect()
     }
 
     pub(crate) fn topic(&self, overrides: &Config) -> Vec<Cow<'_, Entry>> {
@@ -188,6 +184,22 @@ impl<'a> Describer<'a> {
         entries.collect()
     }
 
+    fn entry(&self, name: &str) -> Option<Entry> {
+        let setting = self.settings.get(name)?;
+        let value = self
+            .dynamic
+            .get(name)
+            .or(setting.configured.as_ref())
+            .or(setting.default.as_ref());
+        Some(Entry {
+            name: text(name),
+            value: value.map(|it| text(it)),
+            kind: setting.kind,
+            synonyms: self.synonyms(name),
+            documentation: setting.documentation,
+        })
+    }
+
     fn synonyms(&self, name: &str) -> Vec<Synonym> {
         let alone = [name];
         let names = topic_defaults::topic_config_of(name).map_or(&alone[..], |it| it.synonyms);
@@ -196,13 +208,23 @@ impl<'a> Describer<'a> {
                 .iter()
                 .filter_map(|it| self.settings.get_key_value(*it))
         };
-        let cluster = (name == MIN_ISR).then(|| synonym(name, "1", Source::Cluster));
+        let [broker, cluster] = [
+            (&self.dynamic.broker, Source::Broker),
+            (&self.dynamic.cluster, Source::Cluster),
+        ]
+        .map(|(layer, source)| Some(synonym(name, layer.get(name)?, source)));
+        let cluster =
+            cluster.or_else(|| (name == MIN_ISR).then(|| synonym(name, "1", Source::Cluster)));
         let configured = settings().filter_map(|(name, it)| {
             Some(synonym(name, it.configured.as_ref()?, Source::StaticBroker))
         });
         let defaults = settings()
             .filter_map(|(name, it)| Some(synonym(name, it.default.as_ref()?, Source::Default)));
-        let all = cluster.into_iter().chain(configured).chain(defaults);
+        let all = broker
+            .into_iter()
+            .chain(cluster)
+            .chain(configured)
+            .chain(defaults);
         // As in Kafka's `ConfigHelper`, the list starts at the setting itself: it is empty for an unset `log.retention.ms`.
         all.skip_while(|it| it.name.as_str() != name).collect()
     }

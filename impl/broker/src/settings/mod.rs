@@ -1,7 +1,9 @@
 //! Broker settings and topic configs, under Kafka's names. Settings come from a properties file, the environment and the
 //! command line.
 
+pub(crate) mod authorizer;
 pub(crate) mod describe;
+pub(crate) mod dynamic;
 mod environment;
 mod key;
 mod keys;
@@ -27,7 +29,7 @@ use fencepost_storage::{Config, Fsync};
 use fencepost_tls::properties;
 use thiserror::Error;
 
-use crate::security::authorization::authorizer::AuthorizerConfig;
+use authorizer::AuthorizerConfig;
 pub use key::Key;
 pub use keys::KEYS;
 use listeners::{Listener, ListenerSettings};
@@ -184,6 +186,7 @@ pub struct Settings {
     pub metrics: Option<SocketAddr>,
     pub(crate) sockets: SocketSettings,
     pub(crate) delete_topics: bool,
+    pub(crate) group_limits: dynamic::GroupLimits,
     pub(crate) authorizer: AuthorizerConfig,
     /// `transaction.protocol.fixes.enable`.
     pub(crate) protocol_fixes: bool,
@@ -238,6 +241,7 @@ impl Default for Settings {
             metrics: None,
             sockets: SocketSettings::default(),
             delete_topics: true,
+            group_limits: dynamic::GroupLimits::default(),
             authorizer: AuthorizerConfig::default(),
             protocol_fixes: false,
             any_replication_factor: false,

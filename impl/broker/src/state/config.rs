@@ -13,11 +13,15 @@ use fencepost_storage::Config;
 use super::topology::Topology;
 use crate::compat::Tamper;
 use crate::metadata_log::image::Image;
-use crate::security::authorization::authorizer::{Authorizer, AuthorizerConfig};
+use crate::security::authorization::authorizer::Authorizer;
 use crate::security::authorization::denials::Denials;
 use crate::security::credentials::{CredentialStore, ScramUsers};
 use crate::security::session::Endpoint;
+use crate::settings::authorizer::AuthorizerConfig;
 use crate::settings::describe::Describer;
+use crate::settings::dynamic::{
+    ASSIGNMENT_INTERVAL, DynamicSettings, GroupLimits, Scope, VERIFICATION,
+};
 
 /// The settings of a node.
 #[derive(Clone, Debug)]
@@ -69,6 +73,9 @@ pub struct NodeConfig {
     pub(crate) producer_expiry_interval: Duration,
     /// `max.partitions`: the most partitions in all user topics together.
     pub(crate) max_partitions: usize,
+    pub(crate) group_limits: GroupLimits,
+    /// Overrides of the other fields, which the `effective_` methods apply.
+    pub(crate) dynamic: DynamicSettings,
     pub(crate) authorizer: AuthorizerConfig,
     pub(crate) topology: Topology,
     /// The advertised address of each listener. Empty without sockets.
@@ -121,6 +128,8 @@ impl NodeConfig {
             offset_expiry_interval: Duration::from_secs(600),
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
+            group_limits: GroupLimits::default(),
+            dynamic: DynamicSettings::default(),
             authorizer: AuthorizerConfig::default(),
             topology: Topology::default(),
             listeners: Vec::new(),
@@ -162,15 +171,50 @@ impl NodeConfig {
     }
 
     pub(crate) fn describer(&self) -> Describer<'_> {
-        Describer::new(&self.described, &self.explicit, &self.topic_defaults)
+        Describer::new(
+            &self.described,
+            &self.explicit,
+            &self.effective_topic_defaults(),
+            &self.dynamic,
+        )
+    }
+
+    pub(crate) fn adopt_dynamic(&mut self, image: &Image) {
+        let [broker, cluster] =
+            [Scope::Broker(self.topology.node), Scope::Cluster].map(|it| image.config(&it));
+        self.dynamic = DynamicSettings { broker, cluster };
+    }
+
+    pub(crate) fn effective_topic_defaults(&self) -> Config {
+        self.topic_defaults
+            .clone()
+            .into_iter()
+            .chain(self.dynamic.topic_defaults())
+            .collect()
+    }
+
+    pub(crate) fn effective_partition_config(&self) -> PartitionConfig {
+        let mut config = self.partition;
+        config.verification = self
+            .dynamic
+            .get(VERIFICATION)
+            .map_or(config.verification, |it| it == "true");
+        config
+    }
+
+    pub(crate) fn effective_consumer_config(&self) -> ConsumerGroupConfig {
+        let mut config = self.consumer_groups.clone();
+        config.classic_max_size = self.group_max_size;
+        if let Some(Ok(ms)) = self.dynamic.get(ASSIGNMENT_INTERVAL).map(|it| it.parse()) {
+            config.assignment_interval_ms = self.group_limits.clamp_assignment_interval(ms);
+        }
+        config
     }
 
     /// The coordinator of the groups in this partition of `__consumer_offsets`.
     pub(crate) fn group_coordinator(&self, partition: Partition) -> GroupCoordinator {
         let mut groups = GroupCoordinator::of(self.group, partition);
-        let mut consumers = self.consumer_groups.clone();
-        consumers.classic_max_size = self.group_max_size;
-        groups.set_consumer_config(consumers);
+        groups.set_consumer_config(self.effective_consumer_config());
         groups
     }
 

@@ -15,7 +15,15 @@ use crate::metadata_log::METADATA_PARTITION;
 /// After a restart or a snapshot, entries that the state already reflects may come again. The last of them restores it.
 pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
     let change = match entry {
-        Entry::Batch { batch, .. } => return state.metadata.apply(&batch),
+        // Applying it again would briefly restore revoked ACLs and passwords.
+        Entry::Batch { batch, .. } if batch.base_offset() < state.metadata.end_offset() => {
+            return Ok(());
+        }
+        Entry::Batch { batch, .. } => {
+            state.metadata.apply(&batch)?;
+            state.config.adopt_dynamic(&state.metadata);
+            return Ok(());
+        }
         Entry::Metadata(change) => change,
     };
     let topics = &mut state.replicas.topics;

@@ -1,7 +1,7 @@
 //! Changes to the metadata log. Each is applied to the image and appended to the journal in one step.
 
 use fencepost::batch::{NewBatch, NewRecord};
-use fencepost::types::{LeaderEpoch, Offset, Timestamp};
+use fencepost::types::{LeaderEpoch, Timestamp};
 use tracing::info;
 
 use super::config::NodeConfig;
@@ -57,21 +57,25 @@ impl MetadataWriter<'_> {
         if batch.records.is_empty() {
             return;
         }
-        if batch.base_offset == Offset::ZERO {
+        if self.image.is_empty() {
             self.store.record(creation());
         }
         let batch = batch.write().expect("the request limits bound the batch");
+        let acls = self.image.authorizer().version();
         self.image
             .apply(&batch)
             .expect("an encoded record can be decoded");
         self.store.append_uncached(METADATA_PARTITION, batch);
-        // Fetch sessions skip idle partitions, which must be authorized again.
-        self.store.notify(LogChange::All);
+        if acls != self.image.authorizer().version() {
+            // Fetch sessions skip idle partitions, which must be authorized again.
+            self.store.notify(LogChange::All);
+        }
     }
 }
 
 fn log(by: &str, record: &Record) {
     match record {
+        Record::Configs { scope, config } => info!(by, ?scope, ?config, "configs altered"),
         Record::Acl { acl, exists } => info!(
             by,
             principal = acl.principal,

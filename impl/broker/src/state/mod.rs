@@ -2,6 +2,7 @@
 
 pub(crate) mod checks;
 pub(crate) mod config;
+pub(crate) mod config_admin;
 pub(crate) mod connections;
 pub(crate) mod controller;
 pub(crate) mod fetches;
@@ -35,6 +36,7 @@ use crate::metadata_log::image::Image;
 use crate::pattern::resolver::RegexResolver;
 use crate::pattern::visible::VisibleMatches;
 use config::NodeConfig;
+use config_admin::ConfigAdmin;
 use connections::Connections;
 use controller::Controller;
 use fetches::Fetches;
@@ -111,5 +113,17 @@ impl State {
             now: self.timers.now(),
         };
         log.activate(&self.config);
+        self.config_admin().activate();
+    }
+
+    pub(crate) fn config_admin(&mut self) -> ConfigAdmin<'_> {
+        ConfigAdmin {
+            config: &mut self.config,
+            ids: &mut self.ids,
+            image: &mut self.metadata,
+            replicas: &mut self.replicas,
+            store: &mut self.store,
+            now: self.timers.now(),
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use fencepost::coordinator::partition_for;
 use fencepost::group::GroupCoordinator;
+use fencepost::group::consumer::GroupOverrides;
 use fencepost::partition::Partition;
 use fencepost::types::{GroupId, Offset, TopicPartition};
 
@@ -33,6 +34,17 @@ impl Replicas {
             topics,
             groups: Groups::new(config, empty(config.coordinator.offsets_partitions)),
             txn_log: TxnLog::new(empty(config.coordinator.transaction_log_partitions), 0),
+        }
+    }
+
+    /// Applies changed broker settings.
+    pub(crate) fn reconfigure(&mut self, config: &NodeConfig) {
+        let partition = config.effective_partition_config();
+        self.topics
+            .reconfigure(partition, config.effective_topic_defaults());
+        for coordinator in &mut self.groups.0 {
+            coordinator.set_partition_config(partition);
+            coordinator.set_consumer_config(config.effective_consumer_config());
         }
     }
 
@@ -89,6 +101,11 @@ impl Groups {
 
     pub(crate) fn coordinator_of(&self, group: &GroupId) -> &GroupCoordinator {
         &self.0[partition_for(group.as_str(), self.partition_count()) as usize]
+    }
+
+    pub(crate) fn set_overrides(&mut self, group: GroupId, overrides: GroupOverrides) {
+        let partition = partition_for(group.as_str(), self.partition_count());
+        self.0[partition as usize].set_group_overrides(group, overrides);
     }
 
     pub(crate) fn get_mut(&mut self, partition: i32) -> Option<&mut GroupCoordinator> {

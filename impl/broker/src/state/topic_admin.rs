@@ -126,8 +126,8 @@ impl<'a> TopicAdmin<'a> {
         let invalid = |message: &str| ApiError::new(ResponseError::InvalidConfig, message);
         let none = Config::new();
         let current = self.topics.topic(name).map_or(&none, |it| &it.config);
-        let config = topic::validate(config, current, &self.config.topic_defaults)
-            .map_err(|it| invalid(&it))?;
+        let config =
+            topic::validate(config, current, self.topics.defaults()).map_err(|it| invalid(&it))?;
         let min_isr = config
             .get(MIN_ISR)
             .filter(|it| Some(*it) != current.get(MIN_ISR));

@@ -163,6 +163,24 @@ impl Topics {
         }
     }
 
+    pub(crate) fn defaults(&self) -> &Config {
+        &self.defaults
+    }
+
+    /// Applies changed broker settings to every topic.
+    pub(crate) fn reconfigure(&mut self, partition_config: PartitionConfig, defaults: Config) {
+        (self.partition_config, self.defaults) = (partition_config, defaults);
+        self.partitions_mut()
+            .for_each(|it| it.set_config(partition_config));
+        let topics: Vec<_> = self
+            .iter()
+            .map(|(name, it)| (name.to_owned(), it.config.clone()))
+            .collect();
+        for (name, config) in topics {
+            self.configure(&name, config);
+        }
+    }
+
     /// Removes a topic. Its committed offsets go with it (KAFKA-16168).
     pub(crate) fn remove(&mut self, name: &str) {
         if let Some(topic) = self.take(name) {

@@ -107,7 +107,7 @@ impl GroupCoordinator {
         if is_new && join.instance_id.is_none() && join.require_known_member_id {
             return Err(ErrorCode::MemberIdRequired);
         }
-        let config = self.consumer_config.clone();
+        let config = self.config_of(&join.group);
         let topics = self.topics.clone().unwrap_or_default();
         let group = self.consumers.get(&join.group);
         let mut group = group.cloned().ok_or(ErrorCode::UnknownMemberId)?;
@@ -200,7 +200,7 @@ impl GroupCoordinator {
         let topics = self.topics.clone().unwrap_or_default();
         // Apache Kafka leaves this to members of KIP-848. Where `upgrade` keeps a group in which there is none any more, nobody
         // would get the partitions of a member that has left.
-        group.catch_up(false, &topics, &self.consumer_config, now);
+        group.catch_up(false, &topics, &self.config_of(&beat.group), now);
         let is_called = group.is_behind(&beat.member_id, &topics);
         if let Some(member) = group.members.get_mut(&beat.member_id) {
             member.lives(now);

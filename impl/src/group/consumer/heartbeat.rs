@@ -27,7 +27,7 @@ impl GroupCoordinator {
         regexes: &ResolvedRegexes,
         now: Timestamp,
     ) -> Result<(Vec<Output>, HeartbeatAnswer), ConsumerGroupError> {
-        let config = self.consumer_config.clone();
+        let config = self.config_of(&beat.group);
         beat.check(&config)?;
         self.serving()?;
         if beat.epoch == LEAVES || beat.epoch == AWAY {

@@ -143,9 +143,14 @@ impl ConsumerGroups {
     }
 
     /// The whole log was read. The members' sessions begin again now.
-    pub(in crate::group) fn finish(&mut self, session_timeout_ms: i32, now: Timestamp) {
+    pub(in crate::group) fn finish(
+        &mut self,
+        session_timeout_ms: impl Fn(&GroupId) -> i32,
+        now: Timestamp,
+    ) {
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for group in ids {
+            let session_timeout_ms = session_timeout_ms(&group);
             let Some(group) = self.groups.get_mut(&group) else {
                 continue;
             };

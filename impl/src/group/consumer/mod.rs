@@ -16,6 +16,7 @@ mod heartbeat;
 mod log;
 mod member;
 mod migration;
+mod overrides;
 mod request;
 mod subscription;
 #[cfg(test)]
@@ -33,6 +34,7 @@ pub use error::ConsumerGroupError;
 pub use expiry::DroppedFor;
 pub use member::ConsumerMember;
 pub use migration::MigrationPolicy;
+pub use overrides::GroupOverrides;
 pub use request::{ConsumerHeartbeat, HeartbeatAnswer};
 pub use subscription::ResolvedRegexes;
 

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::entry::Entry;
 use crate::metadata::{Config, Metadata, PartitionId};
-use crate::settings::Defaults;
+use crate::settings::{Defaults, METADATA_TOPIC_ID};
 
 #[derive(Clone, Copy, Debug)]
 struct Limits {
@@ -20,6 +20,7 @@ struct Limits {
 #[derive(Debug)]
 pub(super) struct FlushPolicy {
     defaults: Defaults,
+    configs: HashMap<Uuid, Config>,
     /// Only topics that have a limit.
     topics: HashMap<Uuid, Limits>,
     unflushed: HashMap<PartitionId, u64>,
@@ -32,6 +33,7 @@ impl FlushPolicy {
     pub(super) fn new(defaults: Defaults) -> Self {
         Self {
             defaults,
+            configs: HashMap::new(),
             topics: HashMap::new(),
             unflushed: HashMap::new(),
             interval: None,
@@ -40,7 +42,19 @@ impl FlushPolicy {
     }
 
     pub(super) fn configure(&mut self, topic: Uuid, config: &Config) {
-        let settings = self.defaults.with(Some(config));
+        self.configs.insert(topic, config.clone());
+        let changed = match topic == METADATA_TOPIC_ID {
+            true => self.configs.keys().copied().collect(),
+            false => vec![topic],
+        };
+        changed.into_iter().for_each(|it| self.resolve(it));
+    }
+
+    fn resolve(&mut self, topic: Uuid) {
+        let settings = self.defaults.with(
+            self.configs.get(&topic),
+            self.configs.get(&METADATA_TOPIC_ID),
+        );
         match (
             settings.flush_messages(),
             settings.flush_ms().map(Duration::from_millis),
@@ -60,6 +74,7 @@ impl FlushPolicy {
             ) => self.configure(*id, config),
             Entry::Metadata(Metadata::TopicDeleted { id }) => {
                 self.topics.remove(id);
+                self.configs.remove(id);
             }
             Entry::Metadata(_) => {}
         }

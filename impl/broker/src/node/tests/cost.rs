@@ -15,17 +15,23 @@ use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, FindCoordinatorRequest, GroupId, MetadataRequest,
-    OffsetCommitRequest,
+    AddPartitionsToTxnRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest, ApiKey,
+    DeleteAclsRequest, FindCoordinatorRequest, GroupId, MetadataRequest, OffsetCommitRequest,
 };
 
 use super::generate::{KNOWN, Template};
-use super::support::{CLOCK, NOW, config, frame, in_memory, open};
+use super::secured::{ADMIN, ALICE, allow, configs, credential, filter, secured, session};
+use super::support::{CLOCK, NOW, frame, in_memory, open};
 use crate::metrics::error_codes;
-use crate::node::{ConnectionId, Event, Node, Reply};
+use crate::node::{ConnectionId, Event, Node, Reply, Request};
 use crate::protocol::apis::{APIS, Api};
-use crate::protocol::limits::{MAX_ELEMENTS, MAX_STRING_BYTES};
+use crate::protocol::limits::{MAX_ELEMENTS, MAX_STRING_BYTES, max_resources};
 use crate::protocol::producer::{init_producer_id, topic_name, transactional_id};
+use crate::security::authorization::acl::Operation::Read;
+use crate::security::authorization::acl::ResourceType::Topic;
+use crate::security::authorization::table::permissions;
+use crate::security::session::ANONYMOUS;
+use crate::state::topology::Cluster;
 
 /// The data segment limit of the process that serves the largest requests.
 const MEMORY_KIB: usize = 768 << 10;
@@ -33,9 +39,9 @@ const MEMORY_KIB: usize = 768 << 10;
 const CPU_SECONDS: usize = if cfg!(debug_assertions) { 600 } else { 60 };
 
 /// Serves a request on a new connection. `Ok(None)` if it has no response yet, and the logged reason if the connection is closed.
-fn serve(node: &mut Node, frame: Bytes) -> Result<Option<Bytes>, String> {
+fn serve(node: &mut Node, request: impl Into<Request>) -> Result<Option<Bytes>, String> {
     let connection = ConnectionId(node.state.pending.token());
-    let request = frame.into();
+    let request = request.into();
     let mut outgoing = node.step(
         Event::Request {
             connection,
@@ -106,8 +112,10 @@ fn populate(mut node: Node, partitions: i32) -> Node {
     node
 }
 
+/// Every request is authorized, and allowed.
 fn fixture(partitions: i32) -> Node {
-    let mut config = config();
+    let mut config = secured();
+    config.authorizer.allows_without_acl = true;
     config.coordinator.offsets_partitions = 1;
     config.coordinator.transaction_log_partitions = 1;
     config.group.initial_rebalance_delay_ms = 0;
@@ -159,6 +167,87 @@ fn distinct_templates(api: &'static Api) -> impl Iterator<Item = Template> {
     found.into_values().rev()
 }
 
+/// Generated requests are hardly ever valid for these APIs.
+fn serve_the_largest_metadata_changes() {
+    let mut node = fixture(1);
+    let names = (0..max_resources(ApiKey::CreateAcls))
+        .map(|it| format!("{it:x>500}"))
+        .collect_vec();
+    node.grant(names.iter().map(|it| allow(ALICE, Read, Topic, it)));
+    let exact = names[..10_000]
+        .iter()
+        .map(|it| filter(Some(ALICE), Some(it)))
+        .collect();
+    for (filters, code) in [
+        (vec![filter(None, None); names.len()], 42),
+        (vec![filter(None, Some("absent")); names.len()], 42),
+        (exact, 0),
+    ] {
+        let results = node
+            .call(
+                ADMIN,
+                3,
+                &DeleteAclsRequest::default().with_filters(filters),
+            )
+            .filter_results;
+        assert!(results.iter().all(|it| it.error_code == code));
+    }
+    let users = names.iter().map(|it| credential(it)).collect();
+    node.call(
+        ADMIN,
+        0,
+        &AlterUserScramCredentialsRequest::default().with_upsertions(users),
+    );
+    let groups = names
+        .iter()
+        .map(|it| configs(32, it, &[("consumer.session.timeout.ms", "50000")]))
+        .collect();
+    node.call(
+        ADMIN,
+        2,
+        &AlterConfigsRequest::default().with_resources(groups),
+    );
+    let image = &node.state.metadata;
+    assert_eq!(
+        [
+            image.authorizer().acls().len() + 10_000,
+            image.users().len(),
+            image.configs().len()
+        ],
+        [names.len(); 3]
+    );
+}
+
+/// New APIs are covered without being named here.
+#[test]
+fn a_principal_without_acls_can_change_nothing() {
+    let mut config = secured();
+    config.authorizer.super_users.insert(ANONYMOUS.to_owned());
+    let mut node = populate(in_memory(config), 4);
+    // The quorum APIs are served only in a cluster.
+    node.state.config.topology.cluster = Some(Cluster {
+        name: String::new(),
+        status: Default::default(),
+        brokers: BTreeMap::new(),
+    });
+    let before = node.state.store.position();
+    for api in APIS {
+        let denials = node.state.config.denials.counts();
+        for template in (0..200).map(|seed| Template::new(api, seed)) {
+            let _ = serve(&mut node, Request::new(template.frame(2).0, session(ALICE)));
+            assert_eq!(node.state.store.position(), before, "{template}");
+        }
+        let never_denies = permissions(api.key).is_empty()
+            || matches!(api.key, ApiKey::ListGroups | ApiKey::ListTransactions);
+        assert_eq!(
+            node.state.config.denials.counts() == denials,
+            never_denies,
+            "{:?}",
+            api.key
+        );
+    }
+}
+
 #[test]
 fn the_largest_requests_fit_in_bounded_memory() {
     let cases = env::var("FENCEPOST_COST_CASES").map_or(3, |it| it.parse().unwrap());
@@ -183,6 +272,7 @@ fn the_largest_requests_fit_in_bounded_memory() {
         );
         return;
     }
+    serve_the_largest_metadata_changes();
     let only = env::var("FENCEPOST_COST_API").ok();
     for api in APIS.iter().filter(|it| {
         only.as_ref()
@@ -191,6 +281,10 @@ fn the_largest_requests_fit_in_bounded_memory() {
         for template in distinct_templates(api).take(cases) {
             let (mut node, request) = (fixture(1000), template.largest());
             eprint!("{template}: {} bytes, ", request.len());
+            node.grant((0..10_000).map(|it| {
+                allow(ALICE, Read, Topic, &format!("name-{it}-"))
+                    .with_resource_pattern_type(3 + (it % 2) as i8)
+            }));
             let began = Instant::now();
             let response = serve(&mut node, request).map(|it| it.unwrap_or_default().len());
             eprintln!("{} ms, {response:?}", began.elapsed().as_millis());

@@ -1,8 +1,11 @@
+mod authorization;
 mod cost;
 mod fetches;
 mod generate;
 mod jobs;
 mod leadership;
+mod metadata_log;
 mod protocol_fixes;
+mod secured;
 mod storage;
 mod support;

@@ -1,22 +1,12 @@
 //! Decides from the broker's settings and the ACLs whether a session may perform an operation.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use super::acl::{Operation, Resource};
 use super::denials::Denials;
 use super::index::AclIndex;
 use crate::security::session::Session;
-
-#[derive(Clone, Debug, Default)]
-pub(crate) struct AuthorizerConfig {
-    /// Whether `authorizer.class.name` is set. Otherwise everything is allowed.
-    pub(crate) is_enabled: bool,
-    /// `super.users`.
-    pub(crate) super_users: BTreeSet<String>,
-    /// `allow.everyone.if.no.acl.found`.
-    pub(crate) allows_without_acl: bool,
-}
+use crate::settings::authorizer::AuthorizerConfig;
 
 /// Clones share the ACLs across threads.
 #[derive(Clone, Debug, Default)]

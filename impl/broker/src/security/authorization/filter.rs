@@ -3,9 +3,9 @@
 use super::acl::{Acl, Operation, PatternType, Permission, ResourceType};
 
 /// The code that selects every value of an enum.
-const ANY: i8 = 1;
+pub(crate) const ANY: i8 = 1;
 /// The pattern type that selects the ACLs that apply to a name, including prefixes and the wildcard.
-const MATCH: i8 = 2;
+pub(crate) const MATCH: i8 = 2;
 
 /// A filter as on the wire. `None` selects every value.
 #[derive(Clone, Copy, Debug)]
@@ -20,6 +20,15 @@ pub(crate) struct AclFilter<'a> {
 }
 
 impl AclFilter<'_> {
+    pub(crate) fn codes(&self) -> [i8; 4] {
+        [
+            self.resource_type,
+            self.pattern_type,
+            self.operation,
+            self.permission,
+        ]
+    }
+
     pub(crate) fn is_valid(&self) -> bool {
         (self.resource_type == ANY || ResourceType::from_code(self.resource_type).is_some())
             && (matches!(self.pattern_type, ANY | MATCH)

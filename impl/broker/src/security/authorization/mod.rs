@@ -8,3 +8,5 @@ pub(crate) mod filter;
 mod host;
 mod index;
 pub(crate) mod table;
+#[cfg(test)]
+mod tests;

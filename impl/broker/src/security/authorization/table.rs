@@ -4,13 +4,21 @@ use kafka_protocol::messages::ApiKey as Api;
 
 use super::acl::Operation::{self, *};
 use super::acl::ResourceType::{self, Cluster, Group, Topic, TransactionalId as Txn};
+use crate::protocol::apis::APIS;
+
+// Fails the build if a served API has no row.
+const _: () = {
+    let mut index = 0;
+    while index < APIS.len() {
+        permissions(APIS[index].key);
+        index += 1;
+    }
+};
 
 pub(crate) type Permissions = &'static [(Operation, ResourceType)];
 
 /// A handler names only the resource, and the first entry of that type supplies the operation. Further entries are alternatives or
 /// conditions that the handler names in full. Whatever a row omits is denied.
-///
-/// The list of served APIs evaluates this at compile time, so it cannot include an API that has no row.
 #[rustfmt::skip]
 pub(crate) const fn permissions(api: Api) -> Permissions {
     match api {
