@@ -63,7 +63,12 @@ fn alter(s: &mut Session, f: &Fixture) -> Step {
     ];
     let (kind, name, configs) = s.pick(&resources);
     let (key, values) = s.pick(configs);
-    let mut config = json!({"Name": key, "Value": s.pick(values)});
+    let value = s.pick(values);
+    // Kafka checks these limits only on the effective value, so it accepts a cluster-wide value that the broker overrides.
+    if name.is_empty() && matches!((key, value), (_, "15001") | ("log.retention.ms", "0")) {
+        return Ok(());
+    }
+    let mut config = json!({"Name": key, "Value": value});
     // Kafka does not let AlterConfigs drop its cluster-wide `min.insync.replicas`.
     let api = if name.is_empty() || s.rng.u8(..5) > 0 {
         config["ConfigOperation"] = s.pick(&[SET, SET, SET, DELETE]).into();

@@ -127,7 +127,7 @@ pub(crate) fn domain(name: &str) -> Option<Domain> {
 }
 
 /// Validates and normalizes broker settings.
-pub(crate) fn validate_broker(mut config: Config) -> Result<Config, String> {
+pub(crate) fn validate_broker(mut config: Config, limits: &GroupLimits) -> Result<Config, String> {
     for (name, value) in &mut config {
         let domain =
             domain(name).ok_or_else(|| format!("{name:.100} cannot be altered at run time."))?;
@@ -137,6 +137,9 @@ pub(crate) fn validate_broker(mut config: Config) -> Result<Config, String> {
         let parsed = domain
             .parse(value)
             .ok_or_else(|| invalid(domain.expected))?;
+        if name == ASSIGNMENT_INTERVAL {
+            limits.parse(GROUP_ASSIGNMENT, &parsed)?;
+        }
         // The setting can be stricter than its topic config.
         if let Some(key) = keys::find(name).map(|it| it.key) {
             (key.set)(&mut Settings::default(), &parsed).ok_or_else(|| invalid(key.expected))?;

@@ -124,7 +124,7 @@ impl ConfigAdmin<'_> {
                 return validated.map_err(|it| ApiError::new(ResponseError::InvalidConfig, it));
             }
         };
-        let config = dynamic::validate_broker(config).map_err(invalid)?;
+        let config = dynamic::validate_broker(config, limits).map_err(invalid)?;
         if let Some(Ok(required)) = config.get(MIN_ISR).map(|it| it.parse())
             && topology.cluster.is_some()
         {
