@@ -324,6 +324,17 @@ pub const ALLOWED: &[Allowed] = &[
         covers: |it| it.is("DescribeConfigs", "Documentation") && it.fencepost.is_null(),
     },
     Allowed {
+        case: "Without an authorizer, an ACL request with an UNKNOWN enum value",
+        kafka: "closes the connection",
+        fencepost: "SECURITY_DISABLED, as for every ACL request",
+        reason: "Both reject it.",
+        covers: |it| {
+            it.change.ends_with("=0")
+                && it.kafka == CLOSED
+                && find(&it.fencepost, "ErrorCode").contains(&json!(54))
+        },
+    },
+    Allowed {
         case: "CreateAcls with ANY or MATCH, or a SCRAM credential with an empty salted password",
         kafka: "UNKNOWN_SERVER_ERROR",
         fencepost: "INVALID_REQUEST, or UNACCEPTABLE_CREDENTIAL",

@@ -27,7 +27,7 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
             it.permission_type,
         ]
     };
-    reject_unknown(request.creations.iter().flat_map(codes))?;
+    reject_unknown(&cx.access, request.creations.iter().flat_map(codes))?;
     let mut admitted = admit(&cx.access);
     // As in Kafka, this fails the whole request.
     if request

@@ -29,7 +29,10 @@ type Matches = Result<Vec<Acl>, ApiError>;
 
 pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Handled {
     let request: DeleteAclsRequest = cx.decode()?;
-    reject_unknown(request.filters.iter().flat_map(|it| from_wire(it).codes()))?;
+    reject_unknown(
+        &cx.access,
+        request.filters.iter().flat_map(|it| from_wire(it).codes()),
+    )?;
     let matches = admit(&cx.access)
         .and_then(|()| select(log.image.authorizer(), &request.filters))
         .unwrap_or_else(|error| vec![Err(error); request.filters.len()]);

@@ -24,7 +24,7 @@ pub(super) fn handle(cx: RequestContext<'_>) -> Handled {
         operation: request.operation,
         permission: request.permission_type,
     };
-    reject_unknown(filter.codes())?;
+    reject_unknown(&cx.access, filter.codes())?;
     let resources = admit(&cx.access).map(|()| describe(&cx.access, &filter));
     let (code, message) = error_fields(&resources);
     cx.respond(
@@ -35,9 +35,12 @@ pub(super) fn handle(cx: RequestContext<'_>) -> Handled {
     )
 }
 
-/// As in Kafka, the enum value UNKNOWN closes the connection.
-pub(super) fn reject_unknown(codes: impl IntoIterator<Item = i8>) -> Result<(), RequestError> {
-    match codes.into_iter().any(|it| it == 0) {
+/// As in Kafka, the enum value UNKNOWN closes the connection. Without an authorizer, SECURITY_DISABLED takes precedence.
+pub(super) fn reject_unknown(
+    access: &Access,
+    codes: impl IntoIterator<Item = i8>,
+) -> Result<(), RequestError> {
+    match access.authorizer().is_enabled() && codes.into_iter().any(|it| it == 0) {
         true => Err(RequestError::Malformed(
             "an ACL field is UNKNOWN".to_owned(),
         )),
