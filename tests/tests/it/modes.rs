@@ -216,8 +216,11 @@ fn a_visited_set_on_disk_changes_only_the_memory() {
 #[test]
 fn shards_execute_every_run_exactly_once() {
     let commands: [(&[&str], _); _] = [
-        (&["check", "smoke", "offsets-only"], "runs"),
-        (&["conform", "smoke", "offsets-only"], "runs"),
+        (&["check", "smoke", "clock"], "runs"),
+        (
+            &["conform", "sequence-wrap", "group-refused-partition"],
+            "runs",
+        ),
         (&["conform", "--serve", "end/1?"], "cases"),
     ];
     for (command, list) in commands {
