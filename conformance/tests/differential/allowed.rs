@@ -31,12 +31,12 @@ pub const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: APIs",
-        kafka: "also lists the APIs of share groups, streams groups, KRaft, quotas, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
+        kafka: "also lists the APIs of share groups, streams groups, KRaft, quota changes, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
         fencepost: "does not list them",
         reason: "They are not implemented. Clients report an unsupported API, or fall back from DescribeTopicPartitions to Metadata.",
         covers: |it| {
             it.is("ApiVersions", "ApiKeys")
-                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 48 | 49 | 55 | 64 | 71..)
+                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 49 | 55 | 64 | 71..)
         },
     },
     Allowed {

@@ -74,6 +74,10 @@ fn scram(s: &mut Session, _: &mut Fixture) -> Step {
         }],
     });
     s.fuzz("AlterUserScramCredentials", body)?;
+    s.send(
+        "DescribeClientQuotas",
+        json!({"Components": [{"EntityType": "user", "Match": "alice"}]}),
+    )?;
     s.fuzz(
         "DescribeUserScramCredentials",
         json!({"Users": users.map(|it| json!({"Name": it}))}),

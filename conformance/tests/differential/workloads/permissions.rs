@@ -162,8 +162,9 @@ fn log(s: &mut Session, f: &Fixture) -> Requests {
         ),
         (
             "Fetch",
-            json!({"Topics": ([a, &absent, b].map(|it| fetch_topic(it, 0, 1 << 20)))}),
+            json!({"Topics": ([a, b].map(|it| fetch_topic(it, 0, 1 << 20)))}),
         ),
+        ("Fetch", json!({"Topics": [fetch_topic(&absent, 0, 1)]})),
         (
             "Fetch",
             json!({"ReplicaId": 7, "Topics": [fetch_topic(&absent, 0, 1)]}),
@@ -370,6 +371,10 @@ fn administration(s: &Session, f: &Fixture) -> Requests {
         (
             "DescribeConfigs",
             json!({"Resources": resources(|key| json!({"ConfigurationKeys": [key]}))}),
+        ),
+        (
+            "DescribeClientQuotas",
+            json!({"Components": [{"EntityType": "user", "Match": "alice"}]}),
         ),
         ("AlterConfigs", alter.clone()),
         ("IncrementalAlterConfigs", alter),

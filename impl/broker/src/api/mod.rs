@@ -23,6 +23,7 @@ mod delete_groups;
 mod delete_records;
 mod delete_topics;
 mod describe_acls;
+mod describe_client_quotas;
 mod describe_cluster;
 mod describe_configs;
 mod describe_groups;
@@ -258,6 +259,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         }
         ApiKey::ListPartitionReassignments => list_partition_reassignments::handle(cx),
         ApiKey::OffsetDelete => offset_delete::handle(cx, replicas),
+        ApiKey::DescribeClientQuotas => describe_client_quotas::handle(cx),
         ApiKey::DescribeUserScramCredentials => {
             describe_user_scram_credentials::handle(cx, image.users())
         }

@@ -76,6 +76,7 @@ pub(crate) static APIS: &[Api] = &[
         &LIST_PARTITION_REASSIGNMENTS,
     ),
     api(OffsetDelete, 0..=0, &OFFSET_DELETE),
+    api(DescribeClientQuotas, 0..=1, &DESCRIBE_CLIENT_QUOTAS),
     api(DescribeUserScramCredentials, 0..=0, &DESCRIBE_SCRAM),
     api(AlterUserScramCredentials, 0..=0, &ALTER_SCRAM),
     api(UpdateFeatures, 0..=2, &UPDATE_FEATURES),

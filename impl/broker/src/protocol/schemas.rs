@@ -400,6 +400,9 @@ pub static DESCRIBE_ACLS: Shape = shape(2, ACL);
 /// CreateAcls and DeleteAcls.
 pub static ACLS: Shape = shape(2, &[Field::always(Array(ACL))]);
 
+pub static DESCRIBE_CLIENT_QUOTAS: Shape =
+    shape(1, &[Field::always(Array(&[TEXT, INT8, TEXT])), INT8]);
+
 pub static DESCRIBE_SCRAM: Shape = shape(0, &[Field::always(Array(&[TEXT]))]);
 
 pub static ALTER_SCRAM: Shape = shape(

@@ -66,6 +66,7 @@ pub(crate) const fn permissions(api: Api) -> Permissions {
         Api::DeleteTopics => &[(Delete, Cluster), (Delete, Topic), (Describe, Topic)],
         Api::CreatePartitions => &[(Alter, Topic)],
         Api::DescribeConfigs => &[(DescribeConfigs, Topic), (DescribeConfigs, Group), (DescribeConfigs, Cluster)],
+        Api::DescribeClientQuotas => &[(DescribeConfigs, Cluster)],
         Api::AlterConfigs | Api::IncrementalAlterConfigs => &[(AlterConfigs, Topic), (AlterConfigs, Group), (AlterConfigs, Cluster)],
 
         Api::DescribeAcls | Api::DescribeLogDirs | Api::DescribeQuorum | Api::DescribeUserScramCredentials
