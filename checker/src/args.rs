@@ -2,6 +2,7 @@
 
 mod bench;
 mod broker;
+mod chaos;
 mod check;
 mod client;
 mod conform;
@@ -13,6 +14,7 @@ mod txn;
 
 pub use bench::{Bench, BrokerLoad, ClientArg, FsyncArg, LoadArg, Rival, Subject};
 pub use broker::Serve;
+pub use chaos::{Chaos, Compared};
 pub use check::{Check, CheckProfile, Mode, Switch};
 pub use client::ClientArgs;
 pub use conform::{Conform, ConformProfile};
@@ -121,6 +123,12 @@ pub enum Command {
     /// Run a broker for unmodified Kafka clients.
     #[command(after_help = "Example:\n  fencepost serve --data-dir data --listen 127.0.0.1:9092")]
     Serve(Serve),
+    /// Test an application for exactly-once processing under injected faults.
+    #[command(
+        after_help = "Example:\n  fencepost chaos --input orders --output invoices --group billing -- python3 app.py\n\n\
+                      Exit codes: 0 exactly once in every tested run, 1 a violation, 2 nothing was checked or inconclusive."
+    )]
+    Chaos(Chaos),
     /// List, describe, audit or abort a cluster's transactions.
     #[command(after_help = "Example:\n  fencepost txn hanging --bootstrap localhost:9092")]
     Txn(Txn),

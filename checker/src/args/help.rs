@@ -2,12 +2,13 @@
 
 use clap::Subcommand;
 
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Check the protocol",
         &["check", "find", "mutants", "coverage"],
     ),
     ("Inspect traces", &["explore", "replay", "export"]),
+    ("Test an application", &["chaos"]),
     (
         "Run and test brokers",
         &["serve", "conform", "simulate", "bench"],

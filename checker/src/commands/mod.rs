@@ -2,6 +2,7 @@
 
 mod answers;
 mod bench;
+mod chaos;
 mod check;
 mod completions;
 mod conform;
@@ -55,6 +56,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Command::Export(args) => export::run(args),
         Command::Simulate(args) => simulate::run(args, json, progress),
         Command::Serve(args) => serve::run(args, json),
+        Command::Chaos(args) => chaos::run(args, json, progress),
         Command::Txn(args) => txn::run(args, json),
         Command::Bench(args) => bench::run(args, json),
         Command::Completions(args) => completions::run(args),

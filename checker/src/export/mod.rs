@@ -8,7 +8,7 @@ mod json;
 mod mermaid;
 mod svg;
 
-pub use chart::Chart;
+pub use chart::{Chart, Note, Response, Step};
 pub use dot::dot;
 pub use itf::itf;
 pub use json::json;

@@ -24,5 +24,5 @@ pub use event::{
     Pair, Place, Sent, Stored, Verdict, Written,
 };
 pub use journal::{Events, watch};
-pub use proxy::Proxy;
+pub use proxy::{Interceptor, Proxy};
 pub use validator::{GivenUp, Refusal, Summary, Validator, Warning};

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use kafka_protocol::protocol::StrBytes;
 
-use super::event::Event;
+use super::event::{Answered, Asked, Event};
 use super::{decode, rewrite};
 use crate::suite::wire::{Endpoint, Session, Stream};
 
@@ -30,7 +30,16 @@ pub struct Proxy {
     shared: Arc<Shared>,
 }
 
+/// Sees frames before a [`Proxy`] forwards them. A method may block to delay its frame, and returns `false` to close the connection.
+pub trait Interceptor: Send + Sync {
+    /// Called for every request. `recorded` has the exchange number and the content of those that the model covers.
+    fn request(&self, api_key: i16, recorded: Option<(u64, &Asked)>) -> bool;
+    /// Called for the response to a recorded request.
+    fn response(&self, exchange: u64, response: &Answered) -> bool;
+}
+
 struct Shared {
+    interceptor: Option<Arc<dyn Interceptor>>,
     host: IpAddr,
     bootstrap: Endpoint,
     listeners: Mutex<BTreeMap<Address, SocketAddr>>,
@@ -102,7 +111,34 @@ impl Proxy {
         bootstrap: &Endpoint,
         out: Box<dyn Write + Send>,
     ) -> io::Result<Self> {
+        Self::new(listener, bootstrap, out, None)
+    }
+
+    /// A proxy that passes the traffic to an interceptor instead of recording it.
+    ///
+    /// # Errors
+    /// As [`Self::on`].
+    pub fn intercepted(
+        listener: TcpListener,
+        bootstrap: SocketAddr,
+        interceptor: Arc<dyn Interceptor>,
+    ) -> io::Result<Self> {
+        Self::new(
+            listener,
+            &bootstrap.into(),
+            Box::new(io::sink()),
+            Some(interceptor),
+        )
+    }
+
+    fn new(
+        listener: TcpListener,
+        bootstrap: &Endpoint,
+        out: Box<dyn Write + Send>,
+        interceptor: Option<Arc<dyn Interceptor>>,
+    ) -> io::Result<Self> {
         let shared = Arc::new(Shared {
+            interceptor,
             bootstrap: bootstrap.clone(),
             host: listener.local_addr()?.ip(),
             listeners: Mutex::new(BTreeMap::new()),
@@ -257,11 +293,19 @@ impl Shared {
                 sasl_responses.recv().map_err(io::Error::other)
             })?;
             let request = decode::asked(key, version, frame.clone());
-            let recorded = request.map(|request| {
-                let exchange = self.exchanges.fetch_add(1, Ordering::Relaxed);
-                self.write(Some(Event::Asked { exchange, request }));
-                exchange
-            });
+            let recorded = request
+                .is_some()
+                .then(|| self.exchanges.fetch_add(1, Ordering::Relaxed));
+            if let Some(interceptor) = &self.interceptor
+                && !interceptor.request(key, recorded.zip(request.as_ref()))
+            {
+                return Ok(());
+            }
+            self.write(
+                recorded
+                    .zip(request)
+                    .map(|(exchange, request)| Event::Asked { exchange, request }),
+            );
             if decode::is_unanswered(key, version, frame.clone()) {
                 self.write(recorded.map(|exchange| Event::Lost { exchange }));
             } else {
@@ -303,6 +347,11 @@ impl Shared {
             };
             if let Some(exchange) = recorded {
                 let answer = decode::answered(key, version, frame.clone());
+                if let (Some(interceptor), Some(answer)) = (&self.interceptor, &answer)
+                    && !interceptor.response(exchange, answer)
+                {
+                    return Ok(());
+                }
                 self.write(Some(match answer {
                     Some(answer) => Event::Answered { exchange, answer },
                     None => Event::Lost { exchange },

@@ -2,6 +2,7 @@
 //!
 //! The programs are in `tests/clients/applications/`. `.ci/nightly` runs the ignored tests.
 
+mod chaos;
 mod harness;
 mod process;
 mod streams;

@@ -73,6 +73,7 @@ const ACYCLIC: &[&str] = &[
     "checker/src",
     "checker/search/src",
     "checker/runs/src",
+    "conformance/chaos/src",
     "conformance/lockstep/src",
     "conformance/simulation/src",
     "impl/src",

@@ -32,7 +32,7 @@ pub struct Producer {
     connection: Option<Connection>,
     transactional_id: String,
     manager: TransactionManager,
-    values: BTreeMap<BatchId, String>,
+    values: BTreeMap<BatchId, Vec<NewRecord>>,
     next_batch: u64,
     patience: Duration,
 }
@@ -101,13 +101,29 @@ impl Producer {
     /// # Errors
     /// Where the broker refuses it for good, or for too long: the transaction must then be aborted, or the producer is done.
     pub fn send(&mut self, topic: &str, partition: i32, value: &str) -> Result<(), Error> {
+        let now = crate::node::timestamp(std::time::SystemTime::now());
+        let record = NewRecord::new(now, None, Some(Bytes::from(value.to_owned())));
+        self.send_records(topic, partition, vec![record])
+    }
+
+    /// Sends records as one batch, and waits until it is written.
+    ///
+    /// # Errors
+    /// As [`Self::send`].
+    pub fn send_records(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        records: Vec<NewRecord>,
+    ) -> Result<(), Error> {
+        let count = records.len().try_into().map_err(io::Error::other)?;
         self.next_batch += 1;
         let batch = BatchId(self.next_batch);
-        self.values.insert(batch, value.to_owned());
+        self.values.insert(batch, records);
         self.call(Call::Send {
             partition: TopicPartition::new(topic, partition),
             batch,
-            count: 1,
+            count,
         })
     }
 
@@ -269,10 +285,8 @@ impl Producer {
     }
 
     fn produce(&mut self, batch: &ProduceBatch) -> Result<ErrorCode, Error> {
-        let value = self.values.get(&batch.batch).cloned().unwrap_or_default();
-        let now = crate::node::timestamp(std::time::SystemTime::now());
-        let record = NewRecord::new(now, None, Some(Bytes::from(value)));
-        let request = wire::produce(&self.transactional_id, batch, vec![record])?;
+        let records = self.values.get(&batch.batch).cloned().unwrap_or_default();
+        let request = wire::produce(&self.transactional_id, batch, records)?;
         let version = wire::produce_version(batch.version);
         let answer = self.connection()?.call(version, &request)?;
         let mut lines = answer

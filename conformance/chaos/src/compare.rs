@@ -1,0 +1,201 @@
+//! Compares a run's output with the expected output.
+//!
+//! The two become a history in which one transaction writes the expected records and a consumer reads the actual ones. The
+//! simulator's history checker then finds lost, duplicated and unexpected records as it does for a broker.
+
+use std::collections::BTreeMap;
+use std::io::{Seek, Write};
+use std::process::Command;
+use std::time::Duration;
+
+use bytes::Bytes;
+use fencepost_simulation::history::{self, Event, Kind, Property, Sent, Txn, What};
+use itertools::Itertools;
+
+use crate::config::Comparison;
+use crate::error::{Error, Result};
+
+/// A record of an output topic.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Output {
+    pub(crate) topic: String,
+    pub(crate) key: Option<Bytes>,
+    pub(crate) value: Option<Bytes>,
+}
+
+/// The compared part of each record, as printable text that is equal only for equal parts.
+pub(crate) fn identify(output: &[Output], comparison: &Comparison) -> Result<Vec<String>> {
+    let whole = |it: &Output| {
+        format!(
+            "{}: key {}, value {}",
+            it.topic,
+            quote(it.key.as_deref()),
+            quote(it.value.as_deref())
+        )
+    };
+    let records = output.iter();
+    Ok(match comparison {
+        Comparison::Record => records.map(whole).collect(),
+        Comparison::Key => records
+            .map(|it| format!("{}: key {}", it.topic, quote(it.key.as_deref())))
+            .collect(),
+        Comparison::Value => records
+            .map(|it| format!("{}: value {}", it.topic, quote(it.value.as_deref())))
+            .collect(),
+        Comparison::Latest => records
+            .rev()
+            .unique_by(|it| (&it.topic, &it.key))
+            .filter(|it| it.value.is_some())
+            .map(whole)
+            .collect(),
+        Comparison::Command(_) if output.is_empty() => Vec::new(),
+        Comparison::Command(command) => records
+            .zip(filter(command, output)?)
+            .map(|(it, line)| format!("{}: {line}", it.topic))
+            .collect(),
+    })
+}
+
+fn quote(bytes: Option<&[u8]>) -> String {
+    let Some(bytes) = bytes else {
+        return "null".to_owned();
+    };
+    match str::from_utf8(bytes) {
+        Ok(text) => format!("{text:?}"),
+        Err(_) => format!("\"{}\"", bytes.escape_ascii()),
+    }
+}
+
+/// Pipes the values through the user's command. Line breaks within a value become spaces, which keeps JSON valid.
+fn filter(command: &str, output: &[Output]) -> Result<Vec<String>> {
+    let mut lines = Vec::new();
+    for record in output {
+        let value = record.value.as_deref().unwrap_or(b"null");
+        lines.extend(
+            value
+                .iter()
+                .map(|it| if b"\r\n".contains(it) { b' ' } else { *it }),
+        );
+        lines.push(b'\n');
+    }
+    let mut input = tempfile::tempfile()?;
+    input.write_all(&lines)?;
+    input.rewind()?;
+    let result = Command::new("/bin/sh")
+        .args(["-c", command])
+        .stdin(input)
+        .output()?;
+    let lines = result.stdout.split_inclusive(|it| *it == b'\n');
+    let lines = lines
+        .map(|it| quote(Some(it.strip_suffix(b"\n").unwrap_or(it))))
+        .collect_vec();
+    if !result.status.success() || lines.len() != output.len() {
+        return Err(Error::Setup(format!(
+            "--compare-with must succeed and print one line per value; it printed {} for {} ({}) {}",
+            lines.len(),
+            output.len(),
+            result.status,
+            String::from_utf8_lossy(&result.stderr).trim()
+        )));
+    }
+    Ok(lines)
+}
+
+/// Each list has one entry per missing or surplus record.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Difference {
+    pub(crate) lost: Vec<String>,
+    pub(crate) duplicated: Vec<String>,
+    pub(crate) unexpected: Vec<String>,
+}
+
+impl Difference {
+    pub(crate) fn between(expected: &[String], actual: &[String]) -> Self {
+        let (written, read) = (expected.iter().counts(), actual.iter().counts());
+        let mut difference = Self::default();
+        // Equal records are interchangeable and order is not compared, so each distinct record is a history of its own.
+        for record in expected.iter().chain(actual).unique() {
+            let [written, read] =
+                [&written, &read].map(|it| it.get(record).copied().unwrap_or(0) as u64);
+            for violation in history::check(&history(written, read)) {
+                let list = match violation.property {
+                    Property::LostWrite | Property::UnseenMessage => &mut difference.lost,
+                    Property::Duplicate => &mut difference.duplicated,
+                    _ => &mut difference.unexpected,
+                };
+                list.push(record.clone());
+            }
+        }
+        difference
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// Copies beyond those that were written repeat their values.
+fn history(written: u64, read: u64) -> [Event; 3] {
+    let sent = (0..written).map(|value| Sent {
+        key: String::new(),
+        value,
+        offset: Some(value.cast_signed()),
+    });
+    let txn = What::Txn(Txn {
+        sent: sent.collect(),
+        ..Txn::default()
+    });
+    let polled = (0..read).map(|it| (it.cast_signed(), it.checked_rem(written).unwrap_or(it)));
+    let poll = What::Poll(BTreeMap::from([(String::new(), polled.collect())]));
+    [
+        (Kind::Invoke, txn.clone()),
+        (Kind::Ok, txn),
+        (Kind::Ok, poll),
+    ]
+    .map(|(kind, what)| Event {
+        time: Duration::ZERO,
+        process: Some(0),
+        kind,
+        what,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn output_is_compared_as_a_multiset() {
+        let records = |text: &str| text.chars().map(String::from).collect_vec();
+        let difference = Difference::between(&records("aabbbcde"), &records("exaabcccx"));
+        assert_eq!(
+            difference,
+            Difference {
+                lost: records("bbd"),
+                duplicated: records("cc"),
+                unexpected: records("xx")
+            }
+        );
+    }
+
+    #[test]
+    fn each_comparison_ignores_only_its_part() {
+        let output = [("a", "1\nx"), ("a", "2 y")].map(|(key, value)| Output {
+            topic: "t".to_owned(),
+            key: Some(key.into()),
+            value: Some(value.into()),
+        });
+        let command = |text: &str| Comparison::Command(text.to_owned());
+        for (comparison, expected) in [
+            (Comparison::Key, r#"t: key "a"; t: key "a""#),
+            (Comparison::Value, r#"t: value "1\nx"; t: value "2 y""#),
+            (Comparison::Latest, r#"t: key "a", value "2 y""#),
+            (command("cut -c1"), r#"t: "1"; t: "2""#),
+        ] {
+            assert_eq!(identify(&output, &comparison).unwrap().join("; "), expected);
+        }
+        for broken in ["true", "cat; false"] {
+            assert!(identify(&output, &command(broken)).is_err());
+        }
+    }
+}

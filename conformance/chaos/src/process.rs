@@ -1,0 +1,77 @@
+//! A process tree that cannot outlive the test.
+
+use std::io::{self, Read, Write};
+use std::process::{Child, Command, ExitStatus, Stdio};
+
+const MARK: &str = "FENCEPOST_PROCESS_TREE";
+
+/// A process and its descendants. Dropping it kills them.
+#[derive(Debug)]
+pub(crate) struct ProcessTree {
+    root: Child,
+    watchdog: Child,
+}
+
+impl ProcessTree {
+    /// `id` must be unique on this machine.
+    pub(crate) fn spawn(command: &mut Command, id: &str) -> io::Result<Self> {
+        // The watchdog comes first, so that the application is never without one.
+        let mut watchdog = Command::new("/bin/sh");
+        watchdog
+            .args([
+                "-c",
+                include_str!("watchdog.sh"),
+                "watchdog",
+                &format!("{MARK}={id}"),
+            ])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
+        let mut watchdog = spawn_group(&mut watchdog)?;
+        let root = spawn_group(command.env(MARK, id)).inspect_err(|_| drop(watchdog.wait()))?;
+        let mut tree = Self { root, watchdog };
+        tree.send(&tree.root.id().to_string())?;
+        Ok(tree)
+    }
+
+    /// Returns once every process has been sent the signal with this name.
+    pub(crate) fn signal(&mut self, name: &str) -> io::Result<()> {
+        self.send(name)
+    }
+
+    fn send(&mut self, line: &str) -> io::Result<()> {
+        let pipes = self
+            .watchdog
+            .stdin
+            .as_mut()
+            .zip(self.watchdog.stdout.as_mut());
+        let (commands, acknowledgements) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
+        writeln!(commands, "{line}")?;
+        acknowledgements.read_exact(&mut [0])
+    }
+
+    pub(crate) fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
+        self.root.try_wait()
+    }
+}
+
+impl Drop for ProcessTree {
+    fn drop(&mut self) {
+        // `wait` closes the watchdog's stdin. These calls fail only for a process that is gone.
+        let _ = self.watchdog.wait();
+        let _ = self.root.kill();
+        let _ = self.root.wait();
+    }
+}
+
+#[cfg(unix)]
+fn spawn_group(command: &mut Command) -> io::Result<Child> {
+    std::os::unix::process::CommandExt::process_group(command, 0).spawn()
+}
+
+#[cfg(not(unix))]
+fn spawn_group(_: &mut Command) -> io::Result<Child> {
+    Err(io::Error::other(
+        "pausing an application needs Unix signals",
+    ))
+}
