@@ -179,7 +179,8 @@ public final class Commits {
             connect();
             if (load.equals("transform")) {
                 // A long poll at the end of the input would delay the fetch after rewinding.
-                input = consumer(Map.of("group.id", "commits-" + number, "max.poll.records", TRANSFORM_RECORDS, "fetch.max.wait.ms", 0));
+                input = consumer(Map.of("group.id", "commits-" + number,
+                    "max.poll.records", TRANSFORM_RECORDS, "fetch.max.wait.ms", 0));
                 input.assign(List.of(INPUT));
                 input.seek(INPUT, 0);
                 transaction(System.nanoTime());

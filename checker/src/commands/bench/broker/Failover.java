@@ -18,7 +18,8 @@ public final class Failover {
         var producers = new HashMap<String, KafkaProducer<byte[], byte[]>>();
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-            var producer = producers.computeIfAbsent(line, servers -> Commits.producer(Map.of("bootstrap.servers", servers), name));
+            var producer = producers.computeIfAbsent(line,
+                servers -> Commits.producer(Map.of("bootstrap.servers", servers), name));
             System.out.println("begin");
             producer.beginTransaction();
             for (var partition : producer.partitionsFor(name)) {
