@@ -324,6 +324,16 @@ pub const ALLOWED: &[Allowed] = &[
         covers: |it| it.is("DescribeConfigs", "Documentation") && it.fencepost.is_null(),
     },
     Allowed {
+        case: "DescribeConfigs of a dynamic broker setting",
+        kafka: "keeps the case and spaces that were sent, in synonyms and cluster-wide values",
+        fencepost: "the normalized value",
+        reason: "Both spellings parse to the same value.",
+        covers: |it| {
+            let sent = it.kafka.as_str().map(|sent| sent.trim().to_lowercase());
+            it.is("DescribeConfigs", "Value") && sent.is_some_and(|sent| it.fencepost == sent)
+        },
+    },
+    Allowed {
         case: "Without an authorizer, an ACL request with an UNKNOWN enum value",
         kafka: "closes the connection",
         fencepost: "SECURITY_DISABLED, as for every ACL request",
