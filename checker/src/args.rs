@@ -5,6 +5,7 @@ mod broker;
 mod chaos;
 mod check;
 mod client;
+mod cluster;
 mod conform;
 mod help;
 mod limits;
@@ -17,6 +18,7 @@ pub use broker::Serve;
 pub use chaos::{Chaos, Compared};
 pub use check::{Check, CheckProfile, Mode, Switch};
 pub use client::ClientArgs;
+pub use cluster::{Cluster, ClusterAccess, ClusterInit};
 pub use conform::{Conform, ConformProfile};
 pub use limits::Limits;
 use limits::time;
@@ -129,6 +131,12 @@ pub enum Command {
                       Exit codes: 0 exactly once in every tested run, 1 a violation, 2 nothing was checked or inconclusive."
     )]
     Chaos(Chaos),
+    /// Create a replicated cluster, and show or change its members.
+    #[command(
+        subcommand,
+        after_help = "Example:\n  fencepost cluster status --bootstrap localhost:9092"
+    )]
+    Cluster(Cluster),
     /// List, describe, audit or abort a cluster's transactions.
     #[command(after_help = "Example:\n  fencepost txn hanging --bootstrap localhost:9092")]
     Txn(Txn),

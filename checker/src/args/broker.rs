@@ -14,6 +14,9 @@ pub struct Serve {
     /// Address of the first listener; port 0 picks a free port. Defaults to 127.0.0.1:9092.
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
+    /// Run a replicated cluster of this many nodes in one process, on consecutive ports, for trying and testing.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=9))]
+    pub nodes: u16,
     /// Read settings from a Java properties file, such as Kafka's server.properties.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,

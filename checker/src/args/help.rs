@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Test an application", &["chaos"]),
     (
         "Run and test brokers",
-        &["serve", "conform", "simulate", "bench"],
+        &["serve", "cluster", "conform", "simulate", "bench"],
     ),
     (
         "Diagnose a cluster",

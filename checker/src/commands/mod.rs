@@ -4,6 +4,7 @@ mod answers;
 mod bench;
 mod chaos;
 mod check;
+mod cluster;
 mod completions;
 mod conform;
 pub mod conform_broker;
@@ -55,6 +56,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Command::Conform(args) => conform::run(args, json),
         Command::Export(args) => export::run(args),
         Command::Simulate(args) => simulate::run(args, json, progress),
+        Command::Cluster(args) => cluster::run(args, json),
         Command::Serve(args) => serve::run(args, json),
         Command::Chaos(args) => chaos::run(args, json, progress),
         Command::Txn(args) => txn::run(args, json),

@@ -1,5 +1,6 @@
 //! `fencepost serve`: a broker that unmodified Kafka clients use.
 
+mod local_cluster;
 mod logs;
 mod orders;
 
@@ -8,7 +9,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::thread;
 
-use fencepost_broker::settings::KEYS;
+use fencepost_broker::settings::{KEYS, SettingError};
 use fencepost_broker::{Broker, BrokerError, Settings};
 use serde_json::json;
 use tracing::{info, warn};
@@ -50,6 +51,9 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
         warn!(%address, "other machines can read the metrics, which include topic names");
     }
     open_files::allow_many();
+    if let Some(root) = settings.data_dir.as_ref().filter(|_| args.nodes > 1) {
+        return local_cluster::run(&settings, root, args.nodes, args.orders);
+    }
     let broker = Broker::start(&settings).map_err(|error| match error {
         BrokerError::Io(_) | BrokerError::Open(_) | BrokerError::Start(_) => {
             Failure::Usage(error.to_string())
@@ -64,8 +68,12 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
             fencepost_broker::testing::Control::of(&broker),
             broker.stopper(),
         );
+        let is_member = settings
+            .data_dir
+            .as_deref()
+            .is_some_and(Broker::is_cluster_member);
         thread::spawn(move || {
-            orders::obey(control);
+            orders::obey((!is_member).then_some(control));
             // stdin is closed, and a broker must not outlive its test.
             stop();
         });
@@ -81,19 +89,46 @@ pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     }
 }
 
-/// Applies the file, then the environment, then the command line, and reports all errors together.
+/// Reports all errors together.
 fn settings(args: &Serve) -> Result<Settings, Failure> {
-    let mut settings = Settings::default();
-    let mut errors = Vec::new();
-    if let Some(file) = &args.config {
+    let file = args.config.as_ref().map(|file| {
         let path = file.display().to_string();
-        let bytes = fs::read(file).map_err(|source| Failure::File {
-            verb: "read",
-            path: path.clone(),
-            source,
-        })?;
-        errors.extend(settings.take_properties(&bytes, &path));
+        match fs::read(file) {
+            Ok(bytes) => Ok((bytes, path)),
+            Err(source) => Err(Failure::File {
+                verb: "read",
+                path,
+                source,
+            }),
+        }
+    });
+    let file = file.transpose()?;
+    // The settings name the data directory, which decides whether they may ask for replication.
+    let (mut settings, mut errors) = apply(args, file.as_ref(), Settings::for_cluster());
+    if args.nodes == 1
+        && !settings
+            .data_dir
+            .as_deref()
+            .is_some_and(Broker::is_cluster_member)
+    {
+        (settings, errors) = apply(args, file.as_ref(), Settings::default());
     }
+    if !errors.is_empty() {
+        let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
+        return Err(Failure::Usage(lines.join("\n")));
+    }
+    Ok(settings)
+}
+
+/// Applies the file, then the environment, then the command line.
+fn apply(
+    args: &Serve,
+    file: Option<&(Vec<u8>, String)>,
+    mut settings: Settings,
+) -> (Settings, Vec<SettingError>) {
+    let mut errors = file
+        .map(|(bytes, path)| settings.take_properties(bytes, path))
+        .unwrap_or_default();
     // Unrelated variables may not be UTF-8.
     let text = |it: OsString| it.to_string_lossy().into_owned();
     let variables = || env::vars_os().map(|(name, value)| (text(name), text(value)));
@@ -125,14 +160,8 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
     if errors.is_empty() {
         errors = settings.check();
     }
-    if !errors.is_empty() {
-        let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
-        return Err(Failure::Usage(lines.join("\n")));
-    }
-    if let Some(folder) = &args.data_dir {
-        settings.data_dir = Some(folder.clone());
-    }
-    Ok(settings)
+    settings.data_dir = args.data_dir.clone().or(settings.data_dir);
+    (settings, errors)
 }
 
 fn list(settings: &Settings, json: bool) -> Result<(), Failure> {

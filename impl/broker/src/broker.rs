@@ -3,18 +3,16 @@
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
-use fencepost_storage::{
-    Config, MetadataImage, OpenError, Options, RealDisk, RecoveredPartition, Storage,
-};
-use thiserror::Error;
+use fencepost_storage::{Config, MetadataImage};
 use tracing::{info, warn};
 
-use crate::metrics::{Listener, Measured, Metrics};
-use crate::node::{Node, NodeConfig, StartError, Unwatched};
+use crate::data::{BrokerError, Data};
+use crate::metrics::{Listener, Metrics};
+use crate::node::NodeConfig;
 use crate::security::credentials::CredentialStore;
 use crate::security::session::Endpoint;
 use crate::security::{self, initial_credentials};
@@ -22,19 +20,8 @@ use crate::server::{Listeners, Server, ServerConfig};
 use crate::settings::{KEYS, Settings, topic};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
-/// Why a broker does not start.
-#[derive(Debug, Error)]
-pub enum BrokerError {
-    /// The data directory cannot be opened.
-    #[error(transparent)]
-    Open(#[from] OpenError),
-    /// Recovery from the data directory failed.
-    #[error(transparent)]
-    Start(#[from] StartError),
-    /// The settings are inconsistent, the address cannot be bound, or a thread cannot be spawned.
-    #[error("{0}")]
-    Io(#[from] io::Error),
-}
+/// A new leader replays the internal topics, and compaction skips their active segments, so small ones shorten a fail-over.
+const MEMBER_SEGMENT_BYTES: &str = "1048576";
 
 /// A running broker; it stops when it is dropped.
 #[derive(Debug)]
@@ -54,11 +41,6 @@ impl Broker {
         let credentials = CredentialStore::default();
         let listeners = security::listener::load_all(settings, &credentials)?;
         let initial_credentials = initial_credentials::load(settings)?;
-        let node = |settings: &Settings, address| NodeConfig {
-            credentials,
-            initial_credentials,
-            ..node(settings, address)
-        };
         topic::check_compaction_lags(&Config::new(), &settings.of_topics()).map_err(|why| {
             io::Error::new(
                 io::ErrorKind::InvalidInput,
@@ -70,81 +52,67 @@ impl Broker {
             let names = passed_over.join(", ");
             warn!("ignoring Kafka settings that have no effect on this broker: {names}");
         }
-        let server = server(settings);
-        let journal = settings.data_dir.as_ref().map(|it| it.join("journal"));
+        let is_member = settings
+            .data_dir
+            .as_deref()
+            .is_some_and(Self::is_cluster_member);
+        if settings.cluster.is_member && !is_member {
+            return Err(io::Error::other(
+                "the data directory belongs to no cluster; run `fencepost cluster init`",
+            )
+            .into());
+        }
+        let journal = settings
+            .data_dir
+            .as_ref()
+            .map(|it| it.join(if is_member { "raft/journal" } else { "journal" }));
         let listener = settings.metrics.map(Listener::bind).transpose()?;
         let metrics = listener.as_ref().map(Listener::address).transpose()?;
         let measured = listener.map(|it| (it, Metrics::new(journal)));
         if let Some(address) = metrics {
             info!(%address, "metrics at /metrics");
         }
-        let Some(directory) = &settings.data_dir else {
-            let listeners = Listeners::bind(listeners, &settings.sockets)?;
-            let endpoints = listeners.endpoints();
-            let server =
-                Server::start_measured(server, listeners, None, measured, |address, clock| {
-                    let config = node(settings, address);
-                    Ok::<_, BrokerError>(Node::new(config, clock, Box::new(Unwatched)))
-                })?;
-            return Ok(Self {
-                server,
-                endpoints,
-                torn: None,
-                metrics,
-            });
-        };
-        let began = Instant::now();
-        let disk = match settings.is_scratch {
-            true => RealDisk::scratch(directory),
-            false => RealDisk::new(directory),
-        };
-        let disk = disk.map_err(|source| OpenError::Io {
-            path: directory.display().to_string(),
-            source,
-        })?;
-        let (mut storage, mut recovered) =
-            Storage::open_with_defaults(Arc::new(disk), options(settings), settings.of_topics())?;
-        storage
-            .background
-            .set_dedupe_buffer_bytes(settings.dedupe_buffer_bytes);
-        storage
-            .background
-            .set_cleaner_io_limit(settings.cleaner_io_limit);
-        storage
-            .background
-            .set_producer_expiry_interval(settings.producer_expiration_check);
-        let settings = &as_found(settings, &recovered.metadata);
-        let torn = recovered.torn.take();
-        if let Some(torn) = &torn {
-            warn!("{torn}");
-        }
-        let ends = (storage.journal, storage.reader);
-        let disk = (storage.writer, storage.background);
+        let mut data = Data::open(settings, is_member)?;
+        let settings = &as_found(
+            settings,
+            data.metadata().unwrap_or(&MetadataImage::default()),
+            is_member,
+        );
+        let torn = data.take_torn().inspect(|torn| warn!("{torn}"));
         let listeners = Listeners::bind(listeners, &settings.sockets)?;
         let endpoints = listeners.endpoints();
-        let server =
-            Server::start_measured(server, listeners, Some(disk), measured, |address, clock| {
-                let config = node(settings, address);
-                let records: i64 = recovered.partitions.values().map(records).sum();
-                let opened = Node::open(config, clock, Box::new(Unwatched), ends, recovered)?;
-                let found = Measured::of(opened.state());
-                info!(
-                    directory = %directory.display(),
-                    topics = found.topics,
-                    partitions = found.partitions,
-                    records,
-                    open_transactions = found.open_transactions().count,
-                    took = ?began.elapsed(),
-                    "data directory opened"
-                );
-                Ok::<_, BrokerError>(opened)
-            })?;
+        let config = NodeConfig {
+            credentials,
+            initial_credentials,
+            listeners: endpoints.iter().map(|it| it.0.clone()).collect(),
+            ..node(settings, listeners.address())
+        };
+        let server = Server::start_with(server(settings), listeners, measured, |wiring| {
+            data.start(config, wiring)
+        })?;
         Ok(Self {
             server,
             endpoints,
             torn,
             metrics,
         })
+    }
+
+    /// Whether `fencepost cluster init` has made this data directory a member of a cluster.
+    #[must_use]
+    pub fn is_cluster_member(directory: &Path) -> bool {
+        directory.join(fencepost_storage::replica::MEMBER).exists()
+    }
+
+    /// Whether the broker knows a leader and sees every voter online. It blocks, so do not call it from an async task.
+    #[must_use]
+    pub fn is_in_service(&self) -> bool {
+        self.server
+            .measure()
+            .map(|it| it.topology)
+            .is_some_and(|it| {
+                it.leader.is_some() && it.replicas().into_iter().all(|id| it.is_online(id))
+            })
     }
 
     /// The bound address of the client listener with this name.
@@ -206,11 +174,6 @@ impl Broker {
     }
 }
 
-/// How many records a log has.
-fn records(log: &RecoveredPartition) -> i64 {
-    log.log_end_offset.get() - log.log_start_offset.get()
-}
-
 fn server(settings: &Settings) -> ServerConfig {
     let mut server = ServerConfig::new(settings.listen);
     server.max_connections = settings.max_connections;
@@ -223,17 +186,19 @@ fn server(settings: &Settings) -> ServerConfig {
     server
 }
 
-fn options(settings: &Settings) -> Options {
-    Options {
-        fsync: settings.fsync,
-        producer_expiration_ms: settings.partition.producer_id_expiration_ms,
-        ..Options::default()
-    }
-}
-
 /// Overrides the settings that a data directory fixes, and warns about explicit values that conflict.
-fn as_found(settings: &Settings, found: &MetadataImage) -> Settings {
+fn as_found(settings: &Settings, found: &MetadataImage, is_member: bool) -> Settings {
     let mut now = settings.clone();
+    let segment_sizes = KEYS.iter().filter(|it| {
+        matches!(
+            it.name,
+            "offsets.topic.segment.bytes" | "transaction.state.log.segment.bytes"
+        )
+    });
+    for key in segment_sizes.filter(|it| is_member && !settings.explicit().contains(it.name)) {
+        (key.set)(&mut now, MEMBER_SEGMENT_BYTES);
+    }
+
     let level = found.transaction_version;
     if let Some(level) = level.and_then(TransactionVersion::from_level) {
         now.transaction_version = level;

@@ -18,6 +18,7 @@ mod api;
 mod broker;
 mod clock;
 mod compat;
+mod data;
 mod faults;
 mod metadata_log;
 mod metrics;
@@ -38,5 +39,6 @@ pub mod commit;
 #[doc(hidden)]
 pub mod maintenance;
 
-pub use broker::{Broker, BrokerError};
+pub use broker::Broker;
+pub use data::BrokerError;
 pub use settings::Settings;

@@ -25,6 +25,19 @@ pub struct Replica {
     pub(crate) applier: Applier,
 }
 
+impl Replica {
+    /// The number of voters at the start of the log, or of founders. It is 0 before a node has joined.
+    pub fn voters(&self) -> usize {
+        self.log
+            .state()
+            .base
+            .membership
+            .voter_ids()
+            .count()
+            .max(self.identity.founders.len())
+    }
+}
+
 /// Makes a directory a member of a cluster. `voters` has the peer addresses of the founders, or if the node `joins` an existing
 /// cluster, at least its own. A single node's directory keeps its data and becomes a cluster of one voter.
 pub fn init(

@@ -37,7 +37,12 @@ fn filter(text: &str) -> Option<Targets> {
     let is_level = |part: &str| !part.is_empty() && LevelFilter::from_str(part).is_ok();
     let is_known = |part: &str| part.contains('=') || is_level(part);
     let all_known = text.split(',').all(|part| is_known(part.trim()));
-    all_known.then(|| text.parse().ok())?
+    let targets: Targets = all_known.then(|| text.parse().ok())??;
+    // openraft logs every retry as an error. The broker reports what an operator needs.
+    Some(match text.contains("openraft") {
+        true => targets,
+        false => targets.with_target("openraft", LevelFilter::OFF),
+    })
 }
 
 fn subscriber<W: Write + 'static>(

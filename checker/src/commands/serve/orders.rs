@@ -6,11 +6,14 @@ use fencepost_broker::testing::{Control, Orders};
 
 use crate::output::say;
 
-/// Executes commands until stdin closes.
-pub fn obey(control: Control) {
-    let mut orders = Orders::new(control);
+/// Executes commands until stdin closes. A cluster member has no `control` and rejects them.
+pub fn obey(control: Option<Control>) {
+    let mut orders = control.map(Orders::new);
     for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
-        let response = orders.execute(&String::from_utf8_lossy(&line));
+        let response = match &mut orders {
+            Some(orders) => orders.execute(&String::from_utf8_lossy(&line)),
+            None => "refused: faults can be injected into a single node only".to_owned(),
+        };
         if say(&format!("{response}\n")).is_err() {
             return;
         }

@@ -10,6 +10,7 @@ mod client_config;
 mod connection;
 mod endpoint;
 mod group_shapes;
+mod quorum_shapes;
 mod requests;
 mod sasl;
 mod shapes;

@@ -3,6 +3,7 @@
 
 use super::preflight::Kind::{Array, Blob, Fixed, Struct, Tagged, Text, Texts, Values};
 use super::preflight::{Field, Shape};
+use super::quorum_shapes::{DESCRIBE_QUORUM_V2, END_QUORUM_EPOCH_V0, VOTER_CHANGE};
 
 const INT8: Field = Field::always(Fixed(1));
 const INT16: Field = Field::always(Fixed(2));
@@ -40,6 +41,9 @@ pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
         29 => &DESCRIBE_ACLS,
         36 => &SASL_AUTHENTICATE,
         42 => &DELETE_GROUPS,
+        54 if version == 0 => &END_QUORUM_EPOCH_V0,
+        55 if version == 2 => &DESCRIBE_QUORUM_V2,
+        80 | 81 => &VOTER_CHANGE,
         61 => &DESCRIBE_PRODUCERS,
         65 => &DESCRIBE_TRANSACTIONS,
         66 => &LIST_TRANSACTIONS,

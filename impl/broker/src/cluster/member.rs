@@ -148,6 +148,7 @@ impl Member {
                     Duration::ZERO
                 };
                 self.stop_by.get_or_insert(clock.elapsed + handover);
+                self.announce();
             }
         }
         Ok(())
@@ -203,10 +204,13 @@ impl Member {
         )
     }
 
-    /// Whether a shutdown is complete: another node leads, or the hand-over has failed.
+    /// Whether a shutdown is complete: another node leads, none is left, or the hand-over has failed.
     pub fn has_stopped(&self) -> bool {
-        self.stop_by
-            .is_some_and(|deadline| self.clock.elapsed >= deadline || self.other_leader().is_some())
+        let is_last =
+            self.announcements.is_empty() && self.leader.as_ref().is_none_or(Leader::is_idle);
+        self.stop_by.is_some_and(|deadline| {
+            self.clock.elapsed >= deadline || self.other_leader().is_some() || is_last
+        })
     }
 
     /// The node that serves clients now.
@@ -273,7 +277,10 @@ impl Member {
                 if (status.term, status.leader) != (self.status.term, self.status.leader) {
                     match status.leader {
                         Some(leader) => info!(node, term = status.term, leader, "leader elected"),
-                        None => info!(node, term = status.term, "no leader is reachable"),
+                        None if self.status.leader.is_some() => {
+                            info!(node, term = status.term, "no leader is reachable")
+                        }
+                        None => {}
                     }
                     self.close_where(|it| it.forwarded.is_some(), LEADER_CHANGED);
                 }
@@ -323,6 +330,10 @@ impl Member {
                 );
                 self.refresh();
             }
+            PeerMessage::Leave => {
+                self.announcements.remove(from);
+                self.refresh();
+            }
             PeerMessage::Forward(id, envelope) => {
                 match self.leader.as_mut().filter(|_| self.stop_by.is_none()) {
                     Some(leader) => leader.serve_forwarded(
@@ -355,10 +366,10 @@ impl Member {
                 .map(|it| it.id.node)
                 .filter(|it| *it != node)
                 .collect();
-            let message = PeerMessage::Announce(
-                self.config.endpoints(),
-                self.leader.as_ref().map(|it| it.term),
-            );
+            let message = match self.leader.as_ref().map(|it| it.term) {
+                None if self.stop_by.is_some() => PeerMessage::Leave,
+                term => PeerMessage::Announce(self.config.endpoints(), term),
+            };
             others.into_iter().for_each(|to| self.send(to, &message));
         }
     }

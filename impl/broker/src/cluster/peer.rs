@@ -17,6 +17,8 @@ pub(super) enum PeerMessage {
     /// A client's request for the leader, which authorizes it (as in KIP-590).
     Forward(u64, Envelope),
     Reply(u64, Reply),
+    /// The sender shuts down.
+    Leave,
 }
 
 #[derive(Debug)]
@@ -38,6 +40,7 @@ wire!(enum PeerMessage {
     0 => Announce(endpoints, term),
     1 => Forward(id, envelope),
     2 => Reply(id, reply),
+    3 => Leave,
 });
 
 impl From<Request> for Envelope {
@@ -76,6 +79,14 @@ pub(super) struct Announcements(BTreeMap<i32, Announcement>);
 impl Announcements {
     pub(super) fn insert(&mut self, node: i32, announcement: Announcement) {
         self.0.insert(node, announcement);
+    }
+
+    pub(super) fn remove(&mut self, node: i32) {
+        self.0.remove(&node);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// The leader, if it is another node and ready for requests.

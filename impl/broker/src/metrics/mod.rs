@@ -4,6 +4,7 @@ mod error_codes;
 mod http;
 mod labels;
 mod process;
+mod quorum;
 mod snapshot;
 
 #[cfg(test)]
@@ -78,6 +79,7 @@ pub(crate) struct Metrics {
     topics: Gauge,
     partitions: Gauge,
     acls: Gauge,
+    quorum: quorum::QuorumMetrics,
     denials: Family<Request, Counter>,
     journal_bytes: Gauge,
     uptime: Seconds,
@@ -194,6 +196,7 @@ impl Metrics {
                 "Partitions, excluding internal topics (kafka.server:type=ReplicaManager,name=PartitionCount)",
                 Gauge::default(),
             ),
+            quorum: quorum::QuorumMetrics::new(all),
             acls: add(all, "fencepost_acls", "Stored ACLs", Gauge::default()),
             denials: add(
                 all,
@@ -277,6 +280,7 @@ impl Metrics {
             let counter = self.denials.get_or_create(&Request(*api));
             counter.inc_by(total.saturating_sub(counter.get()));
         }
+        self.quorum.update(&node.topology);
         self.lags.clear();
         for (at, lag) in &node.lags {
             self.lags.get_or_create(&Partition(at.clone())).set(*lag);

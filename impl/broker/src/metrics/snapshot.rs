@@ -12,6 +12,7 @@ use fencepost::types::{Timestamp, TopicPartition};
 use crate::state::State;
 use crate::state::replicas::{Groups, Replicas};
 use crate::state::topics::{Topics, is_internal};
+use crate::state::topology::Topology;
 
 /// Only the partitions with the largest lag are reported.
 const MOST_LAGS: usize = 50;
@@ -31,6 +32,7 @@ const STATES: [&str; 6] = [
 pub(crate) struct Measured {
     pub(crate) topics: usize,
     pub(crate) partitions: usize,
+    pub(crate) topology: Topology,
     /// The high watermark minus the last stable offset, where it is positive.
     pub(crate) lags: Vec<(TopicPartition, i64)>,
     /// How many groups are in each state.
@@ -57,6 +59,7 @@ impl Measured {
             topics: topics.iter().filter(|(name, _)| !is_internal(name)).count(),
             partitions: topics.user_partitions(),
             lags: lags(topics),
+            topology: state.config.topology.clone(),
             groups: groups_by_state(groups),
             acls: state.metadata.authorizer().acls().len(),
             denials: state.config.denials.counts(),

@@ -28,14 +28,12 @@ pub(super) fn for_listener(
 }
 
 /// Both ends of mutual TLS between the nodes of a cluster.
-#[allow(dead_code)]
 pub(crate) struct PeerTls {
     pub(crate) server: Arc<ServerConfig>,
     pub(crate) client: Arc<ClientConfig>,
 }
 
 /// `None` if the controller listener is PLAINTEXT.
-#[allow(dead_code)]
 pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>>, String> {
     let name = settings.listeners.controller();
     match settings.listeners.protocol(name) {
@@ -50,7 +48,17 @@ pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>
     if let Some(error) = settings.security_errors().first() {
         return Err(error.to_string());
     }
-    let configs = watch(name, &settings.security.of_listener(name), |ssl| {
+    let scope = settings.security.of_listener(name);
+    if ["ssl.truststore.location", "ssl.truststore.certificates"]
+        .iter()
+        .all(|it| scope.own(it).is_none())
+    {
+        let key = scope.own_key("ssl.truststore.location");
+        return Err(format!(
+            "set {key}: a peer has full access, so its trust store must not accept client certificates"
+        ));
+    }
+    let configs = watch(name, &scope, |ssl| {
         Ok(PeerTls {
             server: ssl.server_config(ClientAuth::Required)?,
             client: ssl.client_config()?,

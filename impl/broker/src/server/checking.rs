@@ -5,7 +5,7 @@ use std::thread::available_parallelism;
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::spawn_blocking;
 
 use crate::node::{Checks, Request, Unchecked, timestamp};
@@ -14,13 +14,14 @@ use crate::security::session::Session;
 /// The validator that all connections share.
 #[derive(Clone, Debug)]
 pub(super) struct Checking {
-    checks: Checks,
+    /// On a cluster member it changes with the leadership.
+    checks: watch::Receiver<Checks>,
     /// Limits concurrent validations of large or compressed batches, and so their memory.
     permits: Arc<Semaphore>,
 }
 
 impl Checking {
-    pub(super) fn new(checks: Checks) -> Self {
+    pub(super) fn new(checks: watch::Receiver<Checks>) -> Self {
         let permits = available_parallelism().map_or(1, usize::from);
         Self {
             checks,
@@ -34,11 +35,12 @@ impl Checking {
             Ok(unchecked) => unchecked,
             Err(other) => return Some(Request::new(other, Arc::clone(session))),
         };
-        if !unchecked.takes_long() && !self.checks.may_recompress(&unchecked) {
-            return Some(self.checks.check(unchecked, timestamp(SystemTime::now())));
+        let checks = self.checks.borrow().clone();
+        if !unchecked.takes_long() && !checks.may_recompress(&unchecked) {
+            return Some(checks.check(unchecked, timestamp(SystemTime::now())));
         }
         let permit = Arc::clone(&self.permits).acquire_owned().await.ok()?;
-        let checks = self.checks.clone();
+
         let checked = spawn_blocking(move || {
             let _permit = permit;
             checks.check(unchecked, timestamp(SystemTime::now()))

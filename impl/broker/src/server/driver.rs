@@ -1,6 +1,5 @@
 //! The node's thread: it feeds messages to the node and passes responses through the commit gate.
 
-use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::ops::ControlFlow;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -8,25 +7,20 @@ use std::time::Instant;
 
 use fencepost_storage::Position;
 use tokio::sync::OwnedSemaphorePermit;
-use tokio::sync::mpsc::UnboundedSender;
 use tracing::warn;
 
 use super::message::Message;
+use super::outbox::Outbox;
 use super::unsent::{Response, Unsent};
 use super::workers::Workers;
 use super::writer::LocalJournal;
+use crate::cluster::NodeTag;
 use crate::commit::CommitGate;
 use crate::metrics::Measured;
 use crate::node::{Clock, ConnectionId, Event, Node, Outgoing, Reply};
 
 /// The most messages that are handled before their appends are proposed.
-const BATCH: usize = 256;
-
-struct Connection {
-    responses: UnboundedSender<Response>,
-    /// The memory of each request that has no response yet, oldest first.
-    memory: VecDeque<OwnedSemaphorePermit>,
-}
+pub(super) const BATCH: usize = 256;
 
 /// A response, and the memory of its request, whose records stay in memory until they are committed.
 type Held = (Response, Option<OwnedSemaphorePermit>);
@@ -34,7 +28,7 @@ type Held = (Response, Option<OwnedSemaphorePermit>);
 pub(super) struct Driver {
     node: Node,
     started: Instant,
-    connections: HashMap<ConnectionId, Connection>,
+    outbox: Outbox,
     /// `None` for a broker without a data directory.
     gate: Option<CommitGate<LocalJournal, ConnectionId, Held>>,
     unsent: Unsent,
@@ -52,7 +46,7 @@ impl Driver {
             gate: journal.map(|journal| CommitGate::new(journal, node.recovered())),
             node,
             started,
-            connections: HashMap::new(),
+            outbox: Outbox::default(),
             unsent: Unsent::default(),
             workers,
         }
@@ -63,7 +57,7 @@ impl Driver {
         loop {
             self.propose();
             for job in self.node.take_jobs() {
-                self.workers.submit(job);
+                self.workers.submit(NodeTag::default(), job);
             }
             for problem in self.node.take_problems() {
                 warn!("{problem}");
@@ -112,9 +106,7 @@ impl Driver {
                 host,
                 responses,
             } => {
-                let memory = VecDeque::new();
-                self.connections
-                    .insert(connection, Connection { responses, memory });
+                self.outbox.open(connection, responses);
                 self.step(Event::Opened { connection, host });
             }
             Message::Request {
@@ -122,19 +114,18 @@ impl Driver {
                 request,
                 memory,
             } => {
-                if let Some(open) = self.connections.get_mut(&connection) {
-                    open.memory.push_back(memory);
-                }
+                self.outbox.hold_memory(connection, memory);
                 self.step(Event::Request {
                     connection,
                     request,
                 });
             }
             Message::Closed(connection) => {
-                self.connections.remove(&connection);
+                self.outbox.close(connection);
                 self.step(Event::Closed { connection });
             }
-            Message::Done(done) => self.step(Event::Done(done)),
+            Message::Engine(_) => unreachable!("a single node has no replication engine"),
+            Message::Done(_, done) => self.step(Event::Done(done)),
             Message::Committed(position) => self.commit(position),
             Message::Maintained(report) => self.node.maintained(report),
             Message::Inject(fault, done) => {
@@ -177,9 +168,6 @@ impl Driver {
             after,
         }: Outgoing,
     ) {
-        let Some(open) = self.connections.get_mut(&connection) else {
-            return;
-        };
         let response = match reply {
             Reply::Frame(frame) => self.unsent.add(frame),
             Reply::Nothing => Response::Nothing,
@@ -188,7 +176,7 @@ impl Driver {
                 Response::Close(reason.map(ToString::to_string).unwrap_or_default())
             }
         };
-        let held = (response, open.memory.pop_front());
+        let held = (response, self.outbox.take_memory(connection));
         let released = match &mut self.gate {
             Some(gate) => gate.submit(connection, after, held),
             None => Some((connection, held)),
@@ -198,10 +186,7 @@ impl Driver {
 
     fn send(&self, released: impl IntoIterator<Item = (ConnectionId, Held)>) {
         for (connection, (response, _memory)) in released {
-            if let Some(open) = self.connections.get(&connection) {
-                // The client may have disconnected.
-                let _ = open.responses.send(response);
-            }
+            self.outbox.send(connection, response);
         }
     }
 }

@@ -12,16 +12,17 @@ pub(super) fn spawn(
     name: &'static str,
     node: &mpsc::Sender<Message>,
     work: impl FnOnce() -> io::Result<()> + Send + 'static,
-) -> io::Result<JoinHandle<()>> {
+) -> io::Result<JoinHandle<io::Result<()>>> {
     let node = node.clone();
     Builder::new().name(name.to_owned()).spawn(move || {
         // No state survives the panic: the next start reads the disk.
         let result = catch_unwind(AssertUnwindSafe(work))
             .unwrap_or_else(|_| Err(io::Error::other(format!("the thread {name} has panicked"))));
-        if let Err(error) = result
-            && let Err(mpsc::SendError(Message::Failed(error))) = node.send(Message::Failed(error))
-        {
-            tracing::error!("{error}");
-        }
+        result.inspect_err(|error| {
+            _ = node.send(Message::Failed(io::Error::new(
+                error.kind(),
+                error.to_string(),
+            )))
+        })
     })
 }

@@ -1,30 +1,76 @@
 //! The thread that runs the maintenance scheduler.
 
+use std::cell::OnceCell;
 use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError, TryRecvError};
 use std::time::Instant;
 
+use fencepost_cluster::Task;
 use fencepost_storage::Background;
+use fencepost_storage::replica::ReplicaStore;
 
 use super::message::Message;
-use crate::clock::Clock;
 use crate::maintenance::{Host, Report, Schedule, Scheduler};
+use crate::node::{Clock, Node};
 
 pub(super) struct MaintenanceThread {
-    pub(super) started: Instant,
-    pub(super) clock_offset_ms: i64,
-    pub(super) node: mpsc::Sender<Message>,
-    /// Disconnected when the node has stopped.
-    pub(super) stop: mpsc::Receiver<()>,
+    started: Instant,
+    clock_offset_ms: i64,
+    node: mpsc::Sender<Message>,
+    /// The replication engine's work. Disconnected when the node has stopped.
+    tasks: mpsc::Receiver<Task>,
+    /// The task that has interrupted a compaction.
+    urgent: OnceCell<Task>,
 }
 
 impl MaintenanceThread {
+    pub(super) fn new(
+        started: Instant,
+        node: &Node,
+        inbox: mpsc::Sender<Message>,
+        tasks: mpsc::Receiver<Task>,
+    ) -> Self {
+        Self {
+            started,
+            clock_offset_ms: node.state().config.clock_offset_ms,
+            node: inbox,
+            tasks,
+            urgent: OnceCell::new(),
+        }
+    }
+
     pub(super) fn run(mut self, mut storage: Background, schedule: Schedule) -> io::Result<()> {
         let mut scheduler = Scheduler::new(schedule, self.started.elapsed());
-        while self.stop.recv_timeout(schedule.tick) == Err(RecvTimeoutError::Timeout) {
+        while let Err(RecvTimeoutError::Timeout) = self.tasks.recv_timeout(schedule.tick) {
             scheduler.tick(&mut storage, &mut self)?;
         }
         scheduler.shut_down(&mut storage, &mut self)
+    }
+
+    pub(super) fn run_replica(
+        mut self,
+        mut store: ReplicaStore,
+        schedule: Schedule,
+        wake_engine: impl Fn(),
+    ) -> io::Result<()> {
+        let mut scheduler = Scheduler::new(schedule, self.started.elapsed());
+        loop {
+            match self
+                .urgent
+                .take()
+                .map_or_else(|| self.tasks.recv_timeout(schedule.tick), Ok)
+            {
+                Ok(task) => {
+                    task.run(&mut store);
+                    wake_engine();
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => {
+                    return scheduler.shut_down(store.background(), &mut self);
+                }
+            }
+            scheduler.tick(store.background(), &mut self)?;
+        }
     }
 }
 
@@ -43,6 +89,10 @@ impl Host for MaintenanceThread {
     }
 
     fn is_stopping(&self) -> bool {
-        self.stop.try_recv() != Err(TryRecvError::Empty)
+        self.urgent.get().is_some()
+            || match self.tasks.try_recv() {
+                Ok(task) => self.urgent.set(task).is_ok(),
+                Err(error) => error == TryRecvError::Disconnected,
+            }
     }
 }

@@ -8,6 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::unsent::Response;
+use crate::cluster::NodeTag;
 use crate::faults::Fault;
 use crate::maintenance::Report;
 use crate::metrics::Measured;
@@ -27,7 +28,9 @@ pub(super) enum Message {
         memory: OwnedSemaphorePermit,
     },
     Closed(ConnectionId),
-    Done(JobDone),
+    Done(NodeTag, JobDone),
+    /// On a cluster member only.
+    Engine(fencepost_cluster::Event),
     /// The journal is committed up to this position.
     Committed(Position),
     Maintained(Report),

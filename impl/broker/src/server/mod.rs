@@ -15,9 +15,12 @@ mod login;
 mod maintenance;
 mod memory;
 mod message;
+mod outbox;
+pub(crate) mod replication;
 mod signals;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod transport;
 mod unsent;
 mod workers;
@@ -28,7 +31,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::mpsc;
-use std::thread::{self, Builder, JoinHandle};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use fencepost_storage::{Background, Writer};
@@ -43,11 +46,8 @@ use crate::node::{Clock, Node, Order, Refusal};
 pub(crate) use accept::Listeners;
 use checking::Checking;
 use connection::Limits;
-use driver::Driver;
-use maintenance::MaintenanceThread;
 use message::Message;
-use workers::Workers;
-use writer::LocalJournal;
+pub(crate) use threads::{Threads, Wiring, start_single};
 
 /// How long shutdown waits for clients to read their last responses.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -102,8 +102,8 @@ pub struct Server {
     runtime: Option<Runtime>,
     node: Option<JoinHandle<io::Result<()>>>,
     /// The storage and worker threads.
-    disk: Vec<JoinHandle<()>>,
-    stop_maintenance: Option<mpsc::Sender<()>>,
+    disk: Vec<JoinHandle<io::Result<()>>>,
+    stop_maintenance: Option<mpsc::Sender<fencepost_cluster::Task>>,
     /// One permit for each connection that may be open.
     permits: Arc<Semaphore>,
     max_connections: usize,
@@ -123,60 +123,39 @@ impl Server {
         disk: Option<(Writer, Background)>,
         node: impl FnOnce(SocketAddr, Clock) -> Result<Node, E>,
     ) -> Result<Self, E> {
-        Self::start_measured(
-            config,
-            Listeners::plaintext(config.listen)?,
-            disk,
-            None,
-            node,
-        )
+        let listeners = Listeners::plaintext(config.listen)?;
+        let address = listeners.address();
+        Self::start_with(config, listeners, None, |wiring| {
+            let node = node(address, wiring.clock())?;
+            Ok(start_single(wiring, node, disk)?)
+        })
     }
 
-    /// As [`Self::start`], on bound listeners and with a metrics endpoint.
-    pub(crate) fn start_measured<E: From<io::Error>>(
+    /// Serves clients and metrics in front of the threads that `start` spawns.
+    pub(crate) fn start_with<E: From<io::Error>>(
         config: ServerConfig,
         listeners: Listeners,
-        disk: Option<(Writer, Background)>,
         measured: Option<(metrics::Listener, Metrics)>,
-        node: impl FnOnce(SocketAddr, Clock) -> Result<Node, E>,
+        start: impl FnOnce(Wiring) -> Result<Threads, E>,
     ) -> Result<Self, E> {
         let address = listeners.address();
-        let (inbox, events) = mpsc::channel();
+        let (inbox, messages) = mpsc::channel();
         let (asked, metrics) = match measured {
             Some((asked, metrics)) => (Some(asked), Some(Arc::new(metrics))),
             None => (None, None),
         };
-        let began = Instant::now();
-        let node = node(address, Clock::system(began))?;
-        let checking = Checking::new(node.checks());
-        let (workers, mut threads) = Workers::start(disk.is_some(), &inbox)?;
-        let (mut journal, mut stop_maintenance) = (None, None);
-        if let Some((writer, background)) = disk {
-            let (proposals, groups) = mpsc::channel();
-            let (done, metrics) = (inbox.clone(), metrics.clone());
-            let write = move || writer::run(writer, &groups, &done, metrics.as_deref());
-            threads.push(guard::spawn("fencepost-journal", &inbox, write)?);
-            let (stopper, stop) = mpsc::channel();
-            let maintenance = MaintenanceThread {
-                started: began,
-                clock_offset_ms: node.state().config.clock_offset_ms,
-                node: inbox.clone(),
-                stop,
-            };
-            let schedule = Schedule {
+        let threads = start(Wiring {
+            inbox: inbox.clone(),
+            messages,
+            started: Instant::now(),
+            metrics: metrics.clone(),
+            schedule: Schedule {
                 retention: config.retention_check,
                 compaction: config.cleaner_backoff,
                 ..Schedule::default()
-            };
-            threads.push(guard::spawn("fencepost-segments", &inbox, move || {
-                maintenance.run(background, schedule)
-            })?);
-            (journal, stop_maintenance) = (Some(LocalJournal(proposals)), Some(stopper));
-        }
-        let driver = Driver::new(node, began, journal, workers);
-        let thread = Builder::new()
-            .name("fencepost-node".to_owned())
-            .spawn(move || driver.run(&events))?;
+            },
+        })?;
+        let checking = Checking::new(threads.checks);
         let runtime = runtime::Builder::new_multi_thread()
             .worker_threads(config.threads.max(1))
             .thread_name("fencepost-io")
@@ -207,9 +186,9 @@ impl Server {
             address,
             inbox,
             runtime: Some(runtime),
-            node: Some(thread),
-            disk: threads,
-            stop_maintenance,
+            node: Some(threads.node),
+            disk: threads.others,
+            stop_maintenance: threads.stop_maintenance,
             permits,
             max_connections: config.max_connections,
             stop_accepting,
@@ -240,7 +219,7 @@ impl Server {
 
     /// Waits for the node, then for the last responses, then for the storage threads.
     fn end(&mut self) -> io::Result<()> {
-        let ended = match self.node.take().map(JoinHandle::join) {
+        let mut ended = match self.node.take().map(JoinHandle::join) {
             Some(Ok(ended)) => ended,
             Some(Err(_)) => Err(io::Error::other("the broker's thread has panicked")),
             None => Ok(()),
@@ -268,8 +247,8 @@ impl Server {
         // Dropping the sender makes the maintenance thread write its last checkpoint.
         self.stop_maintenance = None;
         for thread in self.disk.drain(..) {
-            // The thread has logged any error.
-            let _ = thread.join();
+            // A failure of the last fsync or checkpoint comes after the node has stopped.
+            ended = ended.and(thread.join().unwrap_or(Ok(())));
         }
         // The runtime goes last, so that a second signal still works.
         if let Some(runtime) = runtime {
@@ -292,6 +271,13 @@ impl Server {
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// The node's gauges, or `None` if it has stopped. It blocks.
+    pub(crate) fn measure(&self) -> Option<metrics::Measured> {
+        let (sender, measured) = oneshot::channel();
+        self.inbox.send(Message::Measure(sender)).ok()?;
+        measured.blocking_recv().ok()
     }
 
     /// The number of requests in progress.

@@ -7,25 +7,25 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{Builder, JoinHandle};
 
 use super::message::Message;
+use crate::cluster::NodeTag;
 use crate::node::Job;
 
 /// The number of concurrent segment reads.
 const READERS: usize = 4;
 
+type Thread = JoinHandle<io::Result<()>>;
+
 /// The job queues.
 #[derive(Debug)]
 pub(super) struct Workers {
     /// `None` without a data directory.
-    disk: Option<Sender<Job>>,
-    others: Sender<Job>,
+    disk: Option<Sender<(NodeTag, Job)>>,
+    others: Sender<(NodeTag, Job)>,
 }
 
 impl Workers {
     /// Starts the threads, which end when this value is dropped.
-    pub(super) fn start(
-        has_disk: bool,
-        node: &Sender<Message>,
-    ) -> io::Result<(Self, Vec<JoinHandle<()>>)> {
+    pub(super) fn start(has_disk: bool, node: &Sender<Message>) -> io::Result<(Self, Vec<Thread>)> {
         let mut threads = Vec::new();
         let mut start = |name: &str, count: usize| {
             let (sender, jobs) = mpsc::channel();
@@ -33,8 +33,13 @@ impl Workers {
             for _ in 0..count {
                 let (jobs, node) = (Arc::clone(&jobs), node.clone());
                 let thread = Builder::new().name(name.to_owned());
-                let work = move |job: Job| node.send(Message::Done(job.run())).is_ok();
-                threads.push(thread.spawn(move || run(&jobs, work))?);
+                let work = move |(tag, job): (NodeTag, Job)| {
+                    node.send(Message::Done(tag, job.run())).is_ok()
+                };
+                threads.push(thread.spawn(move || {
+                    run(&jobs, work);
+                    Ok(())
+                })?);
             }
             io::Result::Ok(sender)
         };
@@ -48,10 +53,10 @@ impl Workers {
         Ok((workers, threads))
     }
 
-    pub(super) fn submit(&self, job: Job) {
+    pub(super) fn submit(&self, tag: NodeTag, job: Job) {
         let disk = self.disk.as_ref().filter(|_| job.takes_disk());
         // The threads outlive the sender.
-        let _ = disk.unwrap_or(&self.others).send(job);
+        let _ = disk.unwrap_or(&self.others).send((tag, job));
     }
 }
 

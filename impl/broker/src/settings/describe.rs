@@ -12,7 +12,7 @@ use super::value::Type;
 use super::{Settings, keys, topic_defaults, unsupported};
 
 /// Since KIP-966 Kafka records this as a cluster-wide default when a cluster is created.
-const MIN_ISR: &str = "min.insync.replicas";
+pub(crate) const MIN_ISR: &str = "min.insync.replicas";
 
 /// Where a value comes from, numbered as on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -162,6 +162,17 @@ impl<'a> Describer<'a> {
             Some(entry)
         });
         entries.collect()
+    }
+
+    pub(crate) fn set_constants(
+        &mut self,
+        constants: impl Iterator<Item = (&'static str, String)>,
+    ) {
+        for (name, value) in constants {
+            if let Some(setting) = self.settings.get_mut(name) {
+                setting.default = Some(value);
+            }
+        }
     }
 
     pub(crate) fn topic(&self, overrides: &Config) -> Vec<Cow<'_, Entry>> {

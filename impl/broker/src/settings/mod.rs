@@ -2,6 +2,7 @@
 //! command line.
 
 pub(crate) mod authorizer;
+pub(crate) mod cluster;
 pub(crate) mod describe;
 pub(crate) mod dynamic;
 mod environment;
@@ -191,6 +192,7 @@ pub struct Settings {
     /// `transaction.protocol.fixes.enable`.
     pub(crate) protocol_fixes: bool,
     pub(crate) any_replication_factor: bool,
+    pub(crate) cluster: cluster::ClusterSettings,
     pub(crate) max_partitions: usize,
     pub(crate) cleaner_enabled: bool,
     pub(crate) cleaner_backoff: Duration,
@@ -245,6 +247,7 @@ impl Default for Settings {
             authorizer: AuthorizerConfig::default(),
             protocol_fixes: false,
             any_replication_factor: false,
+            cluster: cluster::ClusterSettings::default(),
             max_partitions: 100_000,
             cleaner_enabled: true,
             cleaner_backoff: Duration::from_secs(15),
@@ -266,6 +269,14 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// The defaults for a cluster member. Unlike [`Self::default`], they accept Kafka's replication settings.
+    #[must_use]
+    pub fn for_cluster() -> Self {
+        let mut settings = Self::default();
+        settings.cluster.is_member = true;
+        settings
+    }
+
     /// Applies one setting. `origin` locates it in error messages. A Kafka setting that this broker lacks is ignored, unless
     /// that would drop a guarantee.
     ///
@@ -277,6 +288,9 @@ impl Settings {
         if security::covers(key) {
             self.security.set(key, Some(text), &origin);
             self.explicit.extend(keys::find(key).map(|it| it.key.name));
+            return Ok(());
+        }
+        if self.cluster.expect(key, text) {
             return Ok(());
         }
         let unsupported = |origin, why| SettingError::Line {

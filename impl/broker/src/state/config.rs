@@ -18,6 +18,7 @@ use crate::security::authorization::denials::Denials;
 use crate::security::credentials::{CredentialStore, ScramUsers};
 use crate::security::session::Endpoint;
 use crate::settings::authorizer::AuthorizerConfig;
+use crate::settings::cluster::ClusterSettings;
 use crate::settings::describe::Describer;
 use crate::settings::dynamic::{
     ASSIGNMENT_INTERVAL, DynamicSettings, GroupLimits, Scope, VERIFICATION,
@@ -171,7 +172,7 @@ impl NodeConfig {
     }
 
     pub(crate) fn describer(&self) -> Describer<'_> {
-        Describer::new(
+let mut describer = Describer::new(
             &self.described,
             &self.explicit,
             &self.effective_topic_defaults(),
@@ -208,7 +209,14 @@ impl NodeConfig {
         if let Some(Ok(ms)) = self.dynamic.get(ASSIGNMENT_INTERVAL).map(|it| it.parse()) {
             config.assignment_interval_ms = self.group_limits.clamp_assignment_interval(ms);
         }
-        config
+        config;
+if self.topology.cluster.is_some() {
+            describer.set_constants(ClusterSettings::described(
+                self.topology.node,
+                self.topology.replicas().len(),
+            ));
+        }
+        describer
     }
 
     /// The coordinator of the groups in this partition of `__consumer_offsets`.

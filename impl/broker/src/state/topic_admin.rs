@@ -11,10 +11,11 @@ use super::ids::IdGenerator;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
-use super::topology::{MIN_ISR, check_min_isr};
 use crate::metadata_log::METADATA_TOPIC;
 use crate::protocol::ErrorCode;
 use crate::protocol::rejection::{ApiError, response_error};
+use crate::settings::cluster::check_min_isr;
+use crate::settings::describe::MIN_ISR;
 use crate::settings::topic;
 
 /// The most partitions in one topic.

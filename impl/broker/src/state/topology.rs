@@ -11,19 +11,6 @@ use crate::security::session::Endpoint;
 /// The ID of a broker that belongs to no cluster.
 const SINGLE_NODE: i32 = 1;
 
-pub(crate) const MIN_ISR: &str = "min.insync.replicas";
-
-/// Raft commits on a majority, so it cannot promise more copies.
-pub(crate) fn check_min_isr(name: &str, required: usize, voters: usize) -> Result<(), String> {
-    let majority = voters / 2 + 1;
-    if required > majority {
-        return Err(format!(
-            "{name} cannot be {required}: a write is acknowledged by {majority} of the {voters} voters"
-        ));
-    }
-    Ok(())
-}
-
 #[derive(Clone, Debug)]
 pub(crate) struct Topology {
     /// This broker's ID.

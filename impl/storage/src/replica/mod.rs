@@ -18,7 +18,7 @@ use bytes::Bytes;
 use fencepost::types::Timestamp;
 
 use crate::checkpoint::Checkpoint;
-use crate::directory::{self, MEMBER};
+use crate::directory;
 use crate::disk::read_file;
 use crate::format::Format;
 use crate::settings::Defaults;
@@ -31,6 +31,9 @@ pub use snapshot::Export;
 pub use store::{FollowerState, LeaderState, ReplicaStore};
 
 const RAFT: &str = "raft";
+
+/// The file whose presence makes a directory a replica.
+pub const MEMBER: &str = directory::MEMBER;
 
 /// Whether the directory belongs to a cluster.
 pub fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {

@@ -2,6 +2,7 @@
 
 mod authentication;
 mod authorization;
+mod cluster;
 mod groups;
 mod log;
 mod network;
@@ -13,6 +14,7 @@ use super::key::{Definition, Key};
 const AREAS: &[&[Definition]] = &[
     network::ALL,
     authentication::ALL,
+    cluster::ALL,
     log::ALL,
     topics::ALL,
     transactions::ALL,

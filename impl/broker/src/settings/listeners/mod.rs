@@ -228,7 +228,7 @@ impl ListenerSettings {
             .is_some_and(|it| it != Protocol::Plaintext)
     }
 
-    pub(super) fn secures_clients(&self) -> bool {
+    pub(crate) fn secures_clients(&self) -> bool {
         self.bound_names().any(|it| self.is_secured(it))
     }
 

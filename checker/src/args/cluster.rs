@@ -1,0 +1,95 @@
+//! The arguments of `fencepost cluster`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use fencepost_cluster::{parse_member, parse_members};
+
+use super::client::ClientArgs;
+use super::limits::time;
+
+/// `fencepost cluster`.
+#[derive(Debug, Subcommand)]
+pub enum Cluster {
+    /// Make a data directory a member of a cluster.
+    ///
+    /// Run it once on each founding node, with the same voters, then start all of them with `fencepost serve`. A single
+    /// node's directory keeps its data if that node is the only voter; this cannot be undone.
+    #[command(
+        after_help = "Example:\n  fencepost cluster init --data-dir n1 --cluster-id shop --node-id 1 --voters 1@127.0.0.1:9191,2@127.0.0.1:9192,3@127.0.0.1:9193"
+    )]
+    Init(ClusterInit),
+    /// Show the leader, the members and their lag. Exits with 1 if there is no leader.
+    #[command(after_help = "Example:\n  fencepost cluster status --bootstrap localhost:9092")]
+    Status(ClusterAccess),
+    /// Add a running node as a voter once it has caught up. It replaces a stopped member with the same ID.
+    #[command(
+        after_help = "Example:\n  fencepost cluster add 4@127.0.0.1:9194 --bootstrap localhost:9092"
+    )]
+    Add {
+        /// The node's ID and peer address.
+        #[arg(value_name = "ID@HOST:PORT", value_parser = parse_member)]
+        member: (i32, String),
+        /// The connection.
+        #[command(flatten)]
+        access: ClusterAccess,
+    },
+    /// Remove a member.
+    #[command(after_help = "Example:\n  fencepost cluster remove 4 --bootstrap localhost:9092")]
+    Remove {
+        /// The node's ID.
+        #[arg(value_name = "ID")]
+        node: i32,
+        /// The connection.
+        #[command(flatten)]
+        access: ClusterAccess,
+    },
+    /// Hand leadership to another voter.
+    #[command(
+        after_help = "Example:\n  fencepost cluster transfer-leader 2 --bootstrap localhost:9092"
+    )]
+    TransferLeader {
+        /// The next leader's ID. Defaults to the most up-to-date follower.
+        #[arg(value_name = "ID")]
+        node: Option<i32>,
+        /// The connection.
+        #[command(flatten)]
+        access: ClusterAccess,
+    },
+}
+
+/// `fencepost cluster init`.
+#[derive(Debug, Args)]
+pub struct ClusterInit {
+    /// Data directory. It is created if it does not exist.
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: PathBuf,
+    /// The same name on all members.
+    #[arg(long, value_name = "NAME", allow_hyphen_values = true)]
+    pub cluster_id: String,
+    /// This node's broker ID.
+    #[arg(long, value_name = "N")]
+    pub node_id: i32,
+    /// The founding voters with their peer addresses, including this node.
+    #[arg(long, value_name = "ID@HOST:PORT,...", value_parser = parse_members)]
+    pub voters: BTreeMap<i32, String>,
+    /// Do not found a cluster, but wait for `cluster add`. Only this node's entry in --voters is used.
+    #[arg(long)]
+    pub join: bool,
+}
+
+/// How the other subcommands reach the cluster.
+#[derive(Debug, Args)]
+pub struct ClusterAccess {
+    /// Client addresses of one or more members.
+    #[arg(long, value_name = "HOST:PORT,...", default_value = "127.0.0.1:9092")]
+    pub bootstrap: String,
+    /// TLS and SASL.
+    #[command(flatten)]
+    pub client: ClientArgs,
+    /// How long to retry a change. Time in which a new member catches up does not count.
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = time)]
+    pub timeout: Duration,
+}

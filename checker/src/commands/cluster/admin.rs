@@ -1,0 +1,247 @@
+//! Sends quorum requests to any member, which forwards them to the leader. Changes are retried through elections.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use fencepost_conformance::suite::wire::{Connection, Endpoint, WireError};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::{
+    AddRaftVoterRequest, DescribeQuorumRequest, EndQuorumEpochRequest, MetadataRequest,
+    RemoveRaftVoterRequest, TopicName, add_raft_voter_request, describe_quorum_request,
+    end_quorum_epoch_request,
+};
+use kafka_protocol::protocol::{Request, StrBytes};
+
+use super::status::Status;
+use crate::args::ClusterAccess;
+use crate::bootstrap;
+use crate::exit::Failure;
+
+/// How long one AddRaftVoter waits for the new member.
+const ADD_TIMEOUT_MS: i32 = 3000;
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
+const BACKOFF: Duration = Duration::from_millis(100);
+
+/// [`Failure::Unreachable`] is retriable, and every other failure is final.
+pub(super) struct Admin {
+    /// The first one is used until it fails.
+    endpoints: Vec<Endpoint>,
+    timeout: Duration,
+    last_progress: Instant,
+}
+
+impl Admin {
+    pub(super) fn new(access: &ClusterAccess) -> Result<Self, Failure> {
+        Ok(Self {
+            endpoints: bootstrap::endpoints(&access.bootstrap, &access.client)?,
+            timeout: access.timeout,
+            last_progress: Instant::now(),
+        })
+    }
+
+    /// The leader's view if any endpoint reaches it. The second round covers a request that was forwarded to a lost leader.
+    pub(super) fn status(&mut self) -> Result<Status, Failure> {
+        let mut best = self.describe();
+        for _ in 1..2 * self.endpoints.len() {
+            if !matches!(
+                best,
+                Ok(Status { leader: None, .. }) | Err(Failure::Unreachable(_))
+            ) {
+                break;
+            }
+            self.endpoints.rotate_left(1);
+            best = self.describe().or(best);
+        }
+        best
+    }
+
+    pub(super) fn add(&mut self, node: i32, address: &str) -> Result<Status, Failure> {
+        let (host, port) = address.rsplit_once(':').unwrap_or_default();
+        let listener = add_raft_voter_request::Listener::default()
+            .with_name("CONTROLLER".into())
+            .with_host(host.trim_matches(['[', ']']).to_owned().into())
+            .with_port(port.parse().unwrap_or_default());
+        let request = AddRaftVoterRequest::default()
+            .with_cluster_id(None)
+            .with_timeout_ms(ADD_TIMEOUT_MS)
+            .with_voter_id(node)
+            .with_listeners(vec![listener]);
+        self.prepare()?;
+        self.retry(|admin, status| {
+            if status.is_catching_up(node) {
+                eprintln!("node {node} is catching up");
+                admin.last_progress = Instant::now();
+            }
+            let response = admin.call(0, &request)?;
+            check(response.error_code, response.error_message)
+        })?;
+        self.retry(|_, status| Ok(status))
+    }
+
+    pub(super) fn remove(&mut self, node: i32) -> Result<Status, Failure> {
+        if !self.prepare()?.has(node) {
+            return Err(Failure::Usage(format!(
+                "node {node} is not a member of the cluster"
+            )));
+        }
+        self.retry(|admin, status| {
+            if status.has(node) {
+                let response = admin.call(
+                    0,
+                    &RemoveRaftVoterRequest::default()
+                        .with_cluster_id(None)
+                        .with_voter_id(node),
+                )?;
+                check(response.error_code, response.error_message)?;
+            } else if status.leader != Some(node) {
+                return Ok(status);
+            }
+            Err(Failure::Unreachable(format!(
+                "node {node} has not left yet"
+            )))
+        })
+    }
+
+    pub(super) fn transfer_leader(&mut self, to: Option<i32>) -> Result<Status, Failure> {
+        let from = self.prepare()?.leader;
+        self.retry(|admin, status| {
+            if to.map_or(status.leader != from, |_| status.leader == to) {
+                return Ok(status);
+            }
+            let partition = end_quorum_epoch_request::PartitionData::default()
+                .with_leader_epoch(status.term)
+                .with_preferred_successors(to.into_iter().collect());
+            let topic = end_quorum_epoch_request::TopicData::default()
+                .with_topic_name(quorum_topic())
+                .with_partitions(vec![partition]);
+            let code = admin
+                .call(
+                    0,
+                    &EndQuorumEpochRequest::default().with_topics(vec![topic]),
+                )?
+                .error_code;
+            // The leader also rejects an outdated term, which the next attempt corrects.
+            if code != 0 && admin.status()?.term == status.term {
+                let reason = "the successor must be another voter that responds and has caught up";
+                check(code, Some(reason.into()))?;
+            }
+            Err(Failure::Unreachable(
+                "leadership has not moved yet".to_owned(),
+            ))
+        })
+    }
+
+    /// Waits for a leader, and learns the other members' addresses in case the change removes the bootstrap node.
+    fn prepare(&mut self) -> Result<Status, Failure> {
+        self.retry(|admin, status| {
+            // Kafka's brokers serve the other quorum APIs too, where they change its controllers.
+            if !admin.connect()?.supports::<EndQuorumEpochRequest>() {
+                return Err(Failure::Usage(format!(
+                    "{} is not a Fencepost broker",
+                    admin.endpoints[0]
+                )));
+            }
+            for broker in admin
+                .call(
+                    12,
+                    &MetadataRequest::default().with_topics(Some(Vec::new())),
+                )?
+                .brokers
+            {
+                let sibling = u16::try_from(broker.port)
+                    .map(|port| admin.endpoints[0].sibling(&broker.host, port));
+                admin.endpoints.extend(sibling);
+            }
+            Ok(status)
+        })
+    }
+
+    /// Runs `attempt` with the leader's current view until it succeeds.
+    fn retry<T>(
+        &mut self,
+        attempt: impl Fn(&mut Self, Status) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        loop {
+            let result = self.status().and_then(|status| match status.leader {
+                Some(_) => attempt(self, status),
+                None => Err(Failure::Unreachable("the cluster has no leader".to_owned())),
+            });
+            match result {
+                Err(Failure::Unreachable(_)) if self.last_progress.elapsed() < self.timeout => {
+                    sleep(BACKOFF)
+                }
+                result => return result,
+            }
+        }
+    }
+
+    fn describe(&self) -> Result<Status, Failure> {
+        let topic = describe_quorum_request::TopicData::default()
+            .with_topic_name(quorum_topic())
+            .with_partitions(vec![Default::default()]);
+        let response = self.call(
+            2,
+            &DescribeQuorumRequest::default().with_topics(vec![topic]),
+        )?;
+        check(response.error_code, response.error_message.clone())?;
+        Status::new(&response)
+            .ok_or_else(|| Failure::Unreachable(format!("{} knows no voters", self.endpoints[0])))
+    }
+
+    fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Failure> {
+        let mut connection = self.connect()?;
+        if connection.version::<R>(version..=version).is_err() {
+            return Err(Failure::Usage(format!(
+                "{} is not a member of a cluster; see `fencepost help cluster init`",
+                self.endpoints[0]
+            )));
+        }
+        connection.call(version, request).or_else(|error| {
+            bootstrap::check_sasl_is_not_required(&self.endpoints[0])?;
+            Err(self.failure(error))
+        })
+    }
+
+    fn connect(&self) -> Result<Connection, Failure> {
+        Connection::connect(&self.endpoints[0], RESPONSE_TIMEOUT)
+            .and_then(Connection::negotiate)
+            .map_err(|error| self.failure(error))
+    }
+
+    fn failure(&self, error: WireError) -> Failure {
+        use std::io::ErrorKind::{PermissionDenied, UnexpectedEof};
+        let endpoint = &self.endpoints[0];
+        match error {
+            WireError::Io(error) if error.kind() == PermissionDenied => {
+                Failure::Usage(format!("{endpoint}: {error}"))
+            }
+            WireError::Io(error) if error.kind() == UnexpectedEof => Failure::Unreachable(format!(
+                "{endpoint} closed the connection, as a node does until it has joined a cluster with a leader; see its log"
+            )),
+            error => Failure::Unreachable(format!("{endpoint}: {error}")),
+        }
+    }
+}
+
+fn quorum_topic() -> TopicName {
+    TopicName("__cluster_metadata".into())
+}
+
+fn check(code: i16, message: Option<StrBytes>) -> Result<(), Failure> {
+    let Some(error) = ResponseError::try_from_code(code) else {
+        return Ok(());
+    };
+    let message = match message.filter(|it| !it.is_empty()) {
+        _ if error == ResponseError::ClusterAuthorizationFailed => {
+            "not authorized: status needs Describe on the cluster, and a change needs Alter"
+                .to_owned()
+        }
+        Some(message) => message.replace(char::is_control, " "),
+        None => error.to_string(),
+    };
+    Err(if error.is_retriable() {
+        Failure::Unreachable(message)
+    } else {
+        Failure::Usage(message)
+    })
+}

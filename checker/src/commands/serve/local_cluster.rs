@@ -1,0 +1,141 @@
+//! `fencepost serve --nodes N`: a cluster in one process, with its members in `node-1`, `node-2` and so on.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use fencepost_broker::{Broker, Settings};
+
+use crate::args::ClusterInit;
+use crate::commands::cluster;
+use crate::exit::{Exit, Failure};
+use crate::output::say;
+
+/// Peer addresses are stored, so they avoid the range from which the system assigns ports.
+const PEER_PORTS: std::ops::Range<u16> = 20_000..32_000;
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+
+pub(super) fn run(
+    settings: &Settings,
+    root: &Path,
+    nodes: u16,
+    reads_orders: bool,
+) -> Result<Exit, Failure> {
+    init(root, nodes)?;
+    let start = |index| {
+        Broker::start(&member(settings, root, index)?)
+            .map_err(|error| Failure::Usage(error.to_string()))
+    };
+    let brokers = (0..nodes).map(start).collect::<Result<Vec<_>, _>>()?;
+    let internal = |error: std::io::Error| Failure::Internal(error.to_string());
+    let began = Instant::now();
+    while !brokers.iter().all(Broker::is_in_service) {
+        if began.elapsed() > START_TIMEOUT {
+            return Err(Failure::Internal(
+                "the nodes have not formed a cluster; see the log".to_owned(),
+            ));
+        }
+        thread::sleep(Duration::from_millis(10));
+    }
+    brokers
+        .iter()
+        .try_for_each(Broker::stop_on_signals)
+        .map_err(internal)?;
+    let addresses: Vec<_> = brokers.iter().map(|it| it.address().to_string()).collect();
+    say(&format!("ready {}\n", addresses.join(",")))?;
+    if reads_orders {
+        let stoppers: Vec<_> = brokers.iter().map(Broker::stopper).collect();
+        thread::spawn(move || {
+            super::orders::obey(None);
+            stoppers.iter().for_each(|stop| stop());
+        });
+    }
+    let wait = |broker: Broker| {
+        thread::spawn(|| {
+            broker
+                .wait()
+                .inspect_err(|error| tracing::error!("{error}; a node has stopped"))
+        })
+    };
+    let waiting: Vec<_> = brokers.into_iter().map(wait).collect();
+    match waiting
+        .into_iter()
+        .map(|it| it.join())
+        .filter(|it| !matches!(it, Ok(Ok(()))))
+        .count()
+    {
+        0 => Ok(Exit::AsExpected),
+        failed => Err(Failure::Internal(format!(
+            "{failed} of {nodes} nodes failed"
+        ))),
+    }
+}
+
+fn directory(root: &Path, index: u16) -> PathBuf {
+    root.join(format!("node-{}", index + 1))
+}
+
+fn init(root: &Path, nodes: u16) -> Result<(), Failure> {
+    let shown = root.display();
+    if root.join("format").exists() {
+        return Err(Failure::Usage(format!(
+            "{shown} is one broker's data directory; --nodes needs a directory of its own"
+        )));
+    }
+    match (0..=nodes)
+        .filter(|it| Broker::is_cluster_member(&directory(root, *it)))
+        .collect::<Vec<_>>()
+    {
+        found if found.is_empty() => {}
+        found if found.iter().copied().eq(0..nodes) => return Ok(()),
+        _ => {
+            return Err(Failure::Usage(format!(
+                "{shown} holds a cluster, but not exactly node-1 to node-{nodes}"
+            )));
+        }
+    }
+    let first = RandomState::new().hash_one(root) as usize % PEER_PORTS.len();
+    let free = PEER_PORTS
+        .cycle()
+        .skip(first)
+        .take(PEER_PORTS.len())
+        .filter(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok());
+    let voters: BTreeMap<_, _> = (1..=i32::from(nodes))
+        .zip(free.map(|port| format!("127.0.0.1:{port}")))
+        .collect();
+    for index in 0..nodes {
+        cluster::init(&ClusterInit {
+            data_dir: directory(root, index),
+            cluster_id: "local".to_owned(),
+            node_id: i32::from(index) + 1,
+            voters: voters.clone(),
+            join: false,
+        })?;
+    }
+    Ok(())
+}
+
+/// The members use consecutive ports.
+fn member(settings: &Settings, root: &Path, index: u16) -> Result<Settings, Failure> {
+    let shift = |port: u16| match port {
+        0 => Ok(0),
+        _ => port.checked_add(index).ok_or_else(|| {
+            Failure::Usage(format!("--nodes needs consecutive ports from {port} on"))
+        }),
+    };
+    let mut settings = settings.clone();
+    settings.data_dir = Some(directory(root, index));
+    settings
+        .set("node.id", &(index + 1).to_string(), "--nodes")
+        .map_err(|error| Failure::Internal(error.to_string()))?;
+    for address in settings.metrics.iter_mut().chain([&mut settings.listen]) {
+        address.set_port(shift(address.port())?);
+    }
+    if let Some((_, port)) = &mut settings.advertised {
+        *port = shift(*port)?;
+    }
+    Ok(settings)
+}

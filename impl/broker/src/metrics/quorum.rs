@@ -1,0 +1,81 @@
+//! Replication metrics. A single node reports itself as the leader, with no followers.
+
+use std::sync::atomic::AtomicU64;
+
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+
+use crate::state::topology::Topology;
+
+type ByNode<M> = Family<[(&'static str, i32); 1], M>;
+
+#[derive(Debug, Default)]
+pub(super) struct QuorumMetrics {
+    leader: Gauge,
+    term: Gauge,
+    committed: Gauge,
+    lag: ByNode<Gauge>,
+    silence: ByNode<Gauge<f64, AtomicU64>>,
+}
+
+impl QuorumMetrics {
+    pub(super) fn new(registry: &mut Registry) -> Self {
+        let this = Self::default();
+        registry.register(
+            "fencepost_cluster_leader",
+            "Node ID of the leader, or -1 if none is reachable",
+            this.leader.clone(),
+        );
+        registry.register(
+            "fencepost_cluster_term",
+            "Raft term; it rises with each election",
+            this.term.clone(),
+        );
+        registry.register(
+            "fencepost_cluster_committed_entries",
+            "Raft entries that this node knows to be committed",
+            this.committed.clone(),
+        );
+        registry.register(
+            "fencepost_cluster_replica_lag_entries",
+            "On the leader: committed entries that each node lacks",
+            this.lag.clone(),
+        );
+        registry.register(
+            "fencepost_cluster_replica_silence_seconds",
+            "On the leader: time since each node's last response",
+            this.silence.clone(),
+        );
+        this
+    }
+
+    pub(super) fn update(&self, topology: &Topology) {
+        self.leader.set(topology.leader_id().0.into());
+        let Some(status) = topology.cluster.as_ref().map(|it| &it.status) else {
+            return;
+        };
+        self.term.set(status.term.cast_signed());
+        self.committed.set(status.committed.cast_signed());
+        self.lag.clear();
+        self.silence.clear();
+        for replica in status
+            .replicas
+            .iter()
+            .filter(|_| topology.leader == Some(topology.node))
+        {
+            let label = [("node", replica.id.node)];
+            self.lag.get_or_create(&label).set(
+                status
+                    .committed
+                    .saturating_sub(replica.replicated.unwrap_or(0))
+                    .cast_signed(),
+            );
+            self.silence.get_or_create(&label).set(
+                replica
+                    .silent_for
+                    .map_or(f64::INFINITY, |it| it.as_secs_f64()),
+            );
+        }
+    }
+}

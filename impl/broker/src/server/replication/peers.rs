@@ -1,0 +1,259 @@
+//! Connections between members. Each carries length-prefixed messages in one direction, and any failure just loses messages.
+
+use std::collections::HashMap;
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::{Buf, Bytes};
+use fencepost_cluster::Lane;
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream, lookup_host};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::{sleep, timeout};
+use tokio_rustls::{TlsAcceptor, TlsConnector};
+use tracing::warn;
+
+use crate::security::refreshed::Refreshed;
+use crate::security::tls::PeerTls;
+use crate::server::ending::RateLimit;
+
+/// Opens each connection, so that a Kafka client on the wrong port is recognised.
+const PREAMBLE: &[u8; 8] = b"FPRAFT\0\x01";
+/// For connecting, for the TLS handshake, and for sent data to be acknowledged.
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// An unused connection is closed after this time.
+const IDLE: Duration = Duration::from_secs(60);
+const MAX_HANDSHAKES: usize = 256;
+const MAX_QUEUED_TO_SEND: usize = 4096;
+const MAX_QUEUED_RECEIVED: usize = 16;
+/// A message's length is trusted for an allocation only up to this size.
+const MAX_PREALLOCATED: usize = 8 << 20;
+
+const NEEDS_TLS: &str = "peers outside the loopback interface need mutual TLS: map CONTROLLER to SSL in listener.security.protocol.map \
+                         and set listener.name.controller.ssl.*";
+
+/// The bound peer address.
+pub(crate) struct PeerListener {
+    socket: std::net::TcpListener,
+    tls: Option<Refreshed<PeerTls>>,
+}
+
+impl PeerListener {
+    pub(crate) fn bind(address: &str, tls: Option<Refreshed<PeerTls>>) -> io::Result<Self> {
+        let bind = || {
+            let resolved: Vec<_> = address.to_socket_addrs()?.collect();
+            check_protected(&resolved, tls.is_some())?;
+            let socket = std::net::TcpListener::bind(&resolved[..])?;
+            socket.set_nonblocking(true).map(|()| socket)
+        };
+        let socket = bind().map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("cannot listen for peers on {address}: {error}"),
+            )
+        })?;
+        Ok(Self { socket, tls })
+    }
+}
+
+fn check_protected(addresses: &[SocketAddr], has_tls: bool) -> io::Result<()> {
+    match has_tls || addresses.iter().all(|it| it.ip().is_loopback()) {
+        true => Ok(()),
+        false => Err(io::Error::new(io::ErrorKind::PermissionDenied, NEEDS_TLS)),
+    }
+}
+
+struct Shared {
+    tls: Option<Refreshed<PeerTls>>,
+    warnings: RateLimit,
+}
+
+impl Shared {
+    fn report(&self, peer: &str, result: io::Result<()>) {
+        if let Err(error) = result
+            && let Some(suppressed) = self.warnings.now(Instant::now())
+        {
+            warn!(peer, %error, suppressed, "a peer connection failed");
+        }
+    }
+}
+
+pub(super) struct Peers {
+    shared: Arc<Shared>,
+    outbound: HashMap<(String, Lane), mpsc::Sender<Bytes>>,
+    inbound: mpsc::Receiver<Bytes>,
+}
+
+impl Peers {
+    pub(super) fn start(PeerListener { socket, tls }: PeerListener) -> io::Result<Self> {
+        let shared = Arc::new(Shared {
+            tls,
+            warnings: RateLimit::new(2, Duration::from_secs(10)),
+        });
+        let (received, inbound) = mpsc::channel(MAX_QUEUED_RECEIVED);
+        tokio::spawn(accept(
+            TcpListener::from_std(socket)?,
+            shared.clone(),
+            received,
+        ));
+        Ok(Self {
+            shared,
+            outbound: HashMap::new(),
+            inbound,
+        })
+    }
+
+    pub(super) async fn receive(&mut self) -> Option<Bytes> {
+        self.inbound.recv().await
+    }
+
+    pub(super) fn send(&mut self, address: String, lane: Lane, message: Bytes) {
+        self.outbound.retain(|_, queue| !queue.is_closed());
+        let queue = self
+            .outbound
+            .entry((address, lane))
+            .or_insert_with_key(|(address, _)| {
+                let (shared, address, (queue, queued)) = (
+                    self.shared.clone(),
+                    address.clone(),
+                    mpsc::channel(MAX_QUEUED_TO_SEND),
+                );
+                tokio::spawn(async move {
+                    shared.report(&address, connect(&shared, &address, queued).await)
+                });
+                queue
+            });
+        // Raft retries.
+        let _ = queue.try_send(message);
+    }
+}
+
+async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Bytes>) -> io::Result<()> {
+    let resolved: Vec<_> = timeout(TIMEOUT, lookup_host(address)).await??.collect();
+    check_protected(&resolved, shared.tls.is_some())?;
+    let stream = timeout(TIMEOUT, TcpStream::connect(&resolved[..])).await??;
+    stream.set_nodelay(true)?;
+    // After a partition heals, a new connection is much faster than TCP's retransmission back-off.
+    #[cfg(target_os = "linux")]
+    socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(TIMEOUT))?;
+    let Some(tls) = &shared.tls else {
+        return write_messages(stream, queued).await;
+    };
+    let host = address
+        .rsplit_once(':')
+        .map_or(address, |(host, _)| host)
+        .trim_matches(['[', ']']);
+    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+    let stream = timeout(
+        TIMEOUT,
+        TlsConnector::from(tls.get().client.clone()).connect(name, stream),
+    )
+    .await??;
+    write_messages(stream, queued).await
+}
+
+async fn write_messages(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    mut queued: mpsc::Receiver<Bytes>,
+) -> io::Result<()> {
+    stream.write_all(PREAMBLE).await?;
+    loop {
+        let message = tokio::select! {
+            biased;
+            // The receiver never writes, so this is how its restart or its TLS alert is noticed.
+            closed = stream.read_u8() => return unless_closed(closed.map(drop)),
+            message = timeout(IDLE, queued.recv()) => message,
+        };
+        let Ok(Some(message)) = message else {
+            return Ok(());
+        };
+        let length = u32::try_from(message.len())
+            .map_err(io::Error::other)?
+            .to_be_bytes();
+        let write = async {
+            stream
+                .write_all_buf(&mut Buf::chain(&length[..], message))
+                .await?;
+            stream.flush().await
+        };
+        timeout(IDLE, write).await??;
+    }
+}
+
+async fn accept(listener: TcpListener, shared: Arc<Shared>, received: mpsc::Sender<Bytes>) {
+    let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
+    while let Ok(permit) = handshakes.clone().acquire_owned().await {
+        match listener.accept().await {
+            Ok((stream, peer)) => {
+                let (shared, received) = (shared.clone(), received.clone());
+                tokio::spawn(async move {
+                    shared.report(
+                        &peer.to_string(),
+                        unless_closed(serve(&shared, stream, permit, received).await),
+                    )
+                });
+            }
+            Err(error) => {
+                shared.report("unknown", Err(error));
+                // Usually the process is out of file descriptors.
+                sleep(Duration::from_millis(10)).await;
+            }
+        }
+    }
+}
+
+async fn serve(
+    shared: &Shared,
+    stream: TcpStream,
+    permit: OwnedSemaphorePermit,
+    received: mpsc::Sender<Bytes>,
+) -> io::Result<()> {
+    let Some(tls) = &shared.tls else {
+        return read_messages(stream, permit, received).await;
+    };
+    let stream = timeout(
+        TIMEOUT,
+        TlsAcceptor::from(tls.get().server.clone()).accept(stream),
+    )
+    .await??;
+    read_messages(stream, permit, received).await
+}
+
+async fn read_messages(
+    stream: impl AsyncRead + Unpin,
+    handshake: OwnedSemaphorePermit,
+    received: mpsc::Sender<Bytes>,
+) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    if timeout(TIMEOUT, stream.read_u64()).await??.to_be_bytes() != *PREAMBLE {
+        return Err(io::Error::other(
+            "not a cluster member with the same TLS setting; clients must use a client listener",
+        ));
+    }
+    drop(handshake);
+    loop {
+        let length = timeout(2 * IDLE, stream.read_u32()).await?? as usize;
+        let mut message = Vec::with_capacity(length.min(MAX_PREALLOCATED));
+        timeout(
+            IDLE,
+            (&mut stream).take(length as u64).read_to_end(&mut message),
+        )
+        .await??;
+        if message.len() < length || received.send(message.into()).await.is_err() {
+            return Ok(());
+        }
+    }
+}
+
+fn unless_closed(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| {
+        if error.kind() == io::ErrorKind::UnexpectedEof {
+            Ok(())
+        } else {
+            Err(error)
+        }
+    })
+}

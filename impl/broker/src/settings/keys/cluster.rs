@@ -1,0 +1,17 @@
+//! Replication between the members of a cluster.
+
+use crate::settings::key::{Definition, Key, field, setting};
+use crate::settings::listeners::host_and_port;
+use crate::settings::value::{LONG_FROM_0, Type, integers};
+
+pub(super) const ALL: &[Definition] = &[
+    field!("cluster.election.timeout.ms", integers!(Int, 50..=60000), cluster.election_timeout_ms, "followers elect a new leader after 2.5 to 3 times this; a round trip with an fsync should take under a third of it"),
+    field!("cluster.journal.retention.bytes", LONG_FROM_0, cluster.retention_bytes, "how much of the journal is kept for an unreachable member; one that is further behind needs a snapshot"),
+    Key {
+        name: "cluster.listen",
+        expected: "HOST:PORT",
+        says: "where a cluster member listens for peers; if empty, at its address from cluster init",
+        set: |settings, text| (text.is_empty() || host_and_port(text).is_ok()).then(|| text.clone_into(&mut settings.cluster.listen)),
+        get: |settings| settings.cluster.listen.clone(),
+    }.of_type(Type::String),
+];
