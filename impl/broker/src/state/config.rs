@@ -172,12 +172,19 @@ impl NodeConfig {
     }
 
     pub(crate) fn describer(&self) -> Describer<'_> {
-let mut describer = Describer::new(
+        let mut describer = Describer::new(
             &self.described,
             &self.explicit,
             &self.effective_topic_defaults(),
             &self.dynamic,
-        )
+        );
+        if self.topology.cluster.is_some() {
+            describer.set_constants(ClusterSettings::described(
+                self.topology.node,
+                self.topology.replicas().len(),
+            ));
+        }
+        describer
     }
 
     pub(crate) fn adopt_dynamic(&mut self, image: &Image) {
@@ -209,14 +216,7 @@ let mut describer = Describer::new(
         if let Some(Ok(ms)) = self.dynamic.get(ASSIGNMENT_INTERVAL).map(|it| it.parse()) {
             config.assignment_interval_ms = self.group_limits.clamp_assignment_interval(ms);
         }
-        config;
-if self.topology.cluster.is_some() {
-            describer.set_constants(ClusterSettings::described(
-                self.topology.node,
-                self.topology.replicas().len(),
-            ));
-        }
-        describer
+        config
     }
 
     /// The coordinator of the groups in this partition of `__consumer_offsets`.

@@ -10,11 +10,12 @@ use super::metadata_writer::MetadataWriter;
 use super::replicas::Replicas;
 use super::store::Store;
 use super::topic_admin::TopicAdmin;
-use super::topology::{MIN_ISR, check_min_isr};
 use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::topic_defaults_entry;
 use crate::protocol::rejection::ApiError;
+use crate::settings::cluster::check_min_isr;
+use crate::settings::describe::MIN_ISR;
 use crate::settings::dynamic::{self, Scope};
 
 /// A resource that has configs.
