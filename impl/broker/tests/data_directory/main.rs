@@ -22,7 +22,7 @@ fn sample(version: u32) -> PathBuf {
 #[test]
 #[ignore = "writes the sample of the current format anew"]
 fn write_sample() {
-    let to = sample(1);
+    let to = sample(2);
     if to.exists() {
         fs::remove_dir_all(&to).unwrap();
     }
@@ -99,8 +99,17 @@ group billing orders-0 111 by a transaction";
 
 #[test]
 fn format_1_opens_whole() {
+    opens_whole(1);
+}
+
+#[test]
+fn format_2_opens_whole() {
+    opens_whole(2);
+}
+
+fn opens_whole(version: u32) {
     let dir = tempfile::tempdir().unwrap();
-    copy(&sample(1), dir.path());
+    copy(&sample(version), dir.path());
     // The last that was given out.
     let mut producer_id = 1001;
     for start in 0..3 {
