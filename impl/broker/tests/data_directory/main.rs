@@ -99,15 +99,25 @@ group billing orders-0 111 by a transaction";
 
 #[test]
 fn format_1_opens_whole() {
-    opens_whole(1);
+    opens_whole(1, FORMAT_1);
 }
 
 #[test]
 fn format_2_opens_whole() {
-    opens_whole(2);
+    // The same data, but its internal topics were created with Kafka's configs.
+    let offsets = "c90b cleanup.policy=compact";
+    let states = "0280 cleanup.policy=compact";
+    let strict = "min.insync.replicas=1 unclean.leader.election.enable=false";
+    let expected = FORMAT_1
+        .replace(offsets, &format!("{offsets} compression.type=producer"))
+        .replace(
+            states,
+            &format!("{states} compression.type=uncompressed {strict}"),
+        );
+    opens_whole(2, &expected);
 }
 
-fn opens_whole(version: u32) {
+fn opens_whole(version: u32, expected: &str) {
     let dir = tempfile::tempdir().unwrap();
     copy(&sample(version), dir.path());
     // The last that was given out.
@@ -118,7 +128,7 @@ fn opens_whole(version: u32) {
         let problems = broker.node.take_problems();
         assert!(problems.is_empty(), "{problems:?}");
         let found = found::everything(&mut broker).join("\n");
-        assert!(found == FORMAT_1, "start {start} has found\n{found}");
+        assert!(found == expected, "start {start} has found\n{found}");
         let new = found::new_producer_id(&mut broker);
         assert!(new > producer_id, "{new} after {producer_id}");
         producer_id = new;

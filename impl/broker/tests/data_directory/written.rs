@@ -95,6 +95,7 @@ fn in_the_journal(broker: &mut Broker) {
     broker.produce("late", 0, None, &[("", "gone as well")], false);
     delete(broker, "late");
     let topic = CreatePartitionsTopic::default()
+        .with_assignments(None)
         .with_name(name("prices"))
         .with_count(3);
     let request = CreatePartitionsRequest::default().with_topics(vec![topic]);
