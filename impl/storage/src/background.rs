@@ -407,9 +407,11 @@ impl Background {
         if self.is_pinned() {
             return Ok(());
         }
-        let delay_ms = |at| self.defaults.of(&self.metadata, at).file_delete_delay_ms();
-        self.leftovers.delay(&self.logs, now, delay_ms);
-        self.leftovers.remove_delayed(&self.logs, Some(now));
+        let due = |at| self.defaults.of(&self.metadata, at).file_removal_time(now);
+        self.leftovers.delay(&self.logs, due);
+        let has_space = !self.logs.backlog.was_low_on_space();
+        self.leftovers
+            .remove_delayed(&self.logs, has_space.then_some(now));
         self.leftovers
             .remove(&self.logs, self.defaults.options.journal_file_bytes)
     }

@@ -103,10 +103,18 @@ impl Background {
                     }
                 }
             }
-            self.advance(&mut round.passes, &mut errors);
+            self.advance(&mut round.passes, now, &mut errors);
+            let unfinished = round
+                .passes
+                .iter()
+                .map(|it| (it.at, it.compaction.unfinished_files()));
+            self.leftovers.set_unfinished(unfinished);
             if !round.passes.is_empty() && self.is_settled() && !between(self) {
                 break;
             }
+        }
+        if self.cleaner.paused.is_none() {
+            self.leftovers.set_unfinished([]);
         }
         let combine =
             |first: io::Error, next| io::Error::new(first.kind(), format!("{first}; {next}"));
@@ -212,7 +220,7 @@ impl Background {
     }
 
     /// Takes one step of each pass, and commits what they wrote. Drops the passes that have ended.
-    fn advance(&mut self, passes: &mut Vec<Pass>, errors: &mut Vec<io::Error>) {
+    fn advance(&mut self, passes: &mut Vec<Pass>, now: Timestamp, errors: &mut Vec<io::Error>) {
         let mut rewritten = Vec::new();
         passes.retain_mut(|pass| {
             let at = pass.at;
@@ -223,7 +231,7 @@ impl Background {
                 return false;
             };
             match self.step(pass, &log) {
-                Ok(Step::Indexed) => {}
+                Ok(Step::Continued) => {}
                 Ok(Step::Written(new, emptied)) => rewritten.push(Rewritten {
                     at,
                     log,
@@ -243,7 +251,7 @@ impl Background {
         });
         // Unless settled, the checkpoint would skip entries that no segment holds.
         if !rewritten.is_empty() && self.is_settled() {
-            errors.extend(self.swap(&mut rewritten).err());
+            errors.extend(self.swap(&mut rewritten, now).err());
         }
         for Rewritten { at, .. } in rewritten {
             if let Err(error) = self.tidy(at) {
@@ -254,22 +262,31 @@ impl Background {
 
     fn step(&mut self, pass: &mut Pass, log: &SharedLog) -> io::Result<Step> {
         let stored = read(log).stored().clone();
-        let (reads, writes) = pass.compaction.next_io(&stored);
+        let (reads, writes) = pass.compaction.next_io(&stored, self.cleaner.step_bytes);
         if writes > 0 && !self.has_room_for(writes)? {
             let why = format!("not enough free disk space to rewrite {writes} bytes");
             return Err(io::Error::new(ErrorKind::StorageFull, why));
         }
         self.cleaner.throttle.charge(reads + writes);
-        pass.compaction.step(&self.logs.files(pass.at), &stored)
+        pass.compaction
+            .step(&self.logs.files(pass.at), &stored, self.cleaner.step_bytes)
     }
 
     /// Replaces segments by their compacted versions.
-    fn swap(&mut self, rewritten: &mut [Rewritten]) -> io::Result<()> {
+    fn swap(&mut self, rewritten: &mut [Rewritten], now: Timestamp) -> io::Result<()> {
         self.saved = None;
         self.save(&rewritten.iter().map(|it| (it.at, it.new.clone())).collect())?;
         for it in rewritten {
             // Readers are excluded during the renames.
             let mut log = write(&it.log);
+            if let Some(due) = self
+                .defaults
+                .of(&self.metadata, it.at)
+                .file_removal_time(now)
+            {
+                self.leftovers
+                    .delay_files(self.logs.files(it.at).mark_deleted(&it.new), due);
+            }
             let swapped = self.logs.files(it.at).swap(&it.new);
             log.install_compacted(self.logs.doubt.unless_done(swapped)?);
             // Published before any reader sees the new files.
@@ -285,7 +302,9 @@ impl Background {
     /// Removes replaced segments and unused `.swap` files. If the disk's state is unknown, recovery does that.
     fn tidy(&self, at: PartitionId) -> io::Result<()> {
         let log = self.logs.get(at).filter(|_| !self.is_in_doubt());
-        log.map_or(Ok(()), |log| self.logs.files(at).tidy(read(&log).stored()))
+        log.map_or(Ok(()), |log| {
+            self.logs.files(at).tidy(read(&log).stored(), &[])
+        })
     }
 
     /// Cleans up after a failed pass. Returns the error to report, unless it is a repeat.

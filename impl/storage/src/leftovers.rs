@@ -1,6 +1,6 @@
 //! Removes files that the last checkpoint no longer references. Failed removals are retried.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 
 use fencepost::types::Timestamp;
@@ -20,7 +20,11 @@ pub(crate) struct Leftovers {
     /// Journal files before this one.
     pub(crate) journal: Option<FileName>,
     /// The paths of deleted segments, each with the end of its `file.delete.delay.ms`.
-    delayed: Vec<(String, Timestamp)>,
+    delayed: BTreeMap<String, Timestamp>,
+    /// The same for deleted topics.
+    delayed_topics: BTreeMap<Uuid, Timestamp>,
+    /// The files that each compaction in progress is writing.
+    unfinished: BTreeMap<PartitionId, Vec<String>>,
     /// The last error, which is not reported twice.
     reported: Option<String>,
 }
@@ -31,29 +35,55 @@ impl Leftovers {
             && self.logs.is_empty()
             && self.journal.is_none()
             && self.delayed.is_empty()
+            && self.delayed_topics.is_empty()
     }
 
-    /// Postpones the removal of deleted segments in the logs that have a delay.
-    pub(crate) fn delay(
+    /// Replaces the set of files that compaction is writing. Those of an abandoned pass become leftovers.
+    pub(crate) fn set_unfinished(
         &mut self,
-        logs: &Logs,
-        now: Timestamp,
-        delay_ms: impl Fn(PartitionId) -> Option<i64>,
+        files: impl IntoIterator<Item = (PartitionId, Vec<String>)>,
     ) {
-        for &at in &self.logs {
-            if let Some((delay, log)) = delay_ms(at).zip(logs.get(at)) {
-                let paths = logs.files(at).mark_deleted(read(&log).stored());
-                self.delayed
-                    .extend(paths.into_iter().map(|it| (it, now.plus_millis(delay))));
+        let files = files
+            .into_iter()
+            .filter(|(_, names)| !names.is_empty())
+            .collect();
+        let before = std::mem::replace(&mut self.unfinished, files);
+        self.logs.extend(
+            before
+                .into_keys()
+                .filter(|at| !self.unfinished.contains_key(at)),
+        );
+    }
+
+    /// Postpones the removal of deleted segments and topics, where `due` gives a time.
+    pub(crate) fn delay(&mut self, logs: &Logs, due: impl Fn(PartitionId) -> Option<Timestamp>) {
+        for at in self.logs.clone() {
+            if let Some((due, log)) = due(at).zip(logs.get(at)) {
+                self.delay_files(logs.files(at).mark_deleted(read(&log).stored()), due);
             }
         }
+        // A deleted topic has no configs, so as in Kafka the broker's default applies.
+        self.topics.retain(|&topic| {
+            let due = due(PartitionId {
+                topic,
+                partition: 0,
+            });
+            self.delayed_topics.extend(due.map(|due| (topic, due)));
+            due.is_none()
+        });
     }
 
-    /// Removes the deleted segments whose delay has ended, or without `now` all of them.
+    pub(crate) fn delay_files(&mut self, paths: Vec<String>, due: Timestamp) {
+        self.delayed.extend(paths.into_iter().map(|it| (it, due)));
+    }
+
+    /// Ends the delays that are over, or without `now` all of them.
     pub(crate) fn remove_delayed(&mut self, logs: &Logs, now: Option<Timestamp>) {
-        self.delayed.retain(|(path, due)| {
-            now.is_some_and(|now| now < *due) || logs.disk.remove(path).is_err()
-        });
+        let is_over = |due: Timestamp| now.is_none_or(|now| now >= due);
+        self.delayed
+            .retain(|path, due| !is_over(*due) || logs.disk.remove(path).is_err());
+        let topics = self.delayed_topics.extract_if(.., |_, due| is_over(*due));
+        self.topics.extend(topics.map(|(topic, _)| topic));
     }
 
     /// Removes as much as possible. Returns the first error, unless the previous call had the same one.
@@ -75,9 +105,10 @@ impl Leftovers {
                 .map(|()| self.topics.clear());
         }
         for at in std::mem::take(&mut self.logs) {
+            let keep = self.unfinished.get(&at).map_or(&[][..], Vec::as_slice);
             let tidied = logs
                 .get(at)
-                .map_or(Ok(()), |log| logs.files(at).tidy(read(&log).stored()));
+                .map_or(Ok(()), |log| logs.files(at).tidy(read(&log).stored(), keep));
             if tidied.is_err() {
                 self.logs.insert(at);
             }

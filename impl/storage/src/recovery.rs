@@ -71,7 +71,7 @@ impl Background {
         deleted
     }
 
-    /// What lies below `below` may be gone already.
+    /// Segments below the offset `below` may already be deleted.
     fn look_at_files(&mut self, at: PartitionId, log: &SharedLog, below: Offset) -> io::Result<()> {
         let files = self.logs.files(at);
         let mut log = write(log);
@@ -107,14 +107,14 @@ impl Background {
 
     fn follow_journal(&mut self) -> io::Result<()> {
         while !self.follow()? {
-            // Before all times: no producer is forgotten here.
+            // Recovery has no clock, and must not expire producers.
             let now = Timestamp::from_millis(i64::MIN);
             self.store(now, Scope::All)?;
         }
         for (at, log) in self.logs.all() {
             if self.defaults.of(&self.metadata, at).compacts() {
-                // What a compaction has left that was broken off.
-                self.logs.files(at).tidy(read(&log).stored())?;
+                // Removes the files of an interrupted compaction.
+                self.logs.files(at).tidy(read(&log).stored(), &[])?;
             }
             // Their files may be gone: see `make_room`.
             write(&log).forget_deleted();
@@ -122,7 +122,7 @@ impl Background {
         let known: Vec<PartitionId> = self.logs.all().into_iter().map(|(at, _)| at).collect();
         let disk = self.logs.disk.as_ref();
         if segments::remove_others(disk, &known).is_err() {
-            // That keeps nobody from starting. The next round tries it again, and tells if it fails.
+            // The broker can still start. The next checkpoint retries and reports a failure.
             let topics = segments::partitions(disk)?.into_iter().map(|at| at.topic);
             let is_gone = |topic: &uuid::Uuid| !self.metadata.topics.contains_key(topic);
             self.leftovers.topics.extend(topics.filter(is_gone));
@@ -130,7 +130,7 @@ impl Background {
         Ok(())
     }
 
-    /// Says which partition it is, and how to go on without its records where the disk itself is well.
+    /// Names the partition and, if only its files are corrupt, explains how to start without it.
     fn refuse(&self, at: PartitionId, error: &io::Error) -> OpenError {
         let dir = self.logs.disk.display(&segments::dir(at));
         let topic = self.metadata.topics.get(&at.topic);

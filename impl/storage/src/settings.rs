@@ -9,10 +9,6 @@ use crate::metadata::{Config, MetadataImage, PartitionId};
 use crate::options::Options;
 use crate::segments::{CompactionLimits, SegmentLimits};
 
-/// The default segment size of compacted topics, because only closed segments are compacted. Kafka uses it for
-/// `offsets.topic.segment.bytes` and `transaction.state.log.segment.bytes`.
-const COMPACTED_SEGMENT_BYTES: u64 = 100 << 20;
-
 /// The topic ID of the broker's metadata log.
 pub const METADATA_TOPIC_ID: Uuid = Uuid::from_u128(1);
 /// A config of that topic with this prefix overrides the broker's default for all topics. Such defaults are journaled, so they apply
@@ -115,9 +111,10 @@ impl Settings<'_> {
         self.get("flush.ms").filter(|it| *it < i64::MAX as u64)
     }
 
-    /// `None` unless configured. Kafka's default protects reads in progress, which hold a lock here.
-    pub(crate) fn file_delete_delay_ms(&self) -> Option<i64> {
-        self.get("file.delete.delay.ms").filter(|it| *it > 0)
+    /// When to remove a file that is deleted `now`. `None` without a delay.
+    pub(crate) fn file_removal_time(&self, now: Timestamp) -> Option<Timestamp> {
+        let delay_ms = self.get("file.delete.delay.ms").filter(|it| *it > 0)?;
+        Some(now.plus_millis(delay_ms))
     }
 
     fn max_compaction_lag_ms(&self) -> i64 {
@@ -126,17 +123,15 @@ impl Settings<'_> {
 
     pub(crate) fn segments(&self) -> SegmentLimits {
         let options = &self.defaults.options;
-        let mut default_bytes = options.segment_bytes;
         let mut ms = self.get("segment.ms").unwrap_or(options.segment_ms);
         if self.compacts() {
-            default_bytes = default_bytes.min(COMPACTED_SEGMENT_BYTES);
             ms = ms.min(self.max_compaction_lag_ms());
         }
         let bytes = self
             .get("internal.segment.bytes")
             .or_else(|| self.get("segment.bytes"));
         SegmentLimits {
-            bytes: bytes.unwrap_or(default_bytes),
+            bytes: bytes.unwrap_or(options.segment_bytes),
             ms,
             jitter_ms: self.get("segment.jitter.ms").unwrap_or(0),
             index_bytes: self.get("segment.index.bytes").unwrap_or(10 << 20),

@@ -3,13 +3,15 @@
 //! A pass covers closed segments below the last stable offset. Keys are unique below [`StoredLog::compacted_to`], so only
 //! the dirty section after it is indexed, as far as memory allows. All segments up to that point are then rewritten, one
 //! group at a time. Each group is swapped in before the next is read, which is safe because a record is removed only if a
-//! later one with its key stays.
+//! later one with its key stays. A large group takes several steps, so that `segment.bytes` does not delay checkpoints.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
-use fencepost::partition::AbortedTxn;
+use fencepost::batch::RecordBatch;
+use fencepost::partition::{AbortedTxn, ProducerStates};
 use fencepost::types::{Offset, Timestamp};
 
 use super::files::LogFiles;
@@ -58,8 +60,8 @@ fn cleanable(log: &StoredLog, below: Offset, limits: &CompactionLimits) -> Optio
 
 /// What a step of a [`Compaction`] has done.
 pub(crate) enum Step {
-    /// It indexed keys; the log is unchanged.
-    Indexed,
+    /// It indexed keys or rewrote part of a group; the log is unchanged.
+    Continued,
     /// The log with rewritten segments, and the marker offsets of aborted transactions that lost their last batch. The
     /// caller checkpoints it and calls [`LogFiles::swap`] before the next step.
     Written(StoredLog, Vec<Offset>),
@@ -75,9 +77,107 @@ pub(crate) struct Compaction {
     /// The start of the dirty section.
     dirty_from: Offset,
     has_indexed: bool,
-    /// The next step starts with the first segment that ends after this offset.
+    /// The current group starts with the first segment that ends after this offset.
     next: Offset,
+    cursor: Cursor,
+    output: Option<Output>,
     now: Timestamp,
+}
+
+/// Where reading resumes: a byte position in the segment with this base offset.
+struct Cursor {
+    base: Offset,
+    position: u64,
+}
+
+impl Cursor {
+    const START: Self = Self {
+        base: Offset::ZERO,
+        position: 0,
+    };
+
+    fn position_in(&self, segment: &Segment) -> u64 {
+        match segment.base.cmp(&self.base) {
+            Ordering::Less => segment.log_bytes,
+            Ordering::Equal => self.position,
+            Ordering::Greater => 0,
+        }
+    }
+
+    fn remaining(&self, group: &[Segment]) -> u64 {
+        group
+            .iter()
+            .map(|it| it.log_bytes.saturating_sub(self.position_in(it)))
+            .sum()
+    }
+
+    /// Visits batches until `max_bytes` are read. Returns whether the group is exhausted.
+    fn advance(
+        &mut self,
+        files: &LogFiles<'_>,
+        group: &[Segment],
+        log_start: Offset,
+        mut max_bytes: u64,
+        mut visit: impl FnMut(&RecordBatch) -> io::Result<()>,
+    ) -> io::Result<bool> {
+        for segment in &group[group.partition_point(|it| it.base < self.base)..] {
+            self.position =
+                files.scan_while(segment, self.position_in(segment), log_start, |batch| {
+                    max_bytes = max_bytes.saturating_sub(batch.bytes().len() as u64);
+                    visit(&batch).map(|()| max_bytes > 0)
+                })?;
+            self.base = segment.base;
+            if max_bytes == 0 {
+                break;
+            }
+        }
+        Ok(self.remaining(group) == 0)
+    }
+}
+
+/// A partly rewritten group.
+struct Output {
+    /// The offsets of the original segments.
+    replaces: Range<Offset>,
+    segments: Vec<Segment>,
+    /// The producer state at `next_base`.
+    producers: ProducerStates,
+    next_base: Offset,
+    emptied: Vec<Offset>,
+}
+
+impl Output {
+    /// Writes what the filter retains of a batch.
+    fn push(
+        &mut self,
+        batch: &RecordBatch,
+        writer: &mut SegmentWriter<'_>,
+        filter: &mut Filter,
+        markers: &BTreeMap<Offset, AbortedTxn>,
+        now: Timestamp,
+    ) -> io::Result<()> {
+        let id = batch.producer().map(|it| it.producer_id);
+        let has_records = id.is_some_and(|id| filter.has_records(id));
+        if let Some(kept) = filter.apply(batch)? {
+            if writer.is_full(&kept, now) {
+                if self.next_base > self.replaces.start {
+                    writer
+                        .files
+                        .write_snapshot(self.next_base, &self.producers)?;
+                }
+                writer.roll(self.next_base)?;
+            }
+            writer.push(&kept)?;
+        }
+        match markers.get(&batch.last_offset()) {
+            Some(entry) if has_records => writer.push_aborted(*entry)?,
+            Some(entry) => self.emptied.push(entry.last_offset),
+            None => {}
+        }
+        self.producers.apply(batch).map_err(io::Error::other)?;
+        self.next_base = batch.next_offset();
+        Ok(())
+    }
 }
 
 impl Compaction {
@@ -108,45 +208,59 @@ impl Compaction {
             dirty_from: log.compacted_to,
             has_indexed: false,
             next: log.compacted_to,
+            cursor: Cursor::START,
+            output: None,
             now: limits.now,
         }))
     }
 
-    /// Reads or writes some segments: no more than `segment.bytes`, or a single one.
-    pub(crate) fn step(&mut self, files: &LogFiles<'_>, log: &StoredLog) -> io::Result<Step> {
+    /// Indexes or rewrites about `max_bytes` of the current group.
+    pub(crate) fn step(
+        &mut self,
+        files: &LogFiles<'_>,
+        log: &StoredLog,
+        max_bytes: u64,
+    ) -> io::Result<Step> {
         let group = self.next_group(log);
-        let old = &log.segments[group.clone()];
         if self.has_indexed {
-            return match old.last() {
-                Some(last) => {
-                    self.next = last.end;
-                    let (new, emptied) = self.write(files, log, group)?;
-                    Ok(Step::Written(new, emptied))
-                }
-                None => Ok(Step::Done),
-            };
+            return self.rewrite(files, log, group, max_bytes);
         }
-        for segment in old {
-            files.scan_from(segment, log.start, |batch| {
-                self.filter.index(&batch, self.dirty_from)
+        let old = &log.segments[group];
+        let is_exhausted = self
+            .cursor
+            .advance(files, old, log.start, max_bytes, |batch| {
+                self.filter.index(batch, self.dirty_from)
             })?;
-            self.next = segment.end;
+        if is_exhausted && let Some(last) = old.last() {
+            self.next = last.end;
         }
         if self.next_group(log).is_empty() {
             self.has_indexed = true;
-            self.next = Offset::ZERO;
+            (self.next, self.cursor) = (Offset::ZERO, Cursor::START);
         }
-        Ok(Step::Indexed)
+        Ok(Step::Continued)
     }
 
     /// The bytes that the next step reads, and those that it writes if it removes nothing.
-    pub(crate) fn next_io(&self, log: &StoredLog) -> (u64, u64) {
-        let group = &log.segments[self.next_group(log)];
-        let bytes = group.iter().map(|it| it.log_bytes).sum();
+    pub(crate) fn next_io(&self, log: &StoredLog, max_bytes: u64) -> (u64, u64) {
+        let bytes = self
+            .cursor
+            .remaining(&log.segments[self.next_group(log)])
+            .min(max_bytes);
         (bytes, if self.has_indexed { bytes } else { 0 })
     }
 
-    /// The segments of the next step.
+    /// The files of a partly rewritten group, which no checkpoint references yet.
+    pub(crate) fn unfinished_files(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for segment in self.output.iter().flat_map(|it| &it.segments) {
+            names.push(Kind::Snapshot.name(segment.base));
+            names.extend(Kind::OF_SEGMENT.map(|kind| kind.name(segment.base) + SWAP));
+        }
+        names
+    }
+
+    /// The segments that are read and replaced together: up to `segment.bytes`, or a single one.
     fn next_group(&self, log: &StoredLog) -> Range<usize> {
         let first = log.segments.partition_point(|it| it.end <= self.next);
         let mut bytes = 0;
@@ -158,42 +272,53 @@ impl Compaction {
         first..first + more.count()
     }
 
-    /// Rewrites a group of segments into `.swap` files.
-    fn write(
+    /// Continues to rewrite a group of segments into `.swap` files.
+    fn rewrite(
         &mut self,
         files: &LogFiles<'_>,
         log: &StoredLog,
         group: Range<usize>,
-    ) -> io::Result<(StoredLog, Vec<Offset>)> {
+        max_bytes: u64,
+    ) -> io::Result<Step> {
         let old = &log.segments[group.clone()];
-        let (begin, end) = (old[0].base, old[old.len() - 1].end);
-        let mut producers = files.producers_before(log, group.start)?;
-        let mut writer = SegmentWriter::new(files.clone(), self.limits, Vec::new(), true);
-        let mut next_base = begin;
-        let mut emptied = Vec::new();
-        for segment in old {
-            files.scan_from(segment, log.start, |batch| {
-                let id = batch.producer().map(|it| it.producer_id);
-                let has_records = id.is_some_and(|id| self.filter.has_records(id));
-                if let Some(kept) = self.filter.apply(&batch)? {
-                    if writer.is_full(&kept, self.now) {
-                        if next_base > begin {
-                            files.write_snapshot(next_base, &producers)?;
-                        }
-                        writer.roll(next_base)?;
-                    }
-                    writer.push(&kept)?;
-                }
-                match self.markers.get(&batch.last_offset()) {
-                    Some(entry) if has_records => writer.push_aborted(*entry)?,
-                    Some(entry) => emptied.push(entry.last_offset),
-                    None => {}
-                }
-                producers.apply(&batch).map_err(io::Error::other)?;
-                next_base = batch.next_offset();
-                Ok(())
+        let Some((begin, end)) = old.last().map(|last| (old[0].base, last.end)) else {
+            return Ok(Step::Done);
+        };
+        let mut output = match self.output.take() {
+            Some(output) if output.replaces == (begin..end) => output,
+            // Retention has deleted part of the group. The next pass starts again.
+            Some(_) => return Ok(Step::Done),
+            None => Output {
+                replaces: begin..end,
+                segments: Vec::new(),
+                producers: files.producers_before(log, group.start)?,
+                next_base: begin,
+                emptied: Vec::new(),
+            },
+        };
+        let mut writer = SegmentWriter::new(
+            files.clone(),
+            self.limits,
+            std::mem::take(&mut output.segments),
+            true,
+        );
+        let is_exhausted = self
+            .cursor
+            .advance(files, old, log.start, max_bytes, |batch| {
+                output.push(
+                    batch,
+                    &mut writer,
+                    &mut self.filter,
+                    &self.markers,
+                    self.now,
+                )
             })?;
+        if !is_exhausted {
+            output.segments = writer.finish()?;
+            self.output = Some(output);
+            return Ok(Step::Continued);
         }
+        self.next = end;
         writer.close()?;
         let mut segments = writer.finish()?;
         files.sync_names()?;
@@ -207,7 +332,7 @@ impl Compaction {
         let mut new = log.clone();
         new.segments.splice(group, segments);
         new.compacted_to = new.compacted_to.max(end.min(self.filter.end()));
-        Ok((new, emptied))
+        Ok(Step::Written(new, output.emptied))
     }
 }
 

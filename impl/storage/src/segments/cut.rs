@@ -36,7 +36,7 @@ impl LogFiles<'_> {
         let number = cut.segments.len();
         let mut kept = Segment::new(last.base);
         let mut producers = self.producers_before(log, number)?;
-        self.scan_while(&last, Offset::ZERO, |batch| {
+        self.scan_while(&last, 0, Offset::ZERO, |batch| {
             if batch.next_offset() > to {
                 return Ok(false);
             }

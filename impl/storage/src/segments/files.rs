@@ -68,7 +68,7 @@ impl<'a> LogFiles<'a> {
         self
     }
 
-    /// The path under which a person finds this file.
+    /// The full path, for messages.
     pub(super) fn display(&self, name: &str) -> String {
         self.disk.display(&self.path(name))
     }
@@ -95,25 +95,27 @@ impl<'a> LogFiles<'a> {
         self.disk.rename(&self.path(from), &self.path(to))
     }
 
-    /// Removes the broker's own files that the log does not reference.
-    pub(crate) fn tidy(&self, log: &StoredLog) -> io::Result<()> {
+    /// Removes the broker's own files that the log does not reference, except those to `keep`.
+    pub(crate) fn tidy(&self, log: &StoredLog, keep: &[String]) -> io::Result<()> {
         let names: HashSet<String> = log.names().into_iter().collect();
         for name in self.names()? {
-            if is_ours(&name) && !names.contains(&name) {
+            if is_ours(&name) && !names.contains(&name) && !keep.contains(&name) {
                 self.disk.remove(&self.path(&name))?;
             }
         }
         Ok(())
     }
 
-    /// Renames the `.log` files of deleted segments, which [`Self::tidy`] then leaves alone. Returns their new paths.
+    /// Renames the `.log` files of deleted or replaced segments, which [`Self::tidy`] then leaves alone. Returns their new
+    /// paths. `log` must be checkpointed, and its swap not begun.
     pub(crate) fn mark_deleted(&self, log: &StoredLog) -> Vec<String> {
-        let first = Kind::Log.name(log.segments.first().map_or(log.start, |it| it.base));
+        let live = log.segments.iter().filter(|it| !it.is_swapping);
+        let live: HashSet<String> = live.map(|it| Kind::Log.name(it.base)).collect();
         // After an error, `tidy` removes the file without a delay or reports why it cannot.
         let names = self.names().unwrap_or_default();
         let deleted = names
-            .range(..first)
-            .filter(|it| is_ours(it) && it.ends_with(".log"));
+            .iter()
+            .filter(|it| is_ours(it) && it.ends_with(".log") && !live.contains(*it));
         let renamed = deleted.filter_map(|name| {
             let marked = format!("{name}{DELETED}");
             self.rename(name, &marked).ok().map(|()| self.path(&marked))
@@ -123,7 +125,7 @@ impl<'a> LogFiles<'a> {
 
     /// Truncates uncheckpointed bytes at the end of the log.
     pub(crate) fn cut_back(&self, log: &StoredLog) -> io::Result<()> {
-        // Files that still have to take their names may stand beside larger ones.
+        // Until the swap, these names belong to the original segment.
         let Some(last) = log.segments.last().filter(|it| !it.is_swapping) else {
             return Ok(());
         };
@@ -216,7 +218,7 @@ impl<'a> LogFiles<'a> {
         Ok(bytes)
     }
 
-    /// Reads the first bytes of a file, all that count.
+    /// Reads the first `length` bytes of a file.
     pub(super) fn read_front(&self, name: &str, length: u64) -> io::Result<Vec<u8>> {
         let mut bytes = self.read_whole(name)?;
         let found = bytes.len();

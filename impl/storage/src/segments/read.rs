@@ -14,7 +14,7 @@ use super::segment::Segment;
 use super::stored_log::StoredLog;
 use crate::disk::DiskFile;
 
-/// Bytes that are read at a time where a whole segment is read.
+/// The read size of a segment scan.
 const SCAN_BYTES: usize = 1 << 20;
 
 /// Where a batch begins.
@@ -31,7 +31,7 @@ impl FoundAt {
     }
 }
 
-/// Batches, or why the first one is none.
+/// Batches, or why the first one is corrupt.
 pub(super) type Batches = Result<Vec<RecordBatch>, String>;
 
 /// The complete batches at the start of these bytes, and the error that ends them.
@@ -96,7 +96,7 @@ impl LogFiles<'_> {
             match parse(segment, bytes) {
                 (batches, Some(error)) if batches.is_empty() => match error {
                     BatchError::Truncated { needed, .. } if needed > size && needed <= left => {
-                        // So much is read only where it is a batch's length indeed.
+                        // A corrupt length must not cause a huge read.
                         let end = position + needed;
                         if needed > SCAN_BYTES as u64
                             && self.next_position(segment, position) != end
@@ -119,36 +119,30 @@ impl LogFiles<'_> {
     pub(super) fn scan(
         &self,
         segment: &Segment,
-        visit: impl FnMut(RecordBatch) -> io::Result<()>,
-    ) -> io::Result<()> {
-        self.scan_from(segment, Offset::ZERO, visit)
-    }
-
-    /// As [`Self::scan`], but tolerates corruption below the log start offset `start`.
-    pub(super) fn scan_from(
-        &self,
-        segment: &Segment,
-        start: Offset,
         mut visit: impl FnMut(RecordBatch) -> io::Result<()>,
     ) -> io::Result<()> {
-        self.scan_while(segment, start, |batch| visit(batch).map(|()| true))
+        self.scan_while(segment, 0, Offset::ZERO, |batch| {
+            visit(batch).map(|()| true)
+        })
+        .map(drop)
     }
 
-    /// As [`Self::scan_from`], while `visit` returns `true`.
+    /// Reads batches from `position` until `visit` returns `false`, and returns the position after the last one visited.
+    /// Tolerates corruption below the log start offset `start`.
     pub(super) fn scan_while(
         &self,
         segment: &Segment,
+        mut position: u64,
         start: Offset,
         mut visit: impl FnMut(RecordBatch) -> io::Result<bool>,
-    ) -> io::Result<()> {
-        let mut position = 0;
+    ) -> io::Result<u64> {
         while position < segment.log_bytes {
             match self.batches(segment, position, SCAN_BYTES)? {
                 Ok(batches) => {
                     for batch in batches {
                         position += batch.bytes().len() as u64;
                         if !visit(batch)? {
-                            return Ok(());
+                            return Ok(position);
                         }
                     }
                 }
@@ -161,7 +155,7 @@ impl LogFiles<'_> {
                 }
             }
         }
-        Ok(())
+        Ok(position)
     }
 
     /// Skips batches from `position` while `is_before` holds, and returns the next position. `may_pass` decides whether to
@@ -263,7 +257,7 @@ impl LogFiles<'_> {
             });
             Ok::<_, io::Error>(if is_indexed { position } else { 0 })
         };
-        // An index is a help, not a source.
+        // Without a usable index, the search starts at the beginning.
         find().unwrap_or(0)
     }
 }

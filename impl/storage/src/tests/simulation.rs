@@ -148,6 +148,7 @@ impl Life {
         storage.background.cleaner.key_bytes = self.key_bytes;
         let [bulk_threshold, with_bulk_sync, with_fsync] =
             [5, 3, 3].map(|most| 1 + self.random.below(most) as usize);
+        storage.background.cleaner.step_bytes = 200 << self.random.below(5);
         storage.background.step_limits = StepLimits {
             bulk_threshold,
             with_bulk_sync,
@@ -331,6 +332,7 @@ fn create_compacted(random: &mut Random) -> Entry {
         ("cleanup.policy", "compact"),
         ("min.cleanable.dirty.ratio", "0.1"),
         ("delete.retention.ms", either(["0", "8"])),
+        ("file.delete.delay.ms", either(["0", "5"])),
         ("max.compaction.lag.ms", either(["1", "1000000"])),
         ("index.interval.bytes", either(["0", "4096"])),
         ("segment.bytes", "1500"),

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fencepost::types::Offset;
+use fencepost::types::{Offset, Timestamp};
 
 use super::support::at;
 use super::topic::{Topic, batch, config};
-use crate::{Fsync, Metadata};
+use crate::{Entry, Fsync, Metadata, Storage};
 
 const COMPACT: (&str, &str) = ("cleanup.policy", "compact");
 
@@ -201,15 +201,95 @@ fn deleted_segments_stay_until_the_delay_ends_or_the_broker_restarts() {
 }
 
 #[test]
+fn the_delete_delay_covers_compacted_segments_and_deleted_topics() {
+    let mut topic = filled(&[COMPACT, ("segment.ms", "1")], 5);
+    topic.defaults = config(&[("file.delete.delay.ms", "100")]);
+    topic.restart();
+    let originals = topic.file_sizes(".log");
+    assert_eq!(topic.compact(10), "a=1 a=1");
+    topic.change(Metadata::TopicDeleted { id: at(0).topic });
+    for (now, replaced, segments) in [(109, 2, 2), (110, 0, 2), (208, 0, 2), (209, 0, 0)] {
+        topic.checkpoint(now);
+        assert_eq!(
+            topic.file_sizes(".log.deleted"),
+            originals[..replaced],
+            "at {now}"
+        );
+        assert_eq!(topic.file_sizes(".log").len(), segments, "at {now}");
+    }
+}
+
+#[test]
+fn a_nearly_full_disk_ends_the_delete_delay() {
+    let mut topic = filled(
+        &[
+            COMPACT,
+            ("segment.ms", "1"),
+            ("file.delete.delay.ms", "100"),
+        ],
+        5,
+    );
+    topic.compact(10);
+    assert_eq!(topic.file_sizes(".log.deleted").len(), 2);
+    topic.disk.set_capacity(topic.file_sizes("").iter().sum());
+    assert!(topic.storage.background.is_low_on_space().unwrap());
+    topic.checkpoint(11);
+    assert_eq!(topic.file_sizes(".log.deleted"), [0; 0]);
+}
+
+#[test]
+fn checkpoints_continue_while_one_large_segment_is_compacted() {
+    // Deleting the first of the group's two segments ends the pass, and the next one starts again.
+    for (log_start, expected) in [(0, "a=1 c=1 b=2 d=1 e=1"), (4, "d=1 e=1")] {
+        let mut topic = Topic::new(Fsync::Group, &[COMPACT, ("segment.ms", "5")]);
+        for (time, record) in [
+            (0, "a=1"),
+            (0, "b=1"),
+            (0, "c=1"),
+            (0, "b=2"),
+            (10, "d=1"),
+            (20, "e=1"),
+        ] {
+            topic.append(batch(time, record));
+        }
+        let Storage {
+            background,
+            journal,
+            writer,
+            ..
+        } = &mut topic.storage;
+        background.cleaner.step_bytes = 1;
+        let (now, mut steps) = (Timestamp::from_millis(30), 0);
+        let compacted = background.compact_while(now, |background| {
+            steps += 1;
+            if steps == 7 {
+                journal.append(Entry::Metadata(Metadata::LogStart {
+                    at: at(0),
+                    offset: Offset::new(log_start),
+                }));
+                writer.write(&[journal.take_group().unwrap()]).unwrap();
+            }
+            // As after an append to this log.
+            background.leftovers.logs.insert(at(0));
+            background.checkpoint(now).is_ok()
+        });
+        compacted.unwrap();
+        assert_eq!(steps, if log_start == 0 { 10 } else { 7 });
+        topic.checkpoint(30);
+        assert_eq!(topic.file_sizes(".swap"), [0; 0]);
+        topic.restart();
+        assert_eq!(topic.records(), expected);
+    }
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn preallocate_reserves_the_active_segment_and_trims_a_closed_one() {
     use std::os::unix::fs::MetadataExt;
     use std::sync::Arc;
 
-    use fencepost::types::Timestamp;
-
     use super::support::{create_topic, records, write};
-    use crate::{Entry, Options, RealDisk, Storage, segments};
+    use crate::{Options, RealDisk, segments};
 
     let root = tempfile::tempdir().unwrap();
     let disk = Arc::new(RealDisk::scratch(root.path()).unwrap());
