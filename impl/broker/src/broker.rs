@@ -179,6 +179,7 @@ fn server(settings: &Settings) -> ServerConfig {
     server.max_connections = settings.max_connections;
     server.max_request_bytes = settings.max_request_bytes;
     server.max_queued_bytes = settings.max_queued_bytes;
+    server.max_queued_requests = settings.max_queued_requests;
     server.max_idle = settings.max_idle;
     server.threads = settings.threads;
     server.retention_check = settings.retention_check;
@@ -241,6 +242,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.fetch_session_slots = settings.fetch_session_slots;
     node.clock_offset_ms = settings.clock_offset_ms;
     node.max_partitions = settings.max_partitions;
+    node.max_client_state_bytes = settings.max_client_state_bytes;
     node.any_replication_factor = settings.any_replication_factor;
     node.protocol_fixes = settings.protocol_fixes;
     node.delete_topics = settings.delete_topics;
@@ -292,6 +294,18 @@ mod tests {
         assert_eq!(intervals, [1, 2, 3, 4].map(Duration::from_millis));
         assert_eq!(settings.set("log.cleaner.enable", "false", "test"), Ok(()));
         assert_eq!(server(&settings).cleaner_backoff, None);
+    }
+
+    #[test]
+    fn limits_reach_the_server_the_node_and_storage() {
+        let mut settings = Settings::default();
+        assert_eq!(settings.storage_defaults()["file.delete.delay.ms"], "60000");
+        let file =
+            b"queued.max.requests=1\nmax.client.state.bytes=2\nlog.segment.delete.delay.ms=0";
+        assert_eq!(settings.take_properties(file, "test"), []);
+        assert_eq!(server(&settings).max_queued_requests, 1);
+        assert_eq!(node(&settings, settings.listen).max_client_state_bytes, 2);
+        assert_eq!(settings.storage_defaults()["file.delete.delay.ms"], "0");
     }
 
     #[test]

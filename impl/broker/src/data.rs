@@ -97,7 +97,7 @@ impl SingleNode {
     fn open(disk: Arc<dyn Disk>, settings: &Settings) -> Result<Self, OpenError> {
         let began = Instant::now();
         let (mut storage, recovered) =
-            Storage::open_with_defaults(disk, options(settings), settings.of_topics())?;
+            Storage::open_with_defaults(disk, options(settings), settings.storage_defaults())?;
         configure(&mut storage.background, settings);
         Ok(Self {
             storage,
@@ -158,7 +158,7 @@ impl ClusterMember {
         let mut engine = engine_config(disk.random());
         settings.cluster.apply(&mut engine);
         let (replica, mut store, committed) =
-            fencepost_cluster::open(disk, options(settings), settings.of_topics(), engine)?;
+            fencepost_cluster::open(disk, options(settings), settings.storage_defaults(), engine)?;
         configure(store.background(), settings);
         let identity = &replica.identity;
         settings

@@ -1,6 +1,6 @@
 //! DeleteGroups, OffsetDelete, and the offsets of deleted topics.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::consumer::ConsumerGroup;
 use super::generation::{Group, GroupPhase};
@@ -97,20 +97,21 @@ impl GroupCoordinator {
         Ok((effects, results))
     }
 
-    /// Removes all offsets of a deleted topic, including pending ones (KAFKA-16168). Offsets with the ID of another topic
+    /// Removes all offsets of deleted topics, including pending ones (KAFKA-16168). Offsets with the ID of another topic
     /// of that name stay.
     ///
     /// # Errors
     /// An append error. Retry once this coordinator has loaded.
     pub(super) fn delete_topic_offsets(
         &mut self,
-        name: &TopicName,
-        id: Option<[u8; 16]>,
+        topics: &BTreeMap<TopicName, Option<[u8; 16]>>,
         now: Timestamp,
     ) -> Result<Vec<Output>, ErrorCode> {
         self.serving()?;
-        let keys = self.offsets.latest().keys_of_topic(name, |committed| {
-            committed.is_none() || id.is_none() || committed == id
+        let keys = self.offsets.latest().keys_of_topics(|name, committed| {
+            topics
+                .get(name)
+                .is_some_and(|id| committed.is_none() || id.is_none() || committed == *id)
         });
         self.delete_keys(&keys, now)
     }

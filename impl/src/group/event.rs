@@ -1,5 +1,8 @@
 //! The inputs of a group coordinator.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use super::consumer::{ConsumerHeartbeat, ResolvedRegexes};
 use super::{
     Heartbeat, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, SyncGroup, Topics, TxnOffsetCommit,
@@ -124,6 +127,8 @@ pub enum Event {
         /// The step, negative if the clock went back.
         by_ms: i64,
     },
+    /// [`Self::TopicDeleted`] for several names and IDs, with one scan of the offsets.
+    TopicsDeleted(Arc<BTreeMap<TopicName, Option<[u8; 16]>>>),
 }
 
 impl Event {
@@ -144,6 +149,7 @@ impl Event {
             | Self::DeleteOffsets { .. }
             | Self::TopicsChanged(_)
             | Self::TopicDeleted { .. }
+            | Self::TopicsDeleted(_)
             | Self::Replicated { .. }
             | Self::AppendFailed { .. }
             | Self::BecomeLeader { .. }

@@ -14,6 +14,7 @@ mod describe;
 mod error;
 mod event;
 mod expiry;
+mod footprint;
 mod gathering;
 mod generation;
 mod group_record;
@@ -218,8 +219,11 @@ impl GroupCoordinator {
                 Vec::new()
             }
             Event::TopicDeleted { name, id } => self
-                .delete_topic_offsets(&name, id, now)
+                .delete_topic_offsets(&[(name, id)].into(), now)
                 .unwrap_or_default(),
+            Event::TopicsDeleted(topics) => {
+                self.delete_topic_offsets(&topics, now).unwrap_or_default()
+            }
             Event::Replicated { up_to } => {
                 let moved = self
                     .partition

@@ -58,17 +58,16 @@ impl Offsets {
             .filter(move |group| last.replace(group) != Some(*group))
     }
 
-    /// The offsets of a topic, committed or pending, that carry an ID which `is_meant`.
-    pub(super) fn keys_of_topic(
+    /// The committed and pending offsets whose topic name and ID match.
+    pub(super) fn keys_of_topics(
         &self,
-        topic: &TopicName,
-        is_meant: impl Fn(Option<[u8; 16]>) -> bool,
+        matches: impl Fn(&TopicName, Option<[u8; 16]>) -> bool,
     ) -> Vec<OffsetCommitKey> {
         let staged = self.staged().map(|(_, key, offset)| (key, offset));
         let keys: BTreeSet<&OffsetCommitKey> = self
             .iter()
             .chain(staged)
-            .filter(|(key, it)| key.partition.topic == *topic && is_meant(it.value.topic_id))
+            .filter(|(key, it)| matches(&key.partition.topic, it.value.topic_id))
             .map(|(key, _)| key)
             .collect();
         keys.into_iter().cloned().collect()

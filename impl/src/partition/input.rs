@@ -96,6 +96,12 @@ impl ProduceBatch {
             batch: Ok(records.into_batch()),
         }
     }
+
+    /// The producer ID of a valid batch, if it has one.
+    #[must_use]
+    pub fn producer_id(&self) -> Option<ProducerId> {
+        Some(self.batch.as_ref().ok()?.producer()?.producer_id)
+    }
 }
 
 /// The part of a WriteTxnMarkers request that is about one producer in one partition.

@@ -45,6 +45,9 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
         };
         changes.insert(user, change);
     }
+    if let Err(error) = log.image.check_size(changes.values().flatten()) {
+        changes.values_mut().for_each(|it| *it = Err(error.clone()));
+    }
     log.append(&cx.session.principal, changes.values().flatten().cloned());
     let results = changes.into_iter().map(|(user, change)| {
         let (code, message) = error_fields(&change);

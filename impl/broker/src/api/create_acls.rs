@@ -40,7 +40,7 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
             "ANY and MATCH are valid only in filters.",
         )));
     }
-    let acls = request
+    let mut acls = request
         .creations
         .iter()
         .map(|it| admitted.clone().and_then(|()| validate(it)))
@@ -50,12 +50,15 @@ pub(super) fn handle(cx: RequestContext<'_>, mut log: MetadataWriter<'_>) -> Han
         .flatten()
         .filter(|it| !log.image.authorizer().acls().contains(it))
         .collect();
-    log.append(
-        &cx.session.principal,
-        new.into_iter()
-            .cloned()
-            .map(|acl| Record::Acl { acl, exists: true }),
-    );
+    let records = new
+        .into_iter()
+        .cloned()
+        .map(|acl| Record::Acl { acl, exists: true })
+        .collect_vec();
+    match log.image.check_size(&records) {
+        Ok(()) => log.append(&cx.session.principal, records),
+        Err(error) => acls.fill(Err(error)),
+    }
     let results = acls.iter().map(error_fields).map(|(code, message)| {
         AclCreationResult::default()
             .with_error_code(code)

@@ -9,7 +9,9 @@ use fencepost::types::Offset;
 use fencepost_storage::{Config, Reader};
 
 use super::record::Record;
+use super::sizes::Sizes;
 use super::{METADATA_PARTITION, METADATA_TOPIC};
+use crate::protocol::rejection::ApiError;
 use crate::security::authorization::authorizer::Authorizer;
 use crate::security::credentials::{CredentialStore, ScramUsers};
 use crate::settings::dynamic::Scope;
@@ -22,6 +24,7 @@ pub(crate) struct Image {
     authorizer: Authorizer,
     users: ScramUsers,
     configs: BTreeMap<Scope, Config>,
+    sizes: Sizes,
     published: Option<CredentialStore>,
     end_offset: Offset,
 }
@@ -33,6 +36,7 @@ impl Image {
             authorizer,
             users: ScramUsers::new(),
             configs: BTreeMap::new(),
+            sizes: Sizes::default(),
             published: None,
             end_offset: Offset::ZERO,
         }
@@ -75,6 +79,8 @@ impl Image {
         let records = records.collect::<io::Result<Vec<_>>>()?;
         let mut acls = self.authorizer.acls_mut();
         for record in records {
+            self.sizes
+                .apply(&record, |it| acls.contains(it), &self.users, &self.configs);
             match record {
                 Record::Acl { acl, exists } => acls.set(acl, exists),
                 Record::Configs { scope, config } if config.is_empty() => {
@@ -98,6 +104,18 @@ impl Image {
         }
         self.end_offset = batch.next_offset();
         Ok(())
+    }
+
+    /// Checks that records with distinct keys keep the image within its size limits.
+    pub(crate) fn check_size<'a>(
+        &self,
+        records: impl IntoIterator<Item = &'a Record>,
+    ) -> Result<(), ApiError> {
+        let (mut after, acls) = (self.sizes, self.authorizer.acls());
+        for record in records {
+            after.apply(record, |it| acls.contains(it), &self.users, &self.configs);
+        }
+        self.sizes.check_change(after)
     }
 
     /// Makes connections authenticate against this image from now on. Call it after loading, or old passwords would briefly work.

@@ -4,6 +4,7 @@
 
 pub(crate) mod image;
 pub(crate) mod record;
+mod sizes;
 
 use fencepost_storage::{Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId};
 

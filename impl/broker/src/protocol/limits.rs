@@ -1,10 +1,12 @@
-//! Size limits of a request, checked before it is decoded.
+//! Size limits of a request, checked before it is decoded, and of the metadata that requests add up to.
 //!
 //! `socket.request.max.bytes` alone bounds nothing: one byte on the wire can become a hundred in memory, and more in a response.
 
+use fencepost_storage::Config;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::ApiKey;
 
-use super::rejection::RequestError;
+use super::rejection::{ApiError, RequestError};
 
 /// Array elements at all levels together. It allows a request to name 100,000 topics with one partition each.
 pub(crate) const MAX_ELEMENTS: usize = 250_000;
@@ -76,4 +78,25 @@ pub(crate) fn max_resources(api: ApiKey) -> usize {
         | LeaveGroup => 20_000,
         _ => MAX_ELEMENTS,
     }
+}
+
+/// The total size of each of: ACLs, SCRAM credentials, dynamic configs, topic configs.
+const MAX_METADATA_BYTES: usize = 64 << 20;
+
+/// Checks a change of one such total. A total that is already too large may shrink.
+pub(crate) fn check_metadata_size(kind: &str, before: usize, after: usize) -> Result<(), ApiError> {
+    if after > before.max(MAX_METADATA_BYTES) {
+        let message =
+            format!("The {kind} would take more than {MAX_METADATA_BYTES} bytes in total.");
+        return Err(ApiError::new(ResponseError::PolicyViolation, message));
+    }
+    Ok(())
+}
+
+/// What a resource's configs count towards that total.
+pub(crate) fn config_bytes(config: &Config) -> usize {
+    config
+        .iter()
+        .map(|(name, value)| name.len() + value.len())
+        .sum()
 }

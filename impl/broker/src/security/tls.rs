@@ -69,7 +69,7 @@ pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>
         .map_err(|why| format!("listener {name}: {why}"))
 }
 
-fn watch<T: Send + Sync + 'static>(
+pub(super) fn watch<T: Send + Sync + 'static>(
     listener: &str,
     scope: &Scope<'_>,
     build: impl Fn(&SslConfig) -> Result<T, Error> + Send + 'static,

@@ -167,7 +167,7 @@ async fn accept(
             Ok(accepted) => accepted,
             Err(error) => {
                 if let Some(suppressed) = refusals.now(Instant::now()) {
-                    warn!(%error, suppressed, "a connection cannot be accepted");
+                    warn!(%error, suppressed, "failed to accept a connection");
                 }
                 // Usually the process is out of file descriptors, until connections close.
                 tokio::time::sleep(Duration::from_millis(10)).await;
@@ -176,13 +176,13 @@ async fn accept(
         };
         let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
             if let Some(suppressed) = refusals.now(Instant::now()) {
-                warn!(%peer, suppressed, "connection refused: max.connections are open");
+                warn!(%peer, suppressed, "connection rejected: max.connections reached");
             }
             continue;
         };
         let Some(slot) = quotas.admit(peer.ip(), Instant::now()) else {
             if let Some(suppressed) = refusals.now(Instant::now()) {
-                warn!(%peer, suppressed, "connection refused: max.connections.per.ip are open");
+                warn!(%peer, suppressed, "connection rejected: max.connections.per.ip reached");
             }
             continue;
         };

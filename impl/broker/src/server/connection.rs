@@ -29,12 +29,14 @@ use crate::metrics::Metrics;
 use crate::node::ConnectionId;
 
 /// The most pipelined requests of a connection.
-const AHEAD: u32 = 16;
+const MAX_PIPELINED: u32 = 16;
 
 /// The limits that all connections share.
 #[derive(Clone, Debug)]
 pub(super) struct Limits {
     frames: FrameLimits,
+    /// `queued.max.requests`.
+    queue: Arc<Semaphore>,
     max_stall: Duration,
     checking: Checking,
     pub(super) metrics: Option<Arc<Metrics>>,
@@ -48,6 +50,7 @@ impl Limits {
     ) -> Self {
         Self {
             frames: FrameLimits::new(config),
+            queue: Arc::new(Semaphore::new(config.max_queued_requests)),
             max_stall: config.max_stall,
             checking,
             metrics,
@@ -81,7 +84,7 @@ pub(super) async fn serve(
         return Ending::Stopping;
     }
     let (in_flight, exchanges) = unbounded_channel();
-    let permits = Arc::new(Semaphore::new(AHEAD as usize));
+    let permits = Arc::new(Semaphore::new(MAX_PIPELINED as usize));
     let writer = ResponseWriter {
         peer,
         exchanges,
@@ -168,7 +171,7 @@ impl RequestReader<'_> {
                     self.respond(exchange, response).await?;
                 }
                 // Waits until all responses are written.
-                self.take_permits(AHEAD - 1).await?;
+                self.take_permits(MAX_PIPELINED - 1).await?;
                 Err(ending)
             }
         }
@@ -178,7 +181,7 @@ impl RequestReader<'_> {
         // Nothing is pipelined with a Fetch, whose response may be large, or before authentication.
         let is_alone = exchange.is_fetch() || self.login.restrictions().is_some();
         let api = exchange.api();
-        self.track(exchange, if is_alone { AHEAD } else { 1 })
+        self.track(exchange, if is_alone { MAX_PIPELINED } else { 1 })
             .await?;
         let Some(request) = self
             .limits
@@ -191,10 +194,12 @@ impl RequestReader<'_> {
                 "record validation panicked".to_owned(),
             ));
         };
+        let slot = Arc::clone(&self.limits.queue).acquire_owned().await;
         let request = Message::Request {
             connection: self.connection,
             request,
             memory,
+            _slot: slot.map_err(|_| Ending::Stopping)?,
         };
         if self.inbox.send(request).is_err() {
             // The broker is stopping, and the writer may still have responses to send.
@@ -205,7 +210,7 @@ impl RequestReader<'_> {
 
     /// Responds without the node. Holding all permits keeps the response behind those to earlier requests.
     async fn respond(&mut self, exchange: Exchange, response: Bytes) -> Result<(), Ending> {
-        self.track(exchange, AHEAD).await?;
+        self.track(exchange, MAX_PIPELINED).await?;
         let responses = self.own_responses.upgrade().ok_or(Ending::Stopping)?;
         responses
             .send(Unsent::default().add(response))
@@ -277,7 +282,7 @@ impl ResponseWriter<'_> {
 
     fn completed(&self, exchange: &Exchange, frame: Option<&Bytes>) {
         let (api, took) = (exchange.api(), exchange.took());
-        debug!(peer = %self.peer, %api, client = exchange.client(), ?took, "answered");
+        debug!(peer = %self.peer, %api, client = exchange.client(), ?took, "request completed");
         if let Some(metrics) = self.metrics {
             let frame = frame.filter(|_| exchange.has_header());
             metrics.answered(api.key, api.version, frame, took);

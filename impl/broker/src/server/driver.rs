@@ -113,6 +113,7 @@ impl Driver {
                 connection,
                 request,
                 memory,
+                ..
             } => {
                 self.outbox.hold_memory(connection, memory);
                 self.step(Event::Request {
@@ -224,6 +225,7 @@ mod tests {
             host,
             responses,
         });
+        let queue = Arc::new(Semaphore::new(1));
         let all = Arc::new(Semaphore::new(10));
         for (frame, free) in [(FIND, 10), (JOIN, 9), (FIND, 8)] {
             let memory = Arc::clone(&all).try_acquire_owned().expect("memory");
@@ -231,8 +233,10 @@ mod tests {
                 connection,
                 request: Bytes::from_static(frame).into(),
                 memory,
+                _slot: Arc::clone(&queue)
+                    .try_acquire_owned()
+                    .expect("a handled request has left the queue"),
             });
-
             assert_eq!(all.available_permits(), free);
         }
         let _ = driver.handle(Message::Closed(connection));

@@ -18,7 +18,7 @@ pub(super) enum Ending {
     /// Idle for `connections.max.idle.ms`.
     Idle,
     /// An invalid length prefix.
-    NoRequestLength(i32),
+    InvalidLength(i32),
     /// A request did not arrive in time.
     SlowRequest,
     /// The client did not read a response in time.
@@ -39,12 +39,12 @@ impl Ending {
     pub(super) fn log(self, peer: SocketAddr, log: &RateLimit) {
         let why = match self {
             Self::ByClient | Self::Stopping => {
-                debug!(%peer, "connection ended");
+                debug!(%peer, "disconnected");
                 return;
             }
             Self::Idle => "idle for connections.max.idle.ms".to_owned(),
-            Self::NoRequestLength(length) => no_length(length),
-            Self::SlowRequest => "the rest of a request did not come in time".to_owned(),
+            Self::InvalidLength(length) => describe_length(length),
+            Self::SlowRequest => "timed out reading a request".to_owned(),
             Self::UnreadResponse => "the client did not read a response in time".to_owned(),
             Self::Rejected(Some(api), reason) => format!("{api}: {reason}"),
             Self::Rejected(None, reason) => reason,
@@ -58,15 +58,15 @@ impl Ending {
 }
 
 /// An invalid length usually comes from another protocol on the wrong port.
-fn no_length(length: i32) -> String {
+fn describe_length(length: i32) -> String {
     match length.to_be_bytes() {
         [0x16, 0x03, ..] => "the client uses TLS, and this listener does not".to_owned(),
         [b'G', b'E', b'T', b' '] | [b'P', b'O', b'S', b'T'] | [b'H', b'E', b'A', b'D'] => {
-            "it speaks HTTP, and this is Kafka's protocol".to_owned()
+            "the client sent HTTP to a Kafka listener".to_owned()
         }
         _ => format!(
-            "its next request says that it has {length} bytes: more than \
-             socket.request.max.bytes, or not Kafka's protocol"
+            "invalid request size of {length} bytes: it exceeds \
+             socket.request.max.bytes, or this is not a Kafka client"
         ),
     }
 }
@@ -74,7 +74,7 @@ fn no_length(length: i32) -> String {
 /// Allows a number of log lines per period, and counts the rest.
 #[derive(Debug)]
 pub(super) struct RateLimit {
-    most: u32,
+    limit: u32,
     period: Duration,
     state: Mutex<State>,
 }
@@ -82,14 +82,14 @@ pub(super) struct RateLimit {
 #[derive(Debug, Default)]
 struct State {
     since: Option<Instant>,
-    told: u32,
+    logged: u32,
     suppressed: u64,
 }
 
 impl RateLimit {
-    pub(super) fn new(most: u32, period: Duration) -> Self {
+    pub(super) fn new(limit: u32, period: Duration) -> Self {
         Self {
-            most,
+            limit,
             period,
             state: Mutex::default(),
         }
@@ -103,13 +103,13 @@ impl RateLimit {
             .since
             .is_none_or(|since| now.duration_since(since) >= self.period)
         {
-            (state.since, state.told) = (Some(now), 0);
+            (state.since, state.logged) = (Some(now), 0);
         }
-        if state.told >= self.most {
+        if state.logged >= self.limit {
             state.suppressed += 1;
             return None;
         }
-        state.told += 1;
+        state.logged += 1;
         Some(std::mem::take(&mut state.suppressed))
     }
 }
@@ -120,10 +120,10 @@ mod tests {
 
     #[test]
     fn other_protocols_are_recognized() {
-        let told = |bytes: &[u8; 4]| no_length(i32::from_be_bytes(*bytes));
-        assert!(told(b"\x16\x03\x01\x02").contains("TLS"));
-        assert!(told(b"GET ").contains("HTTP"));
-        assert!(told(b"\x7f\0\0\0").contains("2130706432 bytes"));
+        let reason = |bytes: &[u8; 4]| describe_length(i32::from_be_bytes(*bytes));
+        assert!(reason(b"\x16\x03\x01\x02").contains("TLS"));
+        assert!(reason(b"GET ").contains("HTTP"));
+        assert!(reason(b"\x7f\0\0\0").contains("2130706432 bytes"));
     }
 
     #[test]

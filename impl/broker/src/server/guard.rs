@@ -17,7 +17,7 @@ pub(super) fn spawn(
     Builder::new().name(name.to_owned()).spawn(move || {
         // No state survives the panic: the next start reads the disk.
         let result = catch_unwind(AssertUnwindSafe(work))
-            .unwrap_or_else(|_| Err(io::Error::other(format!("the thread {name} has panicked"))));
+            .unwrap_or_else(|_| Err(io::Error::other(format!("thread {name} panicked"))));
         result.inspect_err(|error| {
             _ = node.send(Message::Failed(io::Error::new(
                 error.kind(),

@@ -89,7 +89,7 @@ impl<'a> Incoming<'a> {
         let length = usize::try_from(announced)
             .ok()
             .filter(|length| *length <= limits.max_bytes)
-            .ok_or(Ending::NoRequestLength(announced))?;
+            .ok_or(Ending::InvalidLength(announced))?;
         let memory = match login_limit {
             None => &limits.memory,
             Some(limit) if length > limit => {

@@ -43,7 +43,7 @@ pub(super) struct Login<'a> {
     opened: Instant,
     /// When the current authentication or re-authentication began.
     began: Option<Instant>,
-    /// Outlasts a client that disconnects before it is told.
+    /// Retained in case the client disconnects before it receives the error.
     failure: Option<String>,
 }
 

@@ -31,7 +31,7 @@ impl Memory {
             all = Arc::clone(&self.last).acquire_owned() => (all, true),
         };
         let (Ok(held), is_last) = acquired else {
-            unreachable!("nobody closes these semaphores")
+            unreachable!("these semaphores are never closed")
         };
         Share {
             memory: self,
@@ -91,15 +91,16 @@ mod tests {
     #[test]
     fn requests_that_are_half_read_do_not_wait_for_each_other() {
         let memory = Memory::new(4 * UNIT);
-        let [mut one, mut other] = [1, 2].map(|_| poll(memory.begin(UNIT)).expect("there is room"));
+        let [mut one, mut other] =
+            [1, 2].map(|_| poll(memory.begin(UNIT)).expect("within the limit"));
         assert!(
             poll(one.grow(2 * UNIT)).is_some(),
-            "beyond the limit, as the only one"
+            "one request may exceed the limit"
         );
         assert!(poll(one.grow(100 * UNIT)).is_some());
         assert!(
             poll(other.grow(2 * UNIT)).is_some(),
-            "what the first one gave back"
+            "the first request released its shared memory"
         );
         assert!(poll(other.grow(UNIT)).is_none());
         drop(one.keep());

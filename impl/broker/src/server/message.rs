@@ -26,6 +26,8 @@ pub(super) enum Message {
         connection: ConnectionId,
         request: Request,
         memory: OwnedSemaphorePermit,
+        /// Its slot of `queued.max.requests`. Dropping the message frees it, so a long poll holds none.
+        _slot: OwnedSemaphorePermit,
     },
     Closed(ConnectionId),
     Done(NodeTag, JobDone),

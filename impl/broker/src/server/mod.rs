@@ -72,6 +72,8 @@ pub struct ServerConfig {
     pub threads: usize,
     /// `log.retention.check.interval.ms`.
     pub retention_check: Duration,
+    /// `queued.max.requests`.
+    pub(crate) max_queued_requests: usize,
     /// `log.cleaner.backoff.ms`. `None` disables compaction.
     pub(crate) cleaner_backoff: Option<Duration>,
 }
@@ -87,6 +89,7 @@ impl ServerConfig {
             max_queued_bytes: 256 * 1024 * 1024,
             max_idle: Duration::from_secs(600),
             max_stall: Duration::from_secs(30),
+            max_queued_requests: 500,
             threads: 1,
             retention_check: Schedule::default().retention,
             cleaner_backoff: Schedule::default().compaction,
@@ -140,8 +143,8 @@ impl Server {
     ) -> Result<Self, E> {
         let address = listeners.address();
         let (inbox, messages) = mpsc::channel();
-        let (asked, metrics) = match measured {
-            Some((asked, metrics)) => (Some(asked), Some(Arc::new(metrics))),
+        let (endpoint, metrics) = match measured {
+            Some((endpoint, metrics)) => (Some(endpoint), Some(Arc::new(metrics))),
             None => (None, None),
         };
         let threads = start(Wiring {
@@ -163,13 +166,13 @@ impl Server {
             .build()?;
         let permits = Arc::new(Semaphore::new(config.max_connections));
         let inside = runtime.enter();
-        if let Some((asked, metrics)) = asked.zip(metrics.clone()) {
+        if let Some((endpoint, metrics)) = endpoint.zip(metrics.clone()) {
             let (inbox, permits) = (inbox.clone(), Arc::clone(&permits));
             let text = move || {
                 let open = config.max_connections - permits.available_permits();
                 measure(inbox.clone(), Arc::clone(&metrics), open)
             };
-            runtime.spawn(metrics::serve(asked, text)?);
+            runtime.spawn(metrics::serve(endpoint, text)?);
         }
         let limits = Limits::new(&config, checking, metrics);
         let stop_accepting = Arc::new(Notify::new());
@@ -213,7 +216,7 @@ impl Server {
             return Ok(());
         };
         let _inside = runtime.enter();
-        runtime.spawn(signals::obey(signals::Signals::listen()?, self.stopper()));
+        runtime.spawn(signals::handle(signals::Signals::listen()?, self.stopper()));
         Ok(())
     }
 
@@ -221,7 +224,7 @@ impl Server {
     fn end(&mut self) -> io::Result<()> {
         let mut ended = match self.node.take().map(JoinHandle::join) {
             Some(Ok(ended)) => ended,
-            Some(Err(_)) => Err(io::Error::other("the broker's thread has panicked")),
+            Some(Err(_)) => Err(io::Error::other("the node thread panicked")),
             None => Ok(()),
         };
         self.stop_accepting.notify_one();
@@ -229,18 +232,18 @@ impl Server {
         if let Some(runtime) = &runtime {
             // A connection closes once the node has stopped and its responses are written.
             let all = u32::try_from(self.max_connections).unwrap_or(u32::MAX);
-            let gone = self.permits.acquire_many(all);
+            let drained = self.permits.acquire_many(all);
             let listening = self.listening.take();
-            let gone = async {
+            let drained = async {
                 if let Some(listening) = listening {
                     // However the task ends, it releases the address.
                     let _ = listening.await;
                 }
-                tokio::time::timeout(DRAIN_TIMEOUT, gone).await.is_ok()
+                tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_ok()
             };
             // The caller may be a task of another runtime, where blocking on this one would panic.
-            let gone = thread::scope(|scope| scope.spawn(|| runtime.block_on(gone)).join());
-            if !gone.unwrap_or_default() {
+            let drained = thread::scope(|scope| scope.spawn(|| runtime.block_on(drained)).join());
+            if !drained.unwrap_or_default() {
                 info!("some clients have not read their last responses");
             }
         }
@@ -285,7 +288,7 @@ impl Server {
     /// # Errors
     /// The node has stopped.
     pub fn unanswered(&self) -> io::Result<usize> {
-        self.ask(Message::Count)
+        self.call(Message::Count)
     }
 
     /// Injects a fault and waits until it is in effect.
@@ -293,7 +296,7 @@ impl Server {
     /// # Errors
     /// The node has stopped.
     pub fn operate(&self, order: Order) -> io::Result<()> {
-        self.ask(|done| Message::Inject(Fault::Order(order), done))
+        self.call(|done| Message::Inject(Fault::Order(order), done))
     }
 
     /// Rejects future requests, or drops their responses.
@@ -301,37 +304,37 @@ impl Server {
     /// # Errors
     /// The node has stopped.
     pub fn refuse(&self, refusal: Refusal) -> io::Result<()> {
-        self.ask(|done| Message::Inject(Fault::Refusal(refusal), done))
+        self.call(|done| Message::Inject(Fault::Refusal(refusal), done))
     }
 
     /// A function that moves the transaction coordinator away (`false`) or back. It fails if the node has stopped.
     pub fn coordinator(&self) -> impl Fn(bool) -> io::Result<()> + Send + 'static {
         let inbox = self.inbox.clone();
-        move |does| {
-            ask(&inbox, |done| {
-                Message::Inject(Fault::Coordinates(does), done)
+        move |is_available| {
+            call(&inbox, |done| {
+                Message::Inject(Fault::Coordinates(is_available), done)
             })
         }
     }
 
     pub(crate) fn injector(&self) -> crate::faults::Inject {
         let inbox = self.inbox.clone();
-        Box::new(move |fault| ask(&inbox, |done| Message::Inject(fault, done)))
+        Box::new(move |fault| call(&inbox, |done| Message::Inject(fault, done)))
     }
 
-    fn ask<T>(&self, question: impl FnOnce(mpsc::Sender<T>) -> Message) -> io::Result<T> {
-        ask(&self.inbox, question)
+    fn call<T>(&self, message: impl FnOnce(mpsc::Sender<T>) -> Message) -> io::Result<T> {
+        call(&self.inbox, message)
     }
 }
 
-fn ask<T>(
+fn call<T>(
     inbox: &mpsc::Sender<Message>,
-    question: impl FnOnce(mpsc::Sender<T>) -> Message,
+    message: impl FnOnce(mpsc::Sender<T>) -> Message,
 ) -> io::Result<T> {
-    let (done, told) = mpsc::channel();
-    let ended = || io::Error::other("the broker's thread has ended");
-    inbox.send(question(done)).map_err(|_| ended())?;
-    told.recv().map_err(|_| ended())
+    let (done, result) = mpsc::channel();
+    let ended = || io::Error::other("the node thread has stopped");
+    inbox.send(message(done)).map_err(|_| ended())?;
+    result.recv().map_err(|_| ended())
 }
 
 impl Drop for Server {
@@ -348,8 +351,10 @@ async fn measure(
     metrics: Arc<Metrics>,
     connections: usize,
 ) -> Result<String, fmt::Error> {
-    let (told, node) = oneshot::channel();
-    inbox.send(Message::Measure(told)).map_err(|_| fmt::Error)?;
+    let (sender, node) = oneshot::channel();
+    inbox
+        .send(Message::Measure(sender))
+        .map_err(|_| fmt::Error)?;
     let node = node.await.map_err(|_| fmt::Error)?;
     let text = tokio::task::spawn_blocking(move || metrics.text(&node, connections));
     text.await.map_err(|_| fmt::Error)?

@@ -74,11 +74,11 @@ impl Signals {
 }
 
 /// Shuts down cleanly at the first signal, and exits at the second.
-pub(super) async fn obey(mut signals: Signals, stop: impl Fn()) {
+pub(super) async fn handle(mut signals: Signals, stop: impl Fn()) {
     let (name, _) = signals.next().await;
-    info!("{name}: stopping; a second signal ends the process at once");
+    info!("{name}: stopping; a second signal exits immediately");
     stop();
     let (name, number) = signals.next().await;
-    warn!("{name}: ending at once; what was answered is in the journal");
+    warn!("{name}: exiting immediately; acknowledged writes are in the journal");
     process::exit(128 + number);
 }

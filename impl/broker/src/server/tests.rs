@@ -9,14 +9,14 @@ use fencepost_storage::{Disk, DiskFile, Lock, Options, SimDisk, Storage};
 use super::*;
 use crate::node::{NodeConfig, Unwatched};
 
-/// ApiVersions 0, which any broker answers at once.
+/// ApiVersions 0, which gets an immediate response.
 const API_VERSIONS: &[u8] = b"\0\0\0\x0a\0\x12\0\0\0\0\0\x01\xff\xff";
 /// Longer than a test may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn server(change: impl FnOnce(&mut ServerConfig)) -> Server {
     let mut config = ServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)));
-    (config.max_idle, config.max_stall) = (2 * PATIENCE, 2 * PATIENCE);
+    (config.max_idle, config.max_stall) = (2 * TIMEOUT, 2 * TIMEOUT);
     change(&mut config);
     let started = Server::start(config, None, |address, clock| {
         let advertised = (address.ip().to_string(), address.port());
@@ -28,13 +28,12 @@ fn server(change: impl FnOnce(&mut ServerConfig)) -> Server {
 
 fn connect(server: &Server) -> TcpStream {
     let stream = TcpStream::connect(server.address()).expect("it listens");
-    let patience = stream.set_read_timeout(Some(PATIENCE));
-    patience.expect("a time");
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream
 }
 
-/// The correlation id of the next answer.
-fn answer(stream: &mut TcpStream) -> io::Result<u32> {
+/// The correlation ID of the next response.
+fn response(stream: &mut TcpStream) -> io::Result<u32> {
     let mut head = [0; 8];
     stream.read_exact(&mut head)?;
     let length = u32::from_be_bytes([head[0], head[1], head[2], head[3]]);
@@ -43,7 +42,7 @@ fn answer(stream: &mut TcpStream) -> io::Result<u32> {
     Ok(u32::from_be_bytes([head[4], head[5], head[6], head[7]]))
 }
 
-/// Whether the broker has ended the connection; a time-out is an error of another kind.
+/// Whether the broker has closed the connection. A timeout does not count.
 fn is_closed(stream: &mut TcpStream) -> bool {
     match stream.read(&mut [0]) {
         Ok(read) => read == 0,
@@ -52,7 +51,7 @@ fn is_closed(stream: &mut TcpStream) -> bool {
 }
 
 #[test]
-fn who_announces_much_and_sends_little_is_in_nobodys_way() {
+fn an_announced_length_reserves_no_memory() {
     let server = server(|config| config.max_queued_bytes = 1 << 20);
     let slow: Vec<TcpStream> = (0..4)
         .map(|_| {
@@ -63,12 +62,12 @@ fn who_announces_much_and_sends_little_is_in_nobodys_way() {
         .collect();
     let mut other = connect(&server);
     other.write_all(API_VERSIONS).expect("a socket");
-    assert_eq!(answer(&mut other).expect("an answer"), 1);
+    assert_eq!(response(&mut other).expect("a response"), 1);
     drop(slow);
 }
 
 #[test]
-fn a_client_that_breaks_a_limit_is_let_go() {
+fn a_client_that_exceeds_a_limit_is_disconnected() {
     let short = Duration::from_millis(20);
     let idle = server(|config| config.max_idle = short);
     assert!(is_closed(&mut connect(&idle)));
@@ -87,7 +86,7 @@ fn a_client_that_breaks_a_limit_is_let_go() {
 }
 
 #[test]
-fn answers_keep_their_order_and_a_stopped_server_takes_nobody() {
+fn responses_are_ordered_and_a_stopped_server_accepts_no_connection() {
     let server = server(|_| {});
     let mut stream = connect(&server);
     for number in 0..100_u8 {
@@ -96,7 +95,7 @@ fn answers_keep_their_order_and_a_stopped_server_takes_nobody() {
         stream.write_all(&request).expect("a socket");
     }
     for number in 0..100 {
-        assert_eq!(answer(&mut stream).expect("an answer"), number);
+        assert_eq!(response(&mut stream).expect("a response"), number);
     }
     let address = server.address();
     server.stopper()();
@@ -105,14 +104,42 @@ fn answers_keep_their_order_and_a_stopped_server_takes_nobody() {
     assert!(TcpStream::connect(address).is_err());
 }
 
-/// A disk that one thread cannot ask for free space.
+#[test]
+fn connections_wait_while_the_request_queue_is_full() {
+    let mut config = ServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)));
+    config.max_queued_requests = 2;
+    let listeners = Listeners::plaintext(config.listen).unwrap();
+    // The test takes the place of the node's thread.
+    let mut inbox = None;
+    let started = Server::start_with(config, listeners, None, |wiring| {
+        inbox = Some(wiring.messages);
+        io::Result::Ok(Threads {
+            node: thread::spawn(|| Ok(())),
+            others: Vec::new(),
+            stop_maintenance: None,
+            checks: tokio::sync::watch::channel(Default::default()).1,
+        })
+    });
+    let (server, inbox) = (started.unwrap(), inbox.unwrap());
+    let mut stream = connect(&server);
+    stream.write_all(&API_VERSIONS.repeat(3)).unwrap();
+    let [_opened, first, _second] = [(); 3].map(|()| inbox.recv_timeout(TIMEOUT).unwrap());
+    assert!(inbox.recv_timeout(Duration::from_millis(100)).is_err());
+    drop(first);
+    assert!(matches!(
+        inbox.recv_timeout(TIMEOUT),
+        Ok(Message::Request { .. })
+    ));
+}
+
+/// A disk that panics when one thread queries its free space.
 #[derive(Debug)]
-struct Trap {
+struct PanickingDisk {
     disk: SimDisk,
     thread: &'static str,
 }
 
-impl Disk for Trap {
+impl Disk for PanickingDisk {
     fn available(&self) -> io::Result<u64> {
         assert_ne!(thread::current().name(), Some(self.thread));
         self.disk.available()
@@ -150,10 +177,10 @@ impl Disk for Trap {
 }
 
 #[test]
-fn without_a_thread_that_keeps_the_disk_the_broker_ends() {
+fn a_panicking_storage_thread_stops_the_broker() {
     for thread in ["fencepost-journal", "fencepost-segments"] {
         let disk = SimDisk::new(1);
-        let opened = Storage::open(Arc::new(Trap { disk, thread }), Options::default());
+        let opened = Storage::open(Arc::new(PanickingDisk { disk, thread }), Options::default());
         let (storage, recovered) = opened.expect("an empty directory");
         let ends = (storage.journal, storage.reader);
         let disk = Some((storage.writer, storage.background));
@@ -165,10 +192,10 @@ fn without_a_thread_that_keeps_the_disk_the_broker_ends() {
             node.map_err(io::Error::other)
         });
         let server = started.expect("a server");
-        let (told, ended) = mpsc::channel();
-        thread::spawn(move || told.send(server.wait()));
-        let ended = ended.recv_timeout(PATIENCE).expect("it does not go on");
+        let (sender, ended) = mpsc::channel();
+        thread::spawn(move || sender.send(server.wait()));
+        let ended = ended.recv_timeout(TIMEOUT).expect("the broker stops");
         let error = ended.expect_err("a thread has panicked").to_string();
-        assert_eq!(error, format!("the thread {thread} has panicked"));
+        assert_eq!(error, format!("thread {thread} panicked"));
     }
 }

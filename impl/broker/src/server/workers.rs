@@ -77,18 +77,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_job_that_panics_takes_no_thread_along() {
-        let (ask, jobs) = mpsc::channel();
-        let (tell, done) = mpsc::channel();
+    fn a_worker_survives_a_panicking_job() {
+        let (queue, jobs) = mpsc::channel();
+        let (results, done) = mpsc::channel();
         for job in [1, 0, 2] {
-            ask.send(job).expect("somebody works");
+            queue.send(job).expect("the queue is open");
         }
-        drop(ask);
+        drop(queue);
         run(&Mutex::new(jobs), |job: i32| {
-            assert_ne!(job, 0, "this one cannot be done");
-            tell.send(job).is_ok()
+            assert_ne!(job, 0, "injected panic");
+            results.send(job).is_ok()
         });
-        drop(tell);
+        drop(results);
         assert_eq!(done.iter().collect::<Vec<_>>(), [1, 2]);
     }
 }

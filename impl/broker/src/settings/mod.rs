@@ -194,6 +194,8 @@ pub struct Settings {
     pub(crate) any_replication_factor: bool,
     pub(crate) cluster: cluster::ClusterSettings,
     pub(crate) max_partitions: usize,
+    pub(crate) max_client_state_bytes: usize,
+    pub(crate) max_queued_requests: usize,
     pub(crate) cleaner_enabled: bool,
     pub(crate) cleaner_backoff: Duration,
     pub(crate) dedupe_buffer_bytes: usize,
@@ -249,6 +251,8 @@ impl Default for Settings {
             any_replication_factor: false,
             cluster: cluster::ClusterSettings::default(),
             max_partitions: 100_000,
+            max_client_state_bytes: 512 << 20,
+            max_queued_requests: 500,
             cleaner_enabled: true,
             cleaner_backoff: Duration::from_secs(15),
             dedupe_buffer_bytes: 128 << 20,
@@ -492,6 +496,15 @@ impl Settings {
     #[must_use]
     pub fn of_topics(&self) -> Config {
         self.topics.to_topic_configs()
+    }
+
+    /// [`Self::of_topics`], and Kafka's defaults where the storage library has others.
+    pub(crate) fn storage_defaults(&self) -> Config {
+        const DELAY: &str = "file.delete.delay.ms";
+        let mut defaults = self.of_topics();
+        let delay = topic::effective(DELAY, &Config::new(), &defaults).to_owned();
+        defaults.insert(DELAY.to_owned(), delay);
+        defaults
     }
 
     /// The Kafka settings that were set and have no effect on this broker.

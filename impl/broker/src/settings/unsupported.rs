@@ -134,7 +134,6 @@ const IGNORED: &[&str] = &[
     "offsets.topic.compression.codec",
     "password.encoder.",
     "producer.purgatory.purge.interval.requests",
-    "queued.max.requests",
     "quota.window.",
     "remote.",
     "replica.",

@@ -74,6 +74,8 @@ pub struct NodeConfig {
     pub(crate) producer_expiry_interval: Duration,
     /// `max.partitions`: the most partitions in all user topics together.
     pub(crate) max_partitions: usize,
+    /// `max.client.state.bytes`.
+    pub(crate) max_client_state_bytes: usize,
     pub(crate) group_limits: GroupLimits,
     /// Overrides of the other fields, which the `effective_` methods apply.
     pub(crate) dynamic: DynamicSettings,
@@ -129,6 +131,7 @@ impl NodeConfig {
             offset_expiry_interval: Duration::from_secs(600),
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
+            max_client_state_bytes: 512 << 20,
             group_limits: GroupLimits::default(),
             dynamic: DynamicSettings::default(),
             authorizer: AuthorizerConfig::default(),
@@ -148,6 +151,13 @@ impl NodeConfig {
                 ("unclean.leader.election.enable", "false"),
             ]),
         }
+    }
+
+    /// For tests that run a node without `Settings`: enables ACLs, with one super user.
+    #[doc(hidden)]
+    pub fn enable_authorizer(&mut self, super_user: &str) {
+        self.authorizer.is_enabled = true;
+        self.authorizer.super_users = [super_user.to_owned()].into();
     }
 
     /// What this node announces to the other members of its cluster.

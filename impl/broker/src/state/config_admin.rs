@@ -80,6 +80,11 @@ impl ConfigAdmin<'_> {
                 ConfigResource::Dynamic(scope) => scope,
             };
         let config = self.validate(&scope, config)?;
+        let record = Record::Configs {
+            scope: scope.clone(),
+            config: config.clone(),
+        };
+        self.image.check_size([&record])?;
         if validate_only || config == self.image.config(&scope) {
             return Ok(());
         }
@@ -90,13 +95,7 @@ impl ConfigAdmin<'_> {
             leader_epoch,
             now: self.now,
         };
-        log.append(
-            by,
-            [Record::Configs {
-                scope: scope.clone(),
-                config: config.clone(),
-            }],
-        );
+        log.append(by, [record]);
         match scope {
             Scope::Cluster | Scope::Broker(_) => self.apply_to_broker(),
             Scope::Group(name) => self.replicas.groups.set_overrides(

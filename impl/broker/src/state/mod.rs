@@ -1,5 +1,6 @@
 //! The parts of a node. Each owns its state; [`router::Router`] carries effects between them.
 
+pub(crate) mod budget;
 pub(crate) mod checks;
 pub(crate) mod config;
 pub(crate) mod config_admin;
@@ -35,6 +36,7 @@ use crate::clock::Clock;
 use crate::metadata_log::image::Image;
 use crate::pattern::resolver::RegexResolver;
 use crate::pattern::visible::VisibleMatches;
+use budget::{Admission, Budget};
 use config::NodeConfig;
 use config_admin::ConfigAdmin;
 use connections::Connections;
@@ -53,6 +55,7 @@ use watch::Watch;
 /// Everything that a node owns. Request handlers borrow single fields, never the whole.
 pub(crate) struct State {
     pub(crate) config: NodeConfig,
+    budget: Budget,
     pub(crate) timers: Timers,
     pub(crate) ids: IdGenerator,
     pub(crate) controller: Controller,
@@ -85,6 +88,7 @@ impl State {
         let metadata = config.empty_image();
         replicas.topics.checks.set_authorizer(metadata.authorizer());
         Self {
+            budget: Budget::default(),
             timers,
             ids,
             controller,
@@ -114,6 +118,17 @@ impl State {
         };
         log.activate(&self.config);
         self.config_admin().activate();
+    }
+
+    fn admission(&mut self) -> Admission<'_> {
+        Admission {
+            budget: &mut self.budget,
+            limit: self.config.max_client_state_bytes,
+            coordinator: &self.coordinator,
+            replicas: &self.replicas,
+            pending: &self.pending,
+            elapsed: self.timers.clock().elapsed,
+        }
     }
 
     pub(crate) fn config_admin(&mut self) -> ConfigAdmin<'_> {

@@ -173,6 +173,10 @@ impl Pending {
         self.waiters.get_mut(&token)
     }
 
+    pub(crate) fn is_client_operation(&self, token: u64) -> bool {
+        matches!(self.waiters.get(&token), Some(Waiter::Operation { .. }))
+    }
+
     pub(crate) fn take_waiter(&mut self, token: u64) -> Option<Waiter> {
         self.waiters.remove(&token)
     }

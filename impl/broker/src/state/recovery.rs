@@ -10,6 +10,7 @@ use thiserror::Error;
 use super::State;
 use super::config::NodeConfig;
 use super::replicas::Groups;
+use super::topic_admin::TopicAdmin;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
 use crate::metadata_log::METADATA_PARTITION;
@@ -101,7 +102,32 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     if recovered.metadata.cluster.is_none() {
         found_cluster(state);
     }
+    size_internal_segments(state);
     Ok(())
+}
+
+/// Earlier releases stored no `segment.bytes` for the internal topics, and the default of 1 GiB would slow down loading them.
+fn size_internal_segments(state: &mut State) {
+    const KEY: &str = "segment.bytes";
+    let config = &state.config;
+    let mut admin = TopicAdmin::new(
+        config,
+        &mut state.replicas,
+        &mut state.store,
+        &mut state.ids,
+    );
+    for (name, initial) in [
+        (OFFSETS_TOPIC, &config.offsets_topic),
+        (TRANSACTIONS_TOPIC, &config.transactions_topic),
+    ] {
+        if let Some((topic, bytes)) = admin.topics.topic(name).zip(initial.get(KEY))
+            && !topic.config.contains_key(KEY)
+        {
+            let mut stored = topic.config.clone();
+            stored.insert(KEY.to_owned(), bytes.clone());
+            admin.configure(name, stored);
+        }
+    }
 }
 
 fn recover_partition(

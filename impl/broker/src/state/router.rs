@@ -88,6 +88,10 @@ impl<'a> Router<'a> {
     fn drain(&mut self) {
         let now = self.state.timers.now();
         while let Some(work) = self.state.queue.pop() {
+            if let Err((token, error)) = self.state.admission().admit(&work) {
+                self.complete(token, Outcome::Rejected(error));
+                continue;
+            }
             match self.hooks.input(work) {
                 Some(Work::Coordinator(input)) => self.step_coordinator(input, now),
                 Some(Work::Partition(at, event)) => self.step_partition(&at, event, now),
@@ -270,6 +274,7 @@ impl<'a> Router<'a> {
         for output in outputs {
             match self.hooks.group_output(output) {
                 Output::Append(batch) => {
+                    self.state.budget.charge_group_records(batch.bytes().len());
                     let result = match self.append(&at(), batch) {
                         Ok(up_to) => Event::Replicated { up_to },
                         Err(from) => Event::AppendFailed { from },

@@ -13,6 +13,7 @@ use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
 use crate::metadata_log::METADATA_TOPIC;
 use crate::protocol::ErrorCode;
+use crate::protocol::limits::{check_metadata_size, config_bytes};
 use crate::protocol::rejection::{ApiError, response_error};
 use crate::settings::cluster::check_min_isr;
 use crate::settings::describe::MIN_ISR;
@@ -147,6 +148,12 @@ impl<'a> TopicAdmin<'a> {
                 "An internal topic must keep cleanup.policy=compact: retention would delete coordinator state.",
             ));
         }
+        let total = self.topics.config_bytes();
+        check_metadata_size(
+            "topic configs",
+            total,
+            total - config_bytes(current) + config_bytes(&config),
+        )?;
         Ok(config)
     }
 

@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::checks::{Checks, Writes};
 use crate::protocol::compression::CompressionConfig;
+use crate::protocol::limits::config_bytes;
 use crate::settings::topic::record_rules;
 
 /// The internal topic of committed offsets and group metadata.
@@ -69,10 +70,11 @@ pub(crate) struct Topics {
     /// Each name, preceded by its [`collision_key`]. A data directory may hold several topics with one key.
     collision_keys: BTreeSet<(String, String)>,
     user_partitions: usize,
+    config_bytes: usize,
     /// The group coordinators' view. It is updated in place, so that they can compare versions cheaply.
     group_view: group::Topics,
     is_group_view_stale: bool,
-    deleted: Vec<group::Event>,
+    deleted: BTreeMap<types::TopicName, Option<[u8; 16]>>,
 }
 
 impl Topics {
@@ -87,9 +89,10 @@ impl Topics {
             names: BTreeMap::new(),
             collision_keys: BTreeSet::new(),
             user_partitions: 0,
+            config_bytes: 0,
             group_view: group::Topics::default(),
             is_group_view_stale: false,
-            deleted: Vec::new(),
+            deleted: BTreeMap::new(),
         }
     }
 
@@ -159,6 +162,8 @@ impl Topics {
             let rules = record_rules(&config, &self.defaults);
             let compression = CompressionConfig::new(&config, &self.defaults);
             self.checks.set_rules(name, topic.id, rules, compression);
+            self.config_bytes =
+                self.config_bytes - config_bytes(&topic.config) + config_bytes(&config);
             topic.config = config;
         }
     }
@@ -185,7 +190,7 @@ impl Topics {
     pub(crate) fn remove(&mut self, name: &str) {
         if let Some(topic) = self.take(name) {
             let (name, id) = (types::TopicName::new(name), Some(topic.id.into_bytes()));
-            self.deleted.push(group::Event::TopicDeleted { name, id });
+            self.deleted.insert(name, id);
         }
     }
 
@@ -195,6 +200,7 @@ impl Topics {
         self.collision_keys
             .remove(&(collision_key(name), name.to_owned()));
         self.checks.forget(name, topic.id);
+        self.config_bytes -= config_bytes(&topic.config);
         self.user_partitions -= topic.partitions.len();
         self.update_group_view(name);
         Some(topic)
@@ -219,7 +225,9 @@ impl Topics {
     pub(crate) fn take_group_events(&mut self) -> Vec<group::Event> {
         let changed = std::mem::take(&mut self.is_group_view_stale)
             .then(|| group::Event::TopicsChanged(self.group_view.clone()));
-        changed.into_iter().chain(self.deleted.drain(..)).collect()
+        let deleted = (!self.deleted.is_empty())
+            .then(|| group::Event::TopicsDeleted(std::mem::take(&mut self.deleted).into()));
+        changed.into_iter().chain(deleted).collect()
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &Topic)> {
@@ -241,6 +249,11 @@ impl Topics {
 
     pub(crate) fn user_topic(&self, name: &str) -> Option<&Topic> {
         self.topic(name).filter(|_| !is_internal(name))
+    }
+
+    /// The size of all topics' own configs.
+    pub(crate) fn config_bytes(&self) -> usize {
+        self.config_bytes
     }
 
     /// The number of partitions in all user topics.

@@ -12,6 +12,7 @@ mod dismissal;
 mod downgrade;
 mod error;
 mod expiry;
+mod footprint;
 mod heartbeat;
 mod log;
 mod member;

@@ -1,3 +1,4 @@
+mod accumulation;
 mod authorization;
 mod cost;
 mod fetches;

@@ -1,14 +1,16 @@
 //! Eviction from memory, and starts from incomplete or corrupt data.
 
+use std::sync::Arc;
+
 use fencepost::batch::{BatchProducer, EndTxnMarker, NewBatch};
 use fencepost::types::{
     CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TopicPartition,
     TransactionResult,
 };
-use fencepost_storage::{Disk, Options, SimDisk};
+use fencepost_storage::{Disk, Options, SimDisk, Storage};
 
-use super::support::{NOW, batch, open, open_with, open_with_cache};
-use crate::node::Node;
+use super::support::{CLOCK, NOW, batch, config, open, open_with, open_with_cache};
+use crate::node::{Node, Unwatched};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 #[test]
@@ -216,4 +218,25 @@ fn what_compaction_has_emptied_is_not_told_any_more() {
     background.compact(late).unwrap();
     node.stored(background.checkpoint(late).unwrap().below);
     assert_eq!(known(&node), [0, 0]);
+}
+
+#[test]
+fn an_internal_topic_without_a_segment_size_gets_one_once() {
+    let disk = SimDisk::new(1);
+    for (configured, expected) in [(None, None), (Some("7"), Some("7")), (Some("8"), Some("7"))] {
+        let (mut storage, recovered) =
+            Storage::open(Arc::new(disk.clone()), Options::default()).unwrap();
+        let mut config = config();
+        config
+            .offsets_topic
+            .extend(configured.map(|it| ("segment.bytes".to_owned(), it.to_owned())));
+        let ends = (storage.journal, storage.reader);
+        let mut node = Node::open(config, CLOCK, Box::new(Unwatched), ends, recovered).unwrap();
+        storage.writer.write(&[node.take_group().unwrap()]).unwrap();
+        let topic = node.state.replicas.topics.topic(OFFSETS_TOPIC).unwrap();
+        assert_eq!(
+            topic.config.get("segment.bytes").map(String::as_str),
+            expected
+        );
+    }
 }

@@ -1,12 +1,15 @@
 use std::fs;
+use std::sync::{Arc, mpsc};
 
+use fencepost_tls::ClientAuth;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::{
     CreateTopicsRequest, DescribeClusterRequest, FindCoordinatorRequest, MetadataRequest, TopicName,
 };
 
 use super::client::{Client, assert_start_fails, await_count, ssl, start, wait_until};
-use super::support::{ALICE, BOB, PLAIN, STORES};
+use super::support::{ALICE, BOB, PLAIN, STORES, settings};
+use crate::security::tls::watch;
 
 /// An SSL listener named A.
 fn file(more: &str) -> String {
@@ -153,6 +156,45 @@ fn changed_stores_apply_to_new_connections() {
     install("trust", &["other-ca.pem"]);
     wait_until(|| !is_admitted());
     assert_eq!(old.is_super_user(), Some(true));
+}
+
+#[test]
+fn the_previous_keys_stay_in_use_while_a_store_is_invalid() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys");
+    let store = |name| fs::read(format!("{STORES}/{name}")).unwrap();
+    fs::write(&path, store("server.jks")).unwrap();
+    let file = file(&format!("ssl.keystore.location={}", path.display()));
+    let broker = start(&file);
+    // A second watcher of the same file reveals when reloads have failed.
+    let (sender, failures) = mpsc::channel();
+    let watcher = watch(
+        "A",
+        &settings(&file).security.of_listener("A"),
+        move |ssl| {
+            ssl.server_config(ClientAuth::Required)
+                .inspect_err(|_| _ = sender.send(()))
+        },
+    )
+    .unwrap();
+    let initial = watcher.get();
+    fs::write(&path, &store("server.jks")[..100]).unwrap();
+    // The second attempt shows that the first one has been handled.
+    (0..2).for_each(|_| wait_until(|| failures.try_recv().is_ok()));
+    assert!(Arc::ptr_eq(&initial, &watcher.get()));
+    let has_old_key = || {
+        Client::connect(&broker, "A")
+            .tls(&ssl("ca.pem", None))
+            .is_super_user()
+            .is_some()
+    };
+    assert!(has_old_key());
+    fs::write(
+        &path,
+        ["self-signed.key", "self-signed.pem"].map(store).concat(),
+    )
+    .unwrap();
+    wait_until(|| !has_old_key());
 }
 
 /// rustls buffers what the socket does not take.

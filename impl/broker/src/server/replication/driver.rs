@@ -79,6 +79,7 @@ impl MemberDriver {
                 connection,
                 request,
                 memory,
+                ..
             } => {
                 self.outbox.hold_memory(connection, memory);
                 self.step(Input::Client(Event::Request {

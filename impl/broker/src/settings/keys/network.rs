@@ -6,7 +6,7 @@ use std::time::Duration;
 use itertools::Itertools;
 
 use crate::settings::key::{Definition, Key, field, setting};
-use crate::settings::value::{Domain, INT_FROM_0, INT_FROM_1, Type, integers};
+use crate::settings::value::{Domain, INT_FROM_0, INT_FROM_1, LONG_FROM_1, Type, integers};
 use crate::settings::{Settings, listeners};
 
 const NEVER: Duration = Duration::from_millis(u64::MAX);
@@ -74,6 +74,7 @@ pub(super) const ALL: &[Definition] = &[
         },
         get: |settings| settings.listeners.bound(settings.listen).map(|(name, address)| format!("{name}://{address}")).join(","),
     }.of_type(Type::List),
+    field!("max.client.state.bytes", LONG_FROM_1, max_client_state_bytes, "maximum estimated memory for each of: groups and offsets, transactional IDs, producer state"),
     field!("max.connection.creation.rate", INT_FROM_1, sockets.creation_rate, "maximum number of connections accepted per second; further ones wait").lenient(),
     field!("max.connections", INT_FROM_1, max_connections, "maximum number of open connections"),
     field!("max.connections.per.ip", INT_FROM_0, sockets.max_per_ip, "maximum number of open connections from one IP address").lenient(),
@@ -103,7 +104,7 @@ pub(super) const ALL: &[Definition] = &[
         get: |settings| settings.metrics.map_or_else(String::new, |it| it.to_string()),
     }.of_type(Type::String),
     field!("num.network.threads", integers!(Int, 1..=1024), threads, "number of network I/O threads"),
-    // Kafka's default is -1, because it limits the number of queued requests instead. Here this is the only bound.
+    // Kafka's default is -1, for no limit. Here it selects our default, because a count alone does not bound memory.
     setting!(
         "queued.max.request.bytes",
         integers!(Long, -1 | 1024..=1099511627776, "a number from 1024 to 1099511627776, or -1 for the default"),
@@ -111,6 +112,7 @@ pub(super) const ALL: &[Definition] = &[
         |it, value| it.max_queued_bytes = value.parse().unwrap_or(Settings::default().max_queued_bytes),
         |it| it.max_queued_bytes.to_string()
     ),
+    field!("queued.max.requests", INT_FROM_1, max_queued_requests, "maximum number of requests waiting for the request handler; further connections are not read").lenient(),
     field!("socket.listen.backlog.size", INT_FROM_1, sockets.backlog, "maximum number of connections waiting to be accepted").lenient(),
     field!("socket.receive.buffer.bytes", BUFFER_BYTES, sockets.receive_buffer_bytes, "SO_RCVBUF of client connections").lenient(),
     field!("socket.request.max.bytes", integers!(Int, 1024..=2147483647), max_request_bytes, "maximum size of a request"),

@@ -48,7 +48,7 @@ pub(super) const ALL: &[Definition] = &[
     topic_default!("log.roll.ms", LONG_FROM_1, "default segment.ms: the age at which a segment is rolled"),
     // Kafka requires 1 MiB, but configurations with less must still start.
     topic_default!("log.segment.bytes", INT_FROM_1, "default segment.bytes: the size at which a segment is rolled"),
-    topic_default!("log.segment.delete.delay.ms", LONG_FROM_0, "default file.delete.delay.ms: how long a deleted segment stays on disk; no delay unless set").lenient(),
+    topic_default!("log.segment.delete.delay.ms", LONG_FROM_0, "default file.delete.delay.ms: how long deleted segments and topics stay on disk").lenient(),
     topic_default!("max.decompressed.message.bytes", RECORD_BYTES, "default maximum size of one record of a compressed batch").lenient(),
     topic_default!("message.max.bytes", INT_FROM_0, "default max.message.bytes: the maximum size of a batch"),
 ];
