@@ -1,4 +1,4 @@
-//! A node over a data directory, without sockets or threads, at a time that stands still.
+//! A node over a data directory, without sockets or threads, with a fixed clock.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use fencepost_storage::{Background, Disk, Options, Position, Storage, Writer};
 use kafka_protocol::messages::RequestHeader;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
 
-/// 2026-01-01, when the sample was written. Nothing in it is too old, and no transaction has run out of time.
+/// 2026-01-01, when the sample was written. Nothing in it has expired or timed out.
 pub const NOW: Timestamp = Timestamp::from_millis(1_767_225_600_000);
 
 const CLOCK: Clock = Clock {
@@ -28,14 +28,17 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Goes on with what the disk holds. `seed` is where its random numbers begin.
+    /// Recovers from the disk. `seed` determines the generated IDs.
     pub fn open(disk: Arc<dyn Disk>, options: Options, seed: u64) -> Self {
         let (storage, recovered) = Storage::open(disk, options).unwrap();
         let mut config = NodeConfig::new(("localhost".into(), 9092), TransactionVersion::V2);
         config.seed = seed;
+        // DescribeConfigs reports a group config only if the broker has a default for it.
+        config.described = vec![("group.consumer.session.timeout.ms".into(), "45000".into())];
+        config.enable_authorizer("User:ANONYMOUS");
         config.coordinator.transaction_log_partitions = 2;
         config.coordinator.offsets_partitions = 2;
-        // Time stands still: nobody comes later.
+        // With a fixed clock, a delay would never end.
         config.group.initial_rebalance_delay_ms = 0;
         let ends = (storage.journal, storage.reader);
         let node = Node::open(config, CLOCK, Box::new(Unwatched), ends, recovered).unwrap();
@@ -58,7 +61,7 @@ impl Broker {
         }
     }
 
-    /// Asks, and has the answer once all is written that it waits for, and not more.
+    /// Sends a request. The journal is written only if the response depends on it.
     pub fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         let header = RequestHeader::default()
             .with_request_api_key(R::KEY)
@@ -76,22 +79,22 @@ impl Broker {
         // What the node leaves to other threads is done here.
         while outgoing.is_empty() {
             let jobs = self.node.take_jobs();
-            assert!(!jobs.is_empty(), "API {} is not answered", R::KEY);
+            assert!(!jobs.is_empty(), "API {} has no response", R::KEY);
             for job in jobs {
                 let done = Event::Done(job.run());
                 outgoing.extend(self.node.step(done, CLOCK));
             }
         }
-        let answer = outgoing.pop().expect("there is one");
-        if answer.after > self.written {
+        let response = outgoing.pop().expect("there is one");
+        if response.after > self.written {
             self.write();
         }
-        let Reply::Frame(mut answer) = answer.reply else {
-            panic!("no answer to API {} in version {version}", R::KEY);
+        let Reply::Frame(mut response) = response.reply else {
+            panic!("no response to API {} in version {version}", R::KEY);
         };
         // Length, correlation id, and the tagged fields of a flexible header, which are empty.
         let head = 8 + usize::from(R::Response::header_version(version) > 0);
-        R::Response::decode(&mut answer.split_off(head), version).unwrap()
+        R::Response::decode(&mut response.split_off(head), version).unwrap()
     }
 
     /// Moves everything into segments.
@@ -101,7 +104,7 @@ impl Broker {
         self.node.stored(stored.below);
     }
 
-    /// Compacts the logs that are to be.
+    /// Compacts the logs that are due.
     pub fn compact(&mut self) {
         self.background.compact(NOW).unwrap();
     }

@@ -26,6 +26,7 @@ pub fn everything(broker: &mut Broker) -> Vec<String> {
     let mut lines = topics(broker);
     lines.extend(transactions(broker));
     lines.extend(groups(broker));
+    lines.extend(super::metadata::describe(broker));
     lines
 }
 

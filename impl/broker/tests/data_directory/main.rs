@@ -1,8 +1,9 @@
-//! What users stored opens, whole, in every later release: a data directory of each format, as a release wrote it.
+//! Every release opens a stored sample of each data format without losing anything.
 
 mod acknowledged;
 mod broker;
 mod found;
+mod metadata;
 mod written;
 
 use std::fs;
@@ -114,7 +115,7 @@ fn format_2_opens_whole() {
             states,
             &format!("{states} compression.type=uncompressed {strict}"),
         );
-    opens_whole(2, &expected);
+    opens_whole(2, &(expected + metadata::EXPECTED));
 }
 
 fn opens_whole(version: u32, expected: &str) {

@@ -33,6 +33,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::broker::{Broker, NOW};
+use super::metadata;
 
 /// Small files, so that there are several of each kind.
 const SMALL: Options = Options {
@@ -49,9 +50,11 @@ const SMALL: Options = Options {
 pub fn write(to: &Path) {
     let disk = SimDisk::new(1);
     let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 1);
+    metadata::write_before_checkpoint(&mut broker);
     in_segments(&mut broker);
     drop(broker);
     let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 2);
+    metadata::write_after_checkpoint(&mut broker);
     in_the_journal(&mut broker);
     for (path, length) in disk.files() {
         let mut bytes = vec![0; length as usize];
