@@ -157,13 +157,14 @@ impl ClusterMember {
         }
         let mut engine = engine_config(disk.random());
         settings.cluster.apply(&mut engine);
-        let (replica, mut store, committed) =
+        let (mut replica, mut store, committed) =
             fencepost_cluster::open(disk, options(settings), settings.storage_defaults(), engine)?;
         configure(store.background(), settings);
+        let voters = replica.voters()?;
         let identity = &replica.identity;
         settings
             .cluster
-            .check(identity.id.node, replica.voters())
+            .check(identity.id.node, voters)
             .map_err(io::Error::other)?;
         let address = Some(&settings.cluster.listen)
             .filter(|it| !it.is_empty())

@@ -26,15 +26,13 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// The number of voters at the start of the log, or of founders. It is 0 before a node has joined.
-    pub fn voters(&self) -> usize {
-        self.log
-            .state()
-            .base
-            .membership
-            .voter_ids()
-            .count()
-            .max(self.identity.founders.len())
+    /// The number of voters in the newest membership, or of founders before the first. It is 0 unless this node is one of them.
+    pub fn voters(&mut self) -> io::Result<usize> {
+        Ok(match self.log.membership()?.get_joint_config().last() {
+            Some(voters) if voters.contains(&self.identity.id) => voters.len(),
+            Some(_) => 0,
+            None => self.identity.founders.len(),
+        })
     }
 }
 

@@ -8,12 +8,12 @@ use std::io;
 use bytes::Bytes;
 use fencepost_storage::replica::{Address, Directory, RecordLog};
 use fencepost_storage::{FormatError, OpenError};
-use openraft::LogIdOptionExt;
+use openraft::{EntryPayload, LogIdOptionExt};
 use uuid::Uuid;
 
 use crate::codec::Wire;
 use crate::message::GROUP;
-use crate::types::{Base, Entry, LogId, Vote, entry_bytes};
+use crate::types::{Base, Entry, LogId, Membership, Vote, entry_bytes};
 use crate::wire;
 
 /// An entry that is fsynced alone takes at least a page of the journal.
@@ -63,6 +63,7 @@ struct Slot {
     address: Option<Address>,
     /// A running total of entry sizes.
     end_bytes: u64,
+    is_membership: bool,
 }
 
 /// The entries that are neither purged nor truncated.
@@ -77,6 +78,7 @@ impl Index {
             id: entry.log_id,
             address,
             end_bytes,
+            is_membership: matches!(entry.payload, EntryPayload::Membership(_)),
         });
     }
 
@@ -163,6 +165,17 @@ impl Log {
 
     pub(crate) fn last(&self) -> Option<LogId> {
         self.index.0.back().map(|it| it.id).or(self.purged)
+    }
+
+    /// The newest membership, whether it is committed or not.
+    pub(crate) fn membership(&mut self) -> io::Result<Membership> {
+        if let Some(slot) = self.index.0.iter().rfind(|it| it.is_membership)
+            && let Some(entry) = self.read(slot.id.index)?
+            && let EntryPayload::Membership(membership) = entry.payload
+        {
+            return Ok(membership);
+        }
+        Ok(self.state.base.membership.membership().clone())
     }
 
     /// The approximate disk space of the entries after `index`.
