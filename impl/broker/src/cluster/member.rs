@@ -90,6 +90,7 @@ impl Member {
         clock: Clock,
     ) -> Result<Self, StartError> {
         config.topology = Topology::member(identity);
+        config.credentials.set_may_be_stale(true);
         Ok(Self {
             follower: Node::follower(config.clone(), clock, state)?,
             ids: Random::new(config.seed),
@@ -389,6 +390,10 @@ impl Member {
             // Never an error response: the next leader may still commit what these requests appended (Redpanda #3616).
             self.close_where(|it| it.in_progress > 0, LEADER_CHANGED);
         }
+        let is_in_sync = self.status.has_caught_up
+            && self.status.leader.is_some()
+            && self.node().state().controller.is_founded();
+        self.config.credentials.set_may_be_stale(!is_in_sync);
         let mut brokers = self.announcements.brokers(&self.status, self.clock.elapsed);
         brokers.insert(node, self.config.endpoints());
         self.follower

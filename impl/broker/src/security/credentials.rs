@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use ring::{digest, hmac, pbkdf2};
@@ -120,12 +121,15 @@ pub(crate) type ScramUsers = BTreeMap<(String, ScramMechanism), ScramCredential>
 
 /// The credentials that connections authenticate against. Clones share them across threads.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CredentialStore(Arc<RwLock<ScramUsers>>);
+pub(crate) struct CredentialStore {
+    users: Arc<RwLock<ScramUsers>>,
+    may_be_stale: Arc<AtomicBool>,
+}
 
 // No update can panic half-way, so a poisoned lock is safe to use.
 impl CredentialStore {
     pub(crate) fn get(&self, user: &str, mechanism: ScramMechanism) -> Option<ScramCredential> {
-        let users = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let users = self.users.read().unwrap_or_else(PoisonError::into_inner);
         users.get(&(user.to_owned(), mechanism)).cloned()
     }
 
@@ -136,7 +140,7 @@ impl CredentialStore {
         mechanism: ScramMechanism,
         credential: Option<ScramCredential>,
     ) {
-        let mut users = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut users = self.users.write().unwrap_or_else(PoisonError::into_inner);
         let key = (user.to_owned(), mechanism);
         match credential {
             Some(credential) => users.insert(key, credential),
@@ -145,7 +149,16 @@ impl CredentialStore {
     }
 
     pub(crate) fn replace(&self, users: ScramUsers) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = users;
+        *self.users.write().unwrap_or_else(PoisonError::into_inner) = users;
+    }
+
+    /// Whether this is a cluster member that may have missed changes.
+    pub(crate) fn may_be_stale(&self) -> bool {
+        self.may_be_stale.load(Ordering::SeqCst)
+    }
+
+    pub(crate) fn set_may_be_stale(&self, value: bool) {
+        self.may_be_stale.store(value, Ordering::SeqCst);
     }
 }
 

@@ -176,6 +176,7 @@ impl<'a> Authenticator<'a> {
         } else {
             return failed(None, "expected SaslAuthenticate");
         };
+        let may_be_stale = attempt.enabled.mechanism.may_be_stale();
         let progress = match (&mut attempt.exchange, str::from_utf8(&message)) {
             (Ok(exchange), Ok(message)) => exchange.step(message, clock.now.as_millis()),
             (Ok(_), Err(_)) => Err(MALFORMED),
@@ -211,6 +212,11 @@ impl<'a> Authenticator<'a> {
                     response: server_message(head, message, lifetime),
                     principal: format!("User:{user}"),
                 };
+            }
+            // Clients treat SASL_AUTHENTICATION_FAILED as fatal, but try another broker after a disconnect.
+            Err(rejection) if may_be_stale => {
+                let reason = format!("{name}: {rejection}, but this node is not in sync");
+                return failed(None, &reason);
             }
             Err(rejection) => return rejected(head, name, rejection),
         };

@@ -23,6 +23,11 @@ pub(super) enum Progress {
 pub(super) trait Mechanism: Send + Sync {
     /// `nonce` is unique to the exchange.
     fn begin(&self, nonce: String) -> Box<dyn Exchange + '_>;
+
+    /// Whether another node might accept credentials that this one rejects.
+    fn may_be_stale(&self) -> bool {
+        false
+    }
 }
 
 /// One authentication attempt. Only [`Progress::Challenge`] continues it.

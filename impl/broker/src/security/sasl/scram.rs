@@ -40,6 +40,10 @@ impl Mechanism for Scram {
             first: None,
         })
     }
+
+    fn may_be_stale(&self) -> bool {
+        self.credentials.may_be_stale()
+    }
 }
 
 impl Exchange for ScramExchange<'_> {
