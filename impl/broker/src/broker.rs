@@ -56,7 +56,7 @@ impl Broker {
             .data_dir
             .as_deref()
             .is_some_and(Self::is_cluster_member);
-        if settings.cluster.is_member && !is_member {
+        if settings.cluster.needs_member() && !is_member {
             return Err(io::Error::other(
                 "the data directory belongs to no cluster; run `fencepost cluster init`",
             )

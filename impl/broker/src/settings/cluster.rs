@@ -45,6 +45,11 @@ impl Default for ClusterSettings {
 }
 
 impl ClusterSettings {
+    /// Whether the broker must not start as a single node, as it otherwise would on a member's replaced disk.
+    pub(crate) fn needs_member(&self) -> bool {
+        self.is_member || !self.listen.is_empty()
+    }
+
     /// Takes one of Kafka's replication settings. Returns whether it is one.
     pub(super) fn expect(&mut self, key: &str, value: &str) -> bool {
         let name = MIN_ISR

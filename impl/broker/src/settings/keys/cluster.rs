@@ -10,7 +10,7 @@ pub(super) const ALL: &[Definition] = &[
     Key {
         name: "cluster.listen",
         expected: "HOST:PORT",
-        says: "where a cluster member listens for peers; if empty, at its address from cluster init",
+        says: "where a cluster member listens for peers; if empty, at its address from cluster init. If set, the data directory must be a member's",
         set: |settings, text| (text.is_empty() || host_and_port(text).is_ok()).then(|| text.clone_into(&mut settings.cluster.listen)),
         get: |settings| settings.cluster.listen.clone(),
     }.of_type(Type::String),
