@@ -87,6 +87,7 @@ pub fn many_partitions(command: &[&str]) -> Result<(), String> {
     // Without a failure, the file system is one on which the broker does not use `syncfs`.
     if let Some(failed) = exit.trace.failures().find(|it| it.kind == Kind::Syncfs)
         && (!exit.log.contains("Input/output error")
+            || exit.status.success()
             || exit
                 .trace
                 .calls()
