@@ -62,7 +62,7 @@ pub struct BrokerLoad {
     /// Seconds measured per row, divided among its samples [default: 20].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=3600))]
     seconds: Option<u16>,
-    /// Interleaved samples per row of a transactional workload [default: 3].
+    /// Interleaved samples per row of a transactional workload or of `records` [default: 3].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     samples: Option<u16>,
     /// The longest warm-up of each broker, as in 90s; it ends earlier once throughput is stable [default: 6 times --seconds].

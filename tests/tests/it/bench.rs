@@ -28,7 +28,14 @@ fn measured(load: &[&str]) -> Option<Value> {
 
 #[test]
 fn records_are_counted_and_a_killed_broker_comes_back() {
-    let load = ["--load", "records,restart", "--gigabytes", "1"];
+    let load = [
+        "--load",
+        "records,restart",
+        "--gigabytes",
+        "1",
+        "--samples",
+        "1",
+    ];
     let load = [&load[..], &["--fsync", "never", "--seconds", "1"]].concat();
     let Some(report) = measured(&load) else {
         return;
@@ -177,4 +184,18 @@ fn a_flag_that_would_change_nothing_is_refused() {
     refused(&["broker", "--producers", "1,0"], "0");
     refused(&["broker", "--fsync", "always"], "group");
     refused(&["broker", "--against", "nobody"], "kafka");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_cluster_fails_over_and_restarts() {
+    let load = "--load cluster --client light --producers 1 --partitions 1 --seconds 1 --samples 1 --warm-up 1s";
+    let report = measured(&load.split(' ').collect::<Vec<_>>()).expect("Java is installed");
+    let figures = report["figures"].as_array().expect("a list");
+    let value = |name: &str| figures.iter().find(|it| it["name"] == name)?["value"].as_f64();
+    // No election starts sooner, so a smaller value means that the leader was not killed.
+    for name in ["failover", "failover_among_100000_ids"] {
+        assert!(value(name) > Some(500.0), "{report}");
+    }
+    assert_eq!(value("rolling_restart_failed"), Some(0.0), "{report}");
 }

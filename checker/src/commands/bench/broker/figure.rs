@@ -42,7 +42,12 @@ impl Figure {
         }
     }
 
-    /// What ratios call it.
+    pub fn add_sample(&mut self, value: f64) {
+        self.samples.push(value);
+        self.value = median(&self.samples).unwrap_or(value);
+    }
+
+    /// Its name among the ratios.
     pub fn key(&self) -> String {
         format!("{}_{}", self.fsync, self.name)
     }

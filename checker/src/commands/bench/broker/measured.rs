@@ -199,16 +199,16 @@ impl Broker {
         }
     }
 
-    /// Restarts the first node with SIGTERM, and returns how long it took to exit.
-    pub fn stop_and_restart(&mut self) -> Result<Duration, Failure> {
+    /// Restarts a node with SIGTERM, and returns how long it took to exit.
+    pub fn stop_and_restart(&mut self, node: usize) -> Result<Duration, Failure> {
         let began = Instant::now();
         let stopped = match &mut self.processes {
-            Processes::Fencepost(nodes, _) => nodes[0].stop(),
-            Processes::Kafka(kafka, _) => kafka.stop(1),
+            Processes::Fencepost(nodes, _) => nodes[node].stop(),
+            Processes::Kafka(kafka, _) => kafka.stop(node + 1),
         };
         let took = began.elapsed();
         stopped.map_err(failed)?;
-        self.restart(0).map(|()| took)
+        self.restart(node).map(|()| took)
     }
 
     /// Starts a stopped node, and waits until it accepts connections.

@@ -118,6 +118,12 @@ impl Bench<'_> {
             // The tuning is for transactions.
             brokers.retain(|it| it.name() != KAFKA_TUNED);
         }
+        if loads.contains(&LoadArg::Records) {
+            for figure in records::measure(&brokers, &self.program, args.seconds(), args.samples())?
+            {
+                self.add_figure(figure)?;
+            }
+        }
         for mut broker in brokers {
             for load in &loads {
                 for figure in self.figures(&mut broker, *load)? {
@@ -133,12 +139,13 @@ impl Bench<'_> {
         use LoadArg::*;
         let (program, seconds) = (&self.program, self.args.seconds());
         match load {
-            Records => records::measure(broker, program, seconds),
             Ids => ids::measure(broker, program, seconds),
             Idle => idle::measure(broker, program, seconds),
             Partitions => partitions::measure(broker, program, seconds),
             Restart => restart::measure(broker, program, self.args.gigabytes()),
-            Commits | Bulk | Transform | Visible | Security | Cluster | Floor => Ok(Vec::new()),
+            Records | Commits | Bulk | Transform | Visible | Security | Cluster | Floor => {
+                Ok(Vec::new())
+            }
         }
     }
 
@@ -152,15 +159,19 @@ impl Bench<'_> {
             )?);
         }
         self.compare(&clusters, &Workload::all(LoadArg::Cluster, self.args))?;
-        let figures = failover::measure(&mut clusters, &self.program, self.args.samples())?;
-        self.print(&table::failover(&figures))?;
-        if let [ours, kafka] = &figures[..] {
-            self.report.ratios.insert(
-                "tuned_cluster_failover".to_owned(),
-                ours.value / kafka.value,
-            );
+        let rows = failover::measure(&mut clusters, &self.program, self.args.samples())?;
+        self.print(&table::failover(&rows))?;
+        for (_, figures) in rows {
+            if let [ours, kafka] = &figures[..]
+                && kafka.value > 0.0
+            {
+                self.report.ratios.insert(
+                    format!("tuned_cluster_{}", ours.name),
+                    ours.value / kafka.value,
+                );
+            }
+            self.report.figures.extend(figures);
         }
-        self.report.figures.extend(figures);
         Ok(())
     }
 

@@ -29,7 +29,7 @@ pub fn measure(
         let (result, before, after) = client
             .run::<RoundTrips, _>(&format!("{partitions} {seconds}"), || broker.used().cpu_ms)?;
         drop(client);
-        let shutdown = broker.stop_and_restart()?;
+        let shutdown = broker.stop_and_restart(0)?;
         let mut add = |name, value, unit| {
             figures.push(Figure::of(
                 broker,

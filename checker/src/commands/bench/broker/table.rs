@@ -113,12 +113,20 @@ pub fn comparison(workloads: &[Vec<Row>]) -> String {
 }
 
 /// The fail-over times of each cluster.
-pub fn failover(figures: &[Figure]) -> String {
-    let columns: Vec<_> = figures
+pub fn failover(rows: &[(&str, Vec<Figure>)]) -> String {
+    let columns = |figures: &[Figure]| -> Vec<_> {
+        figures
+            .iter()
+            .map(|it| (it.broker, it.samples.clone()))
+            .collect()
+    };
+    let head = rows
+        .first()
+        .map(|(_, figures)| head("Fail-over", &columns(figures)));
+    let lines = rows
         .iter()
-        .map(|it| (it.broker, it.samples.clone()))
-        .collect();
-    head("Fail-over (ms)", &columns) + &compared("`kill -9` to next commit", &columns, f64::min)
+        .map(|(label, figures)| compared(label, &columns(figures), f64::min));
+    head.into_iter().chain(lines).collect()
 }
 
 /// A broker and its samples.
@@ -196,12 +204,12 @@ pub fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> String {
             continue;
         };
         let times = number(ratios.get(&key).copied(), 2);
-        let (value, unit) = (own.value, own.unit);
+        let (value, unit) = (spread(&own.samples), own.unit);
         // Writing to a string does not fail.
         let _ = writeln!(
             text,
-            "| {key}, {unit} | {value:.0} | {:.0} | {times} |",
-            other.value
+            "| {key}, {unit} | {value} | {} | {times} |",
+            spread(&other.samples)
         );
     }
     text
