@@ -1,6 +1,7 @@
 //! Support for the end-to-end tests: builds the binary, runs real clients against a broker, and crashes it.
 
 pub mod clients;
+pub mod cluster;
 pub mod crashes;
 pub mod program;
 pub mod serve;

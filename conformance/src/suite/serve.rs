@@ -53,9 +53,26 @@ impl Serve {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_in(program: &Path, arguments: &[&str], data: TempDir) -> io::Result<Self> {
-        let any = SocketAddr::from(([127, 0, 0, 1], 0));
+        Self::start_at(
+            program,
+            arguments,
+            data,
+            SocketAddr::from(([127, 0, 0, 1], 0)),
+        )
+    }
+
+    /// As [`Self::start_in`], with this client address.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_at(
+        program: &Path,
+        arguments: &[&str],
+        data: TempDir,
+        listen: SocketAddr,
+    ) -> io::Result<Self> {
         let arguments: Vec<String> = arguments.iter().map(|it| (*it).to_owned()).collect();
-        let (process, talk, address) = spawn(program, &arguments, data.path(), any)?;
+        let (process, talk, address) = spawn(program, &arguments, data.path(), listen)?;
         Ok(Self {
             program: program.to_owned(),
             arguments,

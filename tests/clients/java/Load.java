@@ -25,6 +25,7 @@ public final class Load {
     private final String id;
     private KafkaProducer<String, String> producer;
     private final List<Future<RecordMetadata>> sent = new ArrayList<>();
+    private boolean failed;
     private volatile boolean stopping;
 
     private Load(String bootstrap, String id) {
@@ -57,8 +58,10 @@ public final class Load {
             long began = System.currentTimeMillis();
             String outcome = transaction(topic, partitions, number);
             System.out.printf(
-                "{\"producer\":\"%s\",\"transaction\":%d,\"outcome\":\"%s\",\"began\":%d,\"ended\":%d,\"offsets\":%s}%n",
-                id, number, outcome, began, System.currentTimeMillis(), sent.stream().map(Load::offset).toList());
+                "{\"producer\":\"%s\",\"transaction\":%d,\"outcome\":\"%s\",\"began\":%d,\"ended\":%d,\"offsets\":%s,"
+                    + "\"failed\":%b}%n",
+                id, number, outcome, began, System.currentTimeMillis(), sent.stream().map(Load::offset).toList(),
+                failed);
         }
         producer.close();
     }
@@ -67,6 +70,7 @@ public final class Load {
         boolean abort = number % ABORT_EVERY == ABORT_EVERY - 1;
         boolean asked = false;
         sent.clear();
+        failed = false;
         try {
             producer.beginTransaction();
             for (int record = 0; record < 2 * partitions; record++) {
@@ -79,6 +83,7 @@ public final class Load {
             return abort ? "aborted" : "committed";
         } catch (KafkaException problem) {
             System.err.println(id + " " + number + ": " + problem);
+            failed = true;
             // The next initialisation ends whatever is open, so a commit that nobody asked for cannot come.
             producer.close(Duration.ZERO);
             connect();

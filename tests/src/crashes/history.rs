@@ -5,7 +5,10 @@ use std::time::Duration;
 
 use fencepost_simulation::history::{Event, Kind, Polled, Sent, Txn, Value, What};
 
-use super::{PARTITIONS, PRODUCERS, Transaction};
+use super::unmarked::Transaction;
+
+pub(super) const PARTITIONS: usize = 3;
+pub(super) const PRODUCERS: [&str; 2] = ["a", "b"];
 
 /// The records of a transaction in each partition.
 const RECORDS: usize = 2;

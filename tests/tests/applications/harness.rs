@@ -8,10 +8,9 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use fencepost_conformance::suite::wire::IsolationLevel;
-use fencepost_tests::program::program;
-use fencepost_tests::serve::Serve;
 use fencepost_tests::setup::{Missing, folder, install, java, skip};
 
+use crate::brokers::Brokers;
 use crate::process::Process;
 use crate::topic::Topic;
 use crate::workload::{Words, Workload};
@@ -23,12 +22,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_EXITS: usize = 4;
 /// A commit can get ahead of the signal. The application is then killed again.
 const MAX_KILLS: usize = 10;
-
-const BROKER_SETTINGS: [&str; 3] = [
-    "log.cleaner.backoff.ms=500",
-    "group.initial.rebalance.delay.ms=0",
-    "transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
-];
 
 /// Where an application reads from.
 #[derive(Clone, Copy)]
@@ -42,7 +35,7 @@ pub enum Input {
 pub struct Harness {
     application: Process,
     consumer: Process,
-    broker: Serve,
+    brokers: Brokers,
     /// The application's working directory. It is kept if the test fails.
     directory: PathBuf,
     input: Input,
@@ -54,6 +47,7 @@ pub struct Harness {
 impl Harness {
     /// Installs `part` and runs `command` with the broker's address and `arguments`; `None` if the test is skipped.
     pub fn start(
+        brokers: Brokers,
         part: &str,
         mut command: Command,
         arguments: &[&str],
@@ -65,15 +59,13 @@ impl Harness {
         }
         let directory = tempfile::TempDir::with_prefix_in(format!("run-{part}-"), folder());
         let directory = directory.expect("target/ is writable").keep();
-        let settings = BROKER_SETTINGS.map(|setting| ["--set", setting]).concat();
-        let broker = Serve::start(program(), &settings).expect("the broker starts");
-        Topic::create(broker.address(), "input");
-        let output = Topic::create(broker.address(), "output");
-        command.arg(broker.address().to_string()).args(arguments);
+        Topic::create(brokers.leader(), "input");
+        let output = Topic::create(brokers.leader(), "output");
+        command.arg(brokers.bootstrap()).args(arguments);
         Some(Self {
             application: Process::start(command, &directory, "application"),
             consumer: Process::start(consumer(&output, "follow"), &directory, "consumer"),
-            broker,
+            brokers,
             directory,
             input,
             output,
@@ -83,7 +75,7 @@ impl Harness {
     }
 
     pub fn topic(&self, name: &'static str) -> Topic {
-        let broker = self.broker.address();
+        let broker = self.brokers.leader();
         Topic { broker, name }
     }
 
@@ -109,8 +101,8 @@ impl Harness {
     /// Kills the broker once a transaction is open, restarts it, and waits for the application to catch up.
     pub fn kill_broker(&mut self) {
         self.open_transaction();
-        self.broker.kill().expect("the broker is running");
-        self.broker.restart().expect("the broker recovers");
+        self.brokers.crash_leader();
+        self.output = self.topic("output");
         self.process(Words::Hot);
     }
 

@@ -2,6 +2,7 @@
 //!
 //! The programs are in `tests/clients/applications/`. `.ci/nightly` runs the ignored tests.
 
+mod brokers;
 mod chaos;
 mod harness;
 mod process;
@@ -13,11 +14,18 @@ use std::process::Command;
 
 use fencepost_tests::setup::{folder, java};
 
+use brokers::Brokers;
 use harness::{Harness, Input};
 use workload::Words;
 
-fn survives_kills(part: &str, command: Command, arguments: &[&str], input: Input) {
-    let Some(mut harness) = Harness::start(part, command, arguments, input) else {
+fn survives_kills(
+    brokers: Brokers,
+    part: &str,
+    command: Command,
+    arguments: &[&str],
+    input: Input,
+) {
+    let Some(mut harness) = Harness::start(brokers, part, command, arguments, input) else {
         return;
     };
     harness.process(Words::All);
@@ -32,6 +40,7 @@ fn survives_kills(part: &str, command: Command, arguments: &[&str], input: Input
 fn flink_counts_exactly_once() {
     for naming in ["INCREMENTING", "POOLING"] {
         survives_kills(
+            Brokers::single(),
             "flink",
             java("flink", "FlinkCount"),
             &[naming],
@@ -43,13 +52,49 @@ fn flink_counts_exactly_once() {
 #[test]
 #[ignore = "nightly"]
 fn connect_copies_a_file_exactly_once() {
-    survives_kills("connect", java("connect", "ConnectFile"), &[], Input::File);
+    survives_kills(
+        Brokers::single(),
+        "connect",
+        java("connect", "ConnectFile"),
+        &["1"],
+        Input::File,
+    );
+}
+
+#[test]
+#[ignore = "nightly"]
+fn connect_runs_on_a_cluster_with_its_default_replication_factors() {
+    survives_kills(
+        Brokers::cluster(),
+        "connect",
+        java("connect", "ConnectFile"),
+        &[],
+        Input::File,
+    );
+}
+
+#[test]
+#[ignore = "nightly"]
+fn streams_counts_exactly_once_on_a_cluster() {
+    survives_kills(
+        Brokers::cluster(),
+        "streams",
+        java("streams", "StreamsCount"),
+        &["zstd"],
+        Input::Topic,
+    );
 }
 
 #[test]
 #[ignore = "nightly"]
 fn spring_copies_exactly_once() {
-    survives_kills("spring", java("spring", "SpringCopy"), &[], Input::Topic);
+    survives_kills(
+        Brokers::single(),
+        "spring",
+        java("spring", "SpringCopy"),
+        &[],
+        Input::Topic,
+    );
 }
 
 #[test]
@@ -57,6 +102,12 @@ fn spring_copies_exactly_once() {
 fn sarama_copies_exactly_once() {
     for protocol in ["default", "newest"] {
         let command = Command::new(folder().join("sarama"));
-        survives_kills("sarama", command, &[protocol], Input::Topic);
+        survives_kills(
+            Brokers::single(),
+            "sarama",
+            command,
+            &[protocol],
+            Input::Topic,
+        );
     }
 }

@@ -4,6 +4,7 @@ use fencepost::batch::Compression;
 use fencepost_conformance::suite::wire::IsolationLevel;
 use fencepost_tests::setup::java;
 
+use crate::brokers::Brokers;
 use crate::harness::{Harness, Input};
 use crate::topic::PARTITIONS;
 use crate::workload::{COLD_WORDS, HOT_WORDS, Words};
@@ -23,7 +24,13 @@ fn restores_from_compacted_changelogs_of_the_other_codecs() {
 
 fn restores_from_a_compacted_changelog(codec: &str, compression: Compression) {
     let command = java("streams", "StreamsCount");
-    let Some(mut harness) = Harness::start("streams", command, &[codec], Input::Topic) else {
+    let Some(mut harness) = Harness::start(
+        Brokers::single(),
+        "streams",
+        command,
+        &[codec],
+        Input::Topic,
+    ) else {
         return;
     };
     for _ in 0..3 {

@@ -78,7 +78,9 @@ const ACYCLIC: &[&str] = &[
     "conformance/simulation/src",
     "impl/src",
     "impl/broker/src",
+    "impl/cluster/src",
     "impl/storage/src",
+    "impl/tls/src",
     "spec/src",
 ];
 

@@ -6,7 +6,10 @@ import org.apache.kafka.connect.runtime.rest.entities.ConnectorInfo;
 import org.apache.kafka.connect.storage.StringConverter;
 import org.apache.kafka.connect.util.FutureCallback;
 
-/** A distributed worker that copies input.txt with an exactly-once source connector (KIP-618). Argument: HOST:PORT. */
+/**
+ * A distributed worker that copies input.txt with an exactly-once source connector (KIP-618).
+ * Arguments: HOST:PORT [REPLICATION_FACTOR].
+ */
 final class ConnectFile {
     private static final Map<String, String> CONNECTOR = Map.of(
         "name", "file",
@@ -31,7 +34,9 @@ final class ConnectFile {
         worker.put("scheduled.rebalance.max.delay.ms", "0");
         for (var store : new String[] {"config", "offset", "status"}) {
             worker.put(store + ".storage.topic", "connect-" + store);
-            worker.put(store + ".storage.replication.factor", "1");
+            if (args.length > 1) {
+                worker.put(store + ".storage.replication.factor", args[1]);
+            }
         }
 
         var connect = new ConnectDistributed().startConnect(worker);

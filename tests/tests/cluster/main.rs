@@ -1,0 +1,7 @@
+//! Clusters of real processes, tested from outside. `.ci/nightly cluster` runs the ignored tests.
+
+mod clients;
+mod faults;
+mod operations;
+mod security;
+mod support;
