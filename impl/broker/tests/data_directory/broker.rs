@@ -7,9 +7,12 @@ use std::time::Duration;
 use bytes::BytesMut;
 use fencepost::types::{Timestamp, TransactionVersion};
 use fencepost_broker::node::{Clock, ConnectionId, Event, Node, NodeConfig, Reply, Unwatched};
+use fencepost_storage::replica::is_replica;
 use fencepost_storage::{Background, Disk, Options, Position, Storage, Writer};
 use kafka_protocol::messages::RequestHeader;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
+
+use super::voter::SoleVoter;
 
 /// 2026-01-01, when the sample was written. Nothing in it has expired or timed out.
 pub const NOW: Timestamp = Timestamp::from_millis(1_767_225_600_000);
@@ -20,17 +23,36 @@ const CLOCK: Clock = Clock {
 };
 const CLIENT: ConnectionId = ConnectionId(1);
 
+/// Where the node's writes go.
+enum Backend {
+    Single(Box<(Writer, Background)>),
+    Replica(Box<SoleVoter>),
+}
+
 pub struct Broker {
     pub node: Node,
-    writer: Writer,
-    background: Background,
+    backend: Backend,
     written: Position,
 }
 
 impl Broker {
     /// Recovers from the disk. `seed` determines the generated IDs.
     pub fn open(disk: Arc<dyn Disk>, options: Options, seed: u64) -> Self {
-        let (storage, recovered) = Storage::open(disk, options).unwrap();
+        let (backend, ends, recovered) = if is_replica(disk.as_ref()).unwrap() {
+            let (voter, state) = SoleVoter::elect(disk, options).unwrap();
+            (
+                Backend::Replica(Box::new(voter)),
+                (state.journal, state.reader),
+                state.recovered,
+            )
+        } else {
+            let (storage, recovered) = Storage::open(disk, options).unwrap();
+            (
+                Backend::Single(Box::new((storage.writer, storage.background))),
+                (storage.journal, storage.reader),
+                recovered,
+            )
+        };
         let mut config = NodeConfig::new(("localhost".into(), 9092), TransactionVersion::V2);
         config.seed = seed;
         // DescribeConfigs reports a group config only if the broker has a default for it.
@@ -40,12 +62,10 @@ impl Broker {
         config.coordinator.offsets_partitions = 2;
         // With a fixed clock, a delay would never end.
         config.group.initial_rebalance_delay_ms = 0;
-        let ends = (storage.journal, storage.reader);
         let node = Node::open(config, CLOCK, Box::new(Unwatched), ends, recovered).unwrap();
         let mut broker = Self {
             node,
-            writer: storage.writer,
-            background: storage.background,
+            backend,
             written: Position::default(),
         };
         let host = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -57,7 +77,18 @@ impl Broker {
 
     fn write(&mut self) {
         if let Some(group) = self.node.take_group() {
-            self.written = self.writer.write(&[group]).unwrap();
+            self.written = group.last();
+            match &mut self.backend {
+                Backend::Single(it) => _ = it.0.write(&[group]).unwrap(),
+                Backend::Replica(voter) => voter.commit(group).unwrap(),
+            }
+        }
+    }
+
+    fn background(&mut self) -> &mut Background {
+        match &mut self.backend {
+            Backend::Single(it) => &mut it.1,
+            Backend::Replica(voter) => voter.store.background(),
         }
     }
 
@@ -100,12 +131,12 @@ impl Broker {
     /// Moves everything into segments.
     pub fn store(&mut self) {
         self.write();
-        let stored = self.background.checkpoint(NOW).unwrap();
+        let stored = self.background().checkpoint(NOW).unwrap();
         self.node.stored(stored.below);
     }
 
     /// Compacts the logs that are due.
     pub fn compact(&mut self) {
-        self.background.compact(NOW).unwrap();
+        self.background().compact(NOW).unwrap();
     }
 }

@@ -4,6 +4,8 @@ mod acknowledged;
 mod broker;
 mod found;
 mod metadata;
+mod replica;
+mod voter;
 mod written;
 
 use std::fs;

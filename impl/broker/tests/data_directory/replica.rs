@@ -1,0 +1,111 @@
+//! The migration of a format 1 directory into a cluster, and the sample of a member's directory.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use fencepost_storage::replica::is_replica;
+use fencepost_storage::{Disk, Options, RealDisk, SimDisk};
+use kafka_protocol::messages::{DeleteGroupsRequest, GroupId};
+
+use super::broker::Broker;
+use super::voter::SoleVoter;
+use super::{FORMAT_1, copy, found, sample};
+
+fn options() -> Options {
+    Options {
+        journal_file_bytes: 16 << 10,
+        ..Options::default()
+    }
+}
+
+/// `cluster init`, unless it has completed, and the first start.
+fn migrate(disk: Arc<dyn Disk>) -> io::Result<()> {
+    if !is_replica(disk.as_ref()).map_err(io::Error::other)? {
+        let voters = [(1, "127.0.0.1:9191".to_owned())].into();
+        fencepost_cluster::init(&disk, "sample", 1, &voters, false)?;
+    }
+    SoleVoter::elect(disk, options()).map(drop)
+}
+
+fn assert_holds(disk: Arc<dyn Disk>, expected: &str) {
+    let mut broker = Broker::open(disk, options(), 1);
+    assert_eq!(found::everything(&mut broker).join("\n"), expected);
+    assert!(
+        found::new_producer_id(&mut broker) > 1001,
+        "a producer ID was reused"
+    );
+}
+
+fn load(from: &Path, disk: &SimDisk, to: &str) -> io::Result<()> {
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let path = Path::new(to).join(entry.file_name()).display().to_string();
+        if entry.file_type()?.is_dir() {
+            disk.create_dir(&path)?;
+            load(&entry.path(), disk, &path)?;
+        } else {
+            let file = disk.create(&path)?;
+            file.write_at(&fs::read(entry.path())?, 0)?;
+            file.sync()?;
+        }
+    }
+    disk.sync_dir(to)
+}
+
+#[test]
+fn format_1_migrates_with_a_crash_at_every_disk_operation() {
+    for crash in [SimDisk::lose_power, SimDisk::kill_instead] {
+        let crashes = (1..).take_while(|&operation| {
+            println!("crash at operation {operation}");
+            let disk = SimDisk::new(operation);
+            load(&sample(1), &disk, "").unwrap();
+            disk.cut_power_at(disk.operations() + operation);
+            let result = migrate(Arc::new(disk.clone()));
+            if !disk.is_off() {
+                result.unwrap();
+                return false;
+            }
+            crash(&disk);
+            migrate(Arc::new(disk.clone())).unwrap();
+            disk.lose_power();
+            assert_holds(Arc::new(disk), FORMAT_1);
+            true
+        });
+        assert!(crashes.count() > 50);
+    }
+}
+
+/// The format 1 sample after its migration. The deletion of a group is only in the Raft log.
+fn member_sample() -> PathBuf {
+    sample(2).with_file_name("format-2-member")
+}
+
+#[test]
+#[ignore = "rewrites the sample, which must not happen once its format is released"]
+fn write_member_sample() {
+    let to = member_sample();
+    if to.exists() {
+        fs::remove_dir_all(&to).unwrap();
+    }
+    copy(&sample(1), &to);
+    let disk = Arc::new(RealDisk::new(&to).unwrap());
+    migrate(disk.clone()).unwrap();
+    let request = DeleteGroupsRequest::default().with_groups_names(vec![GroupId("audit".into())]);
+    assert_eq!(
+        Broker::open(disk, options(), 1).ask(2, &request).results[0].error_code,
+        0
+    );
+}
+
+#[test]
+fn a_member_of_format_2_opens_whole() {
+    let dir = tempfile::tempdir().unwrap();
+    copy(&member_sample(), dir.path());
+    let expected = FORMAT_1
+        .replace("group audit orders-0 300 by hand\n", "")
+        .replace("40 aborted 1 from 36, 22", "41 aborted 1 from 36, 23");
+    for _ in 0..2 {
+        assert_holds(Arc::new(RealDisk::new(dir.path()).unwrap()), &expected);
+    }
+}
