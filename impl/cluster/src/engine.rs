@@ -162,8 +162,6 @@ fn raft_config(config: &Config) -> io::Result<Arc<openraft::Config>> {
         // A restarted leader would otherwise keep its term, and reuse its leader and coordinator epochs.
         enable_leader_restore: Some(false),
         enable_pre_vote: Some(true),
-        // A leader that can send but not receive pauses its heartbeats, so that the others can elect a new one.
-        quorum_loss_probe_interval: Some(timeout * 4),
         // `retention` decides when to purge.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: 0,

@@ -77,7 +77,7 @@ impl Inbound {
     /// Admits only messages of this cluster for this data directory. A new node joins the first cluster that addresses it.
     fn admit(&self, message: Message) -> Result<Message, String> {
         let (identity, from) = (&self.rpc.host.identity, &message.from);
-        if matches!(message.body, Body::Request(_, Request::Probe)) {
+        if message.to.is_none() && matches!(message.body, Body::Request(_, Request::Probe)) {
             return Ok(message);
         }
         if message.to != Some(identity.id) {

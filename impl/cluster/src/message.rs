@@ -17,7 +17,7 @@ pub(crate) const GROUP: u32 = 0;
 #[derive(Debug)]
 pub(crate) struct Message {
     pub(crate) from: Sender,
-    /// `None` in a probe, whose sender does not know the receiver's directory ID yet.
+    /// `None` in a probe whose sender does not know the receiver's directory ID yet.
     pub(crate) to: Option<ReplicaId>,
     pub(crate) body: Body,
 }

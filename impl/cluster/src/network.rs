@@ -62,6 +62,12 @@ impl RaftNetworkV2<Types> for Client {
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        // Every append postpones the follower's election, and a probe does not. Otherwise a leader that can send but not
+        // receive would never be replaced.
+        if !self.rpc.is_reachable(self.peer.id) {
+            let probe = self.rpc.call(&self.peer, Lane::Control, Request::Probe);
+            probe.await.ok_or_else(unreachable)?;
+        }
         let lane = if request.entries.is_empty() {
             Lane::Control
         } else {
