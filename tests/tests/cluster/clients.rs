@@ -47,7 +47,11 @@ fn fail_over(client: &Client) -> Result<bool, Missing> {
             thread::sleep(Duration::from_millis(20));
             topic = topic_once_written();
         }
-        cluster.destroy(leader);
+        // kafka-python discards its request if the connection to the coordinator is refused (docs/APPLICATIONS.md).
+        match client.name.starts_with("kafka-python") {
+            true => cluster.network.isolate(&[leader]),
+            false => cluster.destroy(leader),
+        }
         step.join().unwrap()
     })?;
     assert_eq!(outcomes, [Outcome::Passed], "{}", client.name);
