@@ -273,7 +273,7 @@ test('a counterexample is walked back and forth', async () => {
     assert.equal(await count('nav.steps ol li'), last + 1);
     assert.equal(await steps(), last);
     assert.match(await text('.change'), /S1 is violated/);
-    assert.match(await text('.actors section.violated'), /S1\s+When the application/);
+    assert.match(await text('.actors section.violated'), /S1\s+Once a commit is acknowledged/);
     // Where several steps can follow, the reader chooses one.
     assert.equal(await page.locator('#forth').isDisabled(), await count('nav.steps ul li') !== 1);
 

@@ -221,7 +221,7 @@ fn a_coordinator_moves_when_it_is_told_to() {
     assert_eq!(refused.error.0, 16);
     let unknown = serve.order("coordinator aside").expect_err("no such order");
     assert!(
-        unknown.to_string().contains("coordinator back"),
+        unknown.to_string().contains("coordinator away|back"),
         "{unknown}"
     );
     serve.order("coordinator back").expect("an order");
