@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -91,6 +93,7 @@ func isolation(c cluster) {
 	if early := reader.PollFetches(moment); early.NumRecords() > 0 {
 		panic(fmt.Errorf("read %d records of and behind an open transaction", early.NumRecords()))
 	}
+	must(os.ReadFile(cmp.Or(os.Getenv("TEST_PAUSE"), os.DevNull)))
 	check(producer.EndTransaction(c, kgo.TryCommit))
 	same([]string{"open", "behind it"}, c.take(reader, 2))
 }

@@ -1,3 +1,5 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -96,6 +98,7 @@ final class Steps {
             read(cluster, topic, UNCOMMITTED, "before", "open", "behind it");
             same(List.of("before"), committed.take(1));
             same(List.of(), committed.rest());
+            Files.readAllBytes(Path.of(System.getenv().getOrDefault("TEST_PAUSE", "/dev/null")));
             producer.commitTransaction();
             same(List.of("open", "behind it"), committed.take(2));
         }

@@ -1,4 +1,5 @@
 import { deepStrictEqual, rejects } from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { open } from "./cluster.js";
 
@@ -68,6 +69,7 @@ export async function isolation(cluster) {
   deepStrictEqual(await committed.take(1), ["before"]);
   await sleep(500);
   deepStrictEqual(committed.values, []);
+  await readFile(process.env.TEST_PAUSE ?? "/dev/null");
   await transaction.commit();
   deepStrictEqual(await committed.take(2), ["open", "behind it"]);
 }

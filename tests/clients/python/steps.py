@@ -7,6 +7,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 from client import Cannot, Client
 from cluster import COMMITTED, UNCOMMITTED, Cluster, same, take, transaction
@@ -91,6 +92,7 @@ def isolation(cluster: Cluster) -> None:
         end = time.monotonic() + 0.5
         while time.monotonic() < end:
             same([], [record.value for record in committed.poll()])
+        Path(os.environ.get("TEST_PAUSE", os.devnull)).read_bytes()
         producer.commit()
         same(["open", "behind it"], take(committed, 2))
 

@@ -1,77 +1,64 @@
 //! The eight clients and the conformance suite on a cluster.
 
+use std::fs::File;
 use std::process::Command;
+use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
-use fencepost_conformance::suite::wire::{Connection, IsolationLevel, TopicPartition};
 use fencepost_tests::clients::{self, CLIENTS, Client, Missing, Outcome, unexpected};
-use fencepost_tests::cluster::{Cluster, TIMEOUT};
+use fencepost_tests::cluster::Cluster;
 use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
+use tempfile::TempDir;
 
-use crate::support::{followers, log};
+use crate::support::followers;
 
 const SETTINGS: [&str; 2] = [
     "group.initial.rebalance.delay.ms=0",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 ];
-/// In the step `isolation`, the offsets of the open transaction's record and of its marker.
-const OPEN: i64 = 2;
-const MARKER: i64 = 4;
 
-/// Kills the leader while the step `isolation` has a transaction open and a consumer waiting for it. Returns whether the commit
-/// came after the kill.
-fn fail_over(client: &Client) -> Result<bool, Missing> {
+/// Kills the leader while the step `isolation` has a transaction open and a consumer waiting for it.
+fn fail_over(client: &Client) -> Result<Vec<Outcome>, Missing> {
     let mut cluster = Cluster::start(3, &SETTINGS);
-    let (leader, bootstrap) = (cluster.leader(), cluster.bootstrap());
-    let mut connection = Connection::open(cluster.addresses(leader).client, TIMEOUT).unwrap();
-    let mut topic_once_written = || {
-        let topic = connection
-            .list_topics()
-            .ok()?
-            .into_iter()
-            .find(|it| it.ends_with("-isolation"))?;
-        let (_, end) = connection
-            .latest_offset(
-                &TopicPartition::new(&topic, 0),
-                IsolationLevel::ReadUncommitted,
-            )
-            .ok()?;
-        (end >= MARKER).then_some(topic)
-    };
-    let mut topic = None;
-    let outcomes = thread::scope(|scope| {
-        let step = scope.spawn(|| client.run_with(&bootstrap, &[], &["isolation"]));
-        while topic.is_none() && !step.is_finished() {
-            thread::sleep(Duration::from_millis(20));
-            topic = topic_once_written();
+    let directory = TempDir::new().unwrap();
+    let pipe = directory.path().join("pause").display().to_string();
+    assert!(
+        Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let (bootstrap, path, (sender, paused)) = (cluster.bootstrap(), pipe.clone(), mpsc::channel());
+    // Opening blocks until the step reads the pipe, and the step continues when it is closed.
+    thread::spawn(move || sender.send(File::create(path).unwrap()));
+    thread::scope(|scope| {
+        let step =
+            scope.spawn(|| client.run_with(&bootstrap, &[("TEST_PAUSE", &pipe)], &["isolation"]));
+        while !step.is_finished() {
+            if let Ok(pause) = paused.recv_timeout(Duration::from_millis(100)) {
+                // kafka-python discards its request if the coordinator refuses the connection (docs/APPLICATIONS.md).
+                match client.name.starts_with("kafka-python") {
+                    true => cluster.network.isolate(&[cluster.leader()]),
+                    false => cluster.destroy(cluster.leader()),
+                }
+                drop(pause);
+                return step.join().unwrap();
+            }
         }
-        // kafka-python discards its request if the connection to the coordinator is refused (docs/APPLICATIONS.md).
-        match client.name.starts_with("kafka-python") {
-            true => cluster.network.isolate(&[leader]),
-            false => cluster.destroy(leader),
-        }
-        step.join().unwrap()
-    })?;
-    assert_eq!(outcomes, [Outcome::Passed], "{}", client.name);
-    Ok(topic.is_some_and(|topic| {
-        let batches = log(&cluster, &topic, OPEN);
-        let marker = batches.iter().find(|it| it.control.is_some()).unwrap();
-        batches[0].partition_leader_epoch < marker.partition_leader_epoch
-    }))
+        let outcomes = step.join().unwrap()?;
+        panic!("{} did not pause: {outcomes:?}", client.name)
+    })
 }
 
 #[test]
 fn every_client_commits_an_open_transaction_after_a_fail_over() {
     for client in &CLIENTS {
-        match (0..5)
-            .map(|_| fail_over(client))
-            .find(|it| !matches!(it, Ok(false)))
-        {
-            Some(Ok(_)) => {}
-            Some(Err(Missing(what))) => skip(client.name, &what),
-            None => panic!("{} always committed before the kill", client.name),
+        match fail_over(client) {
+            Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{}", client.name),
+            Err(Missing(what)) => skip(client.name, &what),
         }
     }
 }

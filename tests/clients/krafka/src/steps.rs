@@ -111,6 +111,7 @@ pub async fn isolation(cluster: &Cluster) -> Outcome {
         let none: [&str; 0] = [];
         same(&none, &poll(&reader).await?)?;
     }
+    std::env::var("TEST_PAUSE").map_or(Ok(Vec::new()), std::fs::read)?;
     producer.commit().await?;
     same(&["open", "behind it"], &take(&reader, 2).await?)?;
     plain.close().await?;
