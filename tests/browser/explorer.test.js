@@ -125,7 +125,7 @@ test('the start page leads to a mutant’s counterexample at its last step', asy
     assert.ok(await count('#scenarios tbody tr') > 30);
     assert.ok(await count('#traces tbody tr') > 100);
     await picture('start');
-    await page.fill('#filter', 'aborts at the current epoch');
+    await page.fill('#filter', 'aborts without bumping');
     const shown = await count('#mutants tbody tr:visible');
     assert.ok(shown > 0 && shown < await count('#mutants tbody tr'));
     assert.equal(await count('#scenarios:visible'), 0);
