@@ -94,7 +94,7 @@ fn directories_of_others_are_left_alone() {
     std::fs::write(dir.path().join("format"), "fencepost data 9\n").unwrap();
     let error = open(&disk, Default::default()).unwrap_err().to_string();
     assert!(
-        error.contains("has version 9, and this release reads versions up to 1"),
+        error.contains("has version 9, and this release reads versions up to 2"),
         "{error}"
     );
 }
