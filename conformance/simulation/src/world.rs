@@ -41,6 +41,8 @@ pub(crate) struct World {
     observer: observer::SharedObserver,
     random: Random,
     refused: Option<Violation>,
+    /// The workload has ended, and abandoned transactions must now time out.
+    is_settling: bool,
 }
 
 impl World {
@@ -61,6 +63,7 @@ impl World {
             observer,
             random: plan.random(3),
             refused: None,
+            is_settling: false,
         }
     }
 
@@ -116,6 +119,7 @@ impl World {
     fn look_back(&mut self, workload: &mut Workload) {
         self.machine.make_room();
         self.machine.mend_clock();
+        self.is_settling = true;
         if workload.quiesce(self)
             && !workload.run_client(self, client::look_back, 301)
             && self.refused.is_none()
@@ -328,6 +332,8 @@ impl World {
                 self.machine.fill(left);
                 self.shared.borrow_mut().agenda.after(FULL, Happening::Room);
             }
+            // As in Kafka, a step back would postpone those timeouts.
+            FaultKind::ClockStep(..0) if self.is_settling => {}
             FaultKind::ClockStep(millis) => {
                 self.record("clock-step");
                 self.machine.step_clock(millis);
