@@ -161,7 +161,7 @@ impl Role {
                 producer.handle(&world.client_context(&start, *p), message, out)
             }
             (Self::Coordinator(world), RoleState::Coordinator(coordinator, _)) => coordinator
-                .handle(
+                .receive(
                     &world.context(world.rules.transaction_version),
                     message,
                     out,

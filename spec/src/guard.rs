@@ -1,5 +1,16 @@
 //! The checks that can reject each request, and the order in which Kafka applies them.
 
+/// The order of each request's guards. The first guard that fails determines the error.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct GuardOrder {
+    pub init_producer_id: [InitGuard; 7],
+    pub add_partitions_to_txn: [AddGuard; 6],
+    pub end_txn_tv1: [EndTxnGuard; 4],
+    pub end_txn_tv2: [EndTxnGuard; 4],
+    pub produce: [ProduceGuard; 5],
+    pub txn_offset_commit: [StagingGuard; 5],
+}
+
 /// A check that can reject InitProducerId.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InitGuard {
@@ -19,7 +30,7 @@ pub enum InitGuard {
     CurrentEpoch,
 }
 
-/// Kafka's order. The first guard that fails determines the error.
+/// Kafka's order.
 pub(crate) const INIT_GUARDS: [InitGuard; 7] = [
     InitGuard::Authorized,
     InitGuard::KeepsOrExpects,
@@ -47,13 +58,23 @@ pub enum AddGuard {
     NothingDecided,
 }
 
-/// Kafka's order. The first guard that fails determines the error.
+/// Kafka's order.
 pub(crate) const ADD_GUARDS: [AddGuard; 6] = [
     AddGuard::NoPendingTransition,
     AddGuard::MappingExists,
     AddGuard::NotTakenOver,
     AddGuard::SameProducerId,
     AddGuard::CurrentEpoch,
+    AddGuard::NothingDecided,
+];
+
+/// `add.pending_before_identity=off`.
+pub(crate) const ADD_GUARDS_BEFORE_KAFKA_18660: [AddGuard; 6] = [
+    AddGuard::MappingExists,
+    AddGuard::NotTakenOver,
+    AddGuard::SameProducerId,
+    AddGuard::CurrentEpoch,
+    AddGuard::NoPendingTransition,
     AddGuard::NothingDecided,
 ];
 
@@ -85,7 +106,7 @@ pub enum ProduceGuard {
     NotPlain,
 }
 
-/// Kafka's order. The first guard that fails determines the error.
+/// Kafka's order.
 pub(crate) const PRODUCE_GUARDS: [ProduceGuard; 5] = [
     ProduceGuard::NotWritten,
     ProduceGuard::CurrentEpoch,
@@ -109,7 +130,7 @@ pub enum StagingGuard {
     SameTransaction,
 }
 
-/// Kafka's order. The first guard that fails determines the error. The old form of the request names no member (KIP-447).
+/// Kafka's order. The old form of the request names no member (KIP-447).
 pub(crate) const STAGING_GUARDS: [StagingGuard; 5] = [
     StagingGuard::SameInstance,
     StagingGuard::KnownMember,

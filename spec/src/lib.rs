@@ -5,6 +5,7 @@ pub mod actor_model;
 pub mod ask;
 pub mod client;
 pub mod cluster;
+mod compat;
 pub mod coordinator;
 pub mod coverage;
 mod end_txn_table;

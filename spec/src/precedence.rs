@@ -1,13 +1,13 @@
-//! Who answers where several guards refuse: the order of the guards as a value, so that another one can be tried.
+//! Guard orders for mutation testing: which error a request gets when several of its checks fail.
 //!
-//! EndTxn's orders are [rules](crate::rules::EndTxnRules). Those of the other requests stand beside the rules, as constants
-//! where they are read: [`World::take_in_order`](crate::world::World::take_in_order) takes steps in another one.
+//! [`World::take_in_order`](crate::world::World::take_in_order) runs the handlers under one. EndTxn's orders are set through
+//! [`EndTxnRules`](crate::rules::EndTxnRules).
 
 use crate::guard::*;
 use crate::rules::value::{Named, Value};
 use std::fmt;
 
-/// The guards of each request, in the order in which they refuse.
+/// The guards of each request, in evaluation order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Precedence {
@@ -30,14 +30,14 @@ impl Precedence {
         staging: STAGING_GUARDS,
     };
 
-    /// Kafka's with any two guards of one request in each other's place.
+    /// Kafka's order with each swap of two guards of one request.
     pub fn swaps() -> Vec<Swap> {
         fn swaps<G: Named, const N: usize>(
             request: &'static str,
             guards: [G; N],
             set: fn(&mut Precedence, [G; N]),
         ) -> impl Iterator<Item = Swap> {
-            guards.others().into_iter().map(move |guards| {
+            guards.mutations().into_iter().map(move |guards| {
                 let mut precedence = Precedence::KAFKA;
                 set(&mut precedence, guards);
                 let value = guards.text();
@@ -57,7 +57,7 @@ impl Precedence {
     }
 }
 
-/// Kafka's order with two guards in each other's place.
+/// Kafka's order with two guards swapped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Swap {
     request: &'static str,
@@ -66,7 +66,7 @@ pub struct Swap {
     pub precedence: Precedence,
 }
 
-/// As EndTxn's order is written among the rules: `add.guards=mapping_exists,no_pending_transition,…`.
+/// In the syntax of a setting: `add.guards=mapping_exists,no_pending_transition,…`.
 impl fmt::Display for Swap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.guards={}", self.request, self.value)

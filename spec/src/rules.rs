@@ -1,23 +1,22 @@
-//! The protocol as a value. The right rules are Apache Kafka's, as released; a mutant is an edit
-//! of this value ([`crate::mutants`]). Code that runs the rules reads these fields and never asks
-//! which mutant is on.
+//! The protocol as a value. [`Rules::kafka`] is Apache Kafka's behaviour, and a [mutant](crate::mutants) is an edit of it.
+//! Handlers read these fields and never test which mutant is active.
 
 #[macro_use]
-mod table;
-mod cells;
+mod macros;
 mod compat;
+mod editable;
+mod features;
 mod later;
-mod list;
-mod own;
+mod overrides;
+mod setting;
 pub(crate) mod value;
 
-pub use list::{NoSetting, Rule, Setting};
+pub use setting::{NoSetting, Rule, Setting};
 
 use crate::end_txn_table::{EndTxnCell, EndTxnRow};
 use crate::guard::EndTxnGuard;
 use crate::types::TransactionVersion;
-use own::OWN;
-use value::{Value, others, set};
+use features::FEATURES;
 
 /// The rules of a whole run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -117,7 +116,7 @@ rules! {
         /// TV2: the EndTxn response carries the producer ID and epoch for the next transaction.
         answer_next_identity: bool = "KAFKA-18660",
         /// Overrides the response in one or more cells of EndTxn's decision table.
-        cell: Option<(EndTxnCell, EndTxnRow)> = "KIP-98",
+        cell: Option<(EndTxnCell, EndTxnRow)> = "KIP-98" => overrides,
         /// TV2: an EndTxn is a retry only if it has the same result.
         retry_needs_same_verb: bool = "KIP-890",
     }
@@ -307,16 +306,15 @@ rules! {
 }
 
 impl Rules {
-    /// Rules of releases after Kafka 4.4.0, which [`all`](Self::all) does not have: each stands for a value of one that
-    /// it has.
+    /// Rules of releases after Kafka 4.4.0. Each is an alias for a value of a rule in [`all`](Self::all).
     pub fn later() -> impl Iterator<Item = &'static Rule> {
         later::LATER.iter()
     }
 
-    /// Every rule, by the part of the protocol.
+    /// Every rule, grouped by component.
     pub fn all() -> impl Iterator<Item = &'static Rule> {
         [
-            OWN, INIT, ADD, END_TXN, MARKERS, LOG, PRODUCE, STORAGE, FETCH, GROUP, CLIENT,
+            FEATURES, INIT, ADD, END_TXN, MARKERS, LOG, PRODUCE, STORAGE, FETCH, GROUP, CLIENT,
         ]
         .into_iter()
         .flatten()

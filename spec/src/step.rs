@@ -1,9 +1,12 @@
-//! What a pure step function gets and gives: its rules, and the messages it sends.
+//! The inputs and outputs of a pure step function.
 
 use crate::coverage::Cell;
+use crate::guard::*;
 use crate::message::Message;
+use crate::precedence::Precedence;
 use crate::rules::Rules;
 use crate::types::{CoordinatorEpoch, List, TransactionVersion};
+use std::ops::Deref;
 
 /// Whether an input was taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +27,48 @@ pub struct Context<'a> {
     /// True: a retriable answer is "not enabled yet", and the request stays in flight.
     /// False: the answer is really sent.
     pub blocking: bool,
+}
+
+/// A [`Context`] with the guard order of every request. Handlers take their order from here only.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RequestContext<'a> {
+    context: Context<'a>,
+    pub guards: GuardOrder,
+}
+
+impl<'a> RequestContext<'a> {
+    /// Combines the orders that the two public types, `Rules` and `Precedence`, specify.
+    pub fn new(context: Context<'a>, order: &Precedence) -> Self {
+        let rules = context.rules;
+        let before_kafka_18660 = !rules.add.pending_before_identity && order.add == ADD_GUARDS;
+        let guards = GuardOrder {
+            init_producer_id: order.init,
+            add_partitions_to_txn: if before_kafka_18660 {
+                ADD_GUARDS_BEFORE_KAFKA_18660
+            } else {
+                order.add
+            },
+            end_txn_tv1: rules.end_txn.guards_tv1,
+            end_txn_tv2: rules.end_txn.guards_tv2,
+            produce: order.produce,
+            txn_offset_commit: order.staging,
+        };
+        Self { context, guards }
+    }
+}
+
+impl<'a> From<&Context<'a>> for RequestContext<'a> {
+    fn from(context: &Context<'a>) -> Self {
+        Self::new(*context, &Precedence::KAFKA)
+    }
+}
+
+impl<'a> Deref for RequestContext<'a> {
+    type Target = Context<'a>;
+
+    fn deref(&self) -> &Context<'a> {
+        &self.context
+    }
 }
 
 /// What a step sends, and which cell of a decision table it took.

@@ -7,20 +7,10 @@
 use super::{Coordinator, Slot, Then, TransactionState};
 use crate::coverage::{Cell, CellRequest};
 use crate::error_code::ErrorCode;
-use crate::guard::{ADD_GUARDS, AddGuard};
+use crate::guard::AddGuard;
 use crate::message::{AddPartitionsToTxn, Message, RequestKind, VerifyPartition};
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
-
-/// `add.pending_before_identity=off`.
-const ADD_GUARDS_BEFORE_KAFKA_18660: [AddGuard; 6] = [
-    AddGuard::MappingExists,
-    AddGuard::NotTakenOver,
-    AddGuard::SameProducerId,
-    AddGuard::CurrentEpoch,
-    AddGuard::NoPendingTransition,
-    AddGuard::NothingDecided,
-];
 
 /// What adding does to a settled id.
 enum Row {
@@ -34,9 +24,9 @@ enum Row {
 
 impl Coordinator {
     /// Handles AddPartitionsToTxn and AddOffsetsToTxn of clients.
-    pub fn add_partitions_to_txn(
+    pub(crate) fn handle_add_partitions_to_txn(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         request: &AddPartitionsToTxn,
         kind: RequestKind,
         out: &mut Out,
@@ -84,9 +74,9 @@ impl Coordinator {
     }
 
     /// Handles AddPartitionsToTxn of a partition leader: verify only, or implicit add.
-    pub fn verify_partition(
+    pub(crate) fn handle_verify_partition(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         request: &VerifyPartition,
         out: &mut Out,
     ) -> Step {
@@ -94,7 +84,7 @@ impl Coordinator {
         let (cell, row) = if request.verify_only {
             (
                 CellRequest::VerifyPartition,
-                self.verify_row(id, request.identity, request.partition),
+                self.verify_row(ctx, id, request.identity, request.partition),
             )
         } else {
             (
@@ -143,19 +133,14 @@ impl Coordinator {
     /// Guards in order, then the state.
     fn add_row(
         &self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         id: TransactionalId,
         identity: Identity,
         partition: PartitionIndex,
     ) -> Row {
         use TransactionState::*;
         let slot = &self.slots[usize::from(id.0)];
-        let guards = if ctx.rules.add.pending_before_identity {
-            ADD_GUARDS
-        } else {
-            ADD_GUARDS_BEFORE_KAFKA_18660
-        };
-        if let Some(error) = first_refusal(guards, slot, identity) {
+        if let Some(error) = first_refusal(ctx.guards.add_partitions_to_txn, slot, identity) {
             return Row::Refuse(error);
         }
         let Some(metadata) = slot.metadata else {
@@ -179,12 +164,14 @@ impl Coordinator {
     /// Verify only: never writes, and on purpose does not look at what is pending.
     fn verify_row(
         &self,
+        ctx: &RequestContext<'_>,
         id: TransactionalId,
         identity: Identity,
         partition: PartitionIndex,
     ) -> Row {
         let slot = &self.slots[usize::from(id.0)];
-        if let Some(error) = first_refusal(of_verification(ADD_GUARDS), slot, identity) {
+        let guards = of_verification(ctx.guards.add_partitions_to_txn);
+        if let Some(error) = first_refusal(guards, slot, identity) {
             return Row::Refuse(error);
         }
         match slot.metadata {
@@ -219,7 +206,7 @@ impl Coordinator {
     }
 }
 
-/// What the guards answer, in this order.
+/// The error of the first of `guards` that fails.
 pub(super) fn first_refusal(
     guards: impl IntoIterator<Item = AddGuard>,
     slot: &Slot,

@@ -11,12 +11,17 @@ use crate::error_code::ErrorCode;
 use crate::guard::EndTxnGuard;
 use crate::message::{EndTxn, RequestKind};
 use crate::rules::EpochRule;
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
 impl Coordinator {
     /// Handles EndTxn.
-    pub fn end_txn(&mut self, ctx: &Context<'_>, request: &EndTxn, out: &mut Out) -> Step {
+    pub(crate) fn handle_end_txn(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        request: &EndTxn,
+        out: &mut Out,
+    ) -> Step {
         let id = request.transactional_id;
         let slot = *self.slot(id);
         let row = end_txn_row(ctx, request, &slot);
@@ -125,11 +130,10 @@ impl Coordinator {
 }
 
 /// Guards in order, then the table.
-fn end_txn_row(ctx: &Context<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
-    let rules = &ctx.rules.end_txn;
+fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
     let guards = match request.version {
-        TransactionVersion::Tv1 => &rules.guards_tv1,
-        TransactionVersion::Tv2 => &rules.guards_tv2,
+        TransactionVersion::Tv1 => &ctx.guards.end_txn_tv1,
+        TransactionVersion::Tv2 => &ctx.guards.end_txn_tv2,
     };
     for guard in guards {
         if let Some(error) = refusal(ctx, *guard, request, slot) {
@@ -154,8 +158,8 @@ fn end_txn_row(ctx: &Context<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
         // Observed on Kafka 4.4.0: there is no epoch left for the marker of a commit.
         return EndTxnRow::Refuse(ErrorCode::UnknownServerError);
     }
-    let changed = rules.changed_row(cell);
-    changed.unwrap_or_else(|| table_row(ctx, cell))
+    let overridden = ctx.rules.end_txn.overridden_row(cell);
+    overridden.unwrap_or_else(|| table_row(ctx, cell))
 }
 
 fn table_row(ctx: &Context<'_>, cell: EndTxnCell) -> EndTxnRow {

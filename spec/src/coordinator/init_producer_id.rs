@@ -10,7 +10,7 @@ use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
 use crate::guard::{INIT_GUARDS, InitGuard};
 use crate::message::{InitProducerId, Message, RequestKind};
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
 /// What InitProducerId does to a settled id.
@@ -31,9 +31,9 @@ enum Row {
 
 impl Coordinator {
     /// Handles InitProducerId.
-    pub fn init_producer_id(
+    pub(crate) fn handle_init_producer_id(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         request: &InitProducerId,
         out: &mut Out,
     ) -> Step {
@@ -50,7 +50,7 @@ impl Coordinator {
         };
         let state = self.cell_state(id);
         let slot = *self.slot(id);
-        if let Some(error) = first_refusal(&INIT_GUARDS, ctx, request, &slot) {
+        if let Some(error) = first_refusal(&ctx.guards.init_producer_id, ctx, request, &slot) {
             return self.init_answer(ctx, request, state, error, None, out);
         }
         let Some(metadata) = slot.metadata else {
@@ -289,7 +289,7 @@ pub(super) fn is_before_lookup(ctx: &Context<'_>, request: &InitProducerId) -> b
     request.transactional_id.is_none() || INIT_GUARDS.iter().any(wrong)
 }
 
-/// What the guards answer, in this order.
+/// The error of the first of `guards` that fails.
 pub(super) fn first_refusal(
     guards: &[InitGuard],
     ctx: &Context<'_>,

@@ -24,7 +24,7 @@ pub use transaction_log::TransactionLog;
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
 use crate::message::*;
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
@@ -183,25 +183,32 @@ impl Coordinator {
     }
 
     /// Takes a message addressed to the coordinator role.
-    pub fn handle(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
+    pub(crate) fn receive(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        message: &Message,
+        out: &mut Out,
+    ) -> Step {
         out.coordinator_epoch = self.epoch;
         match message {
             Message::InitProducerId(m) if init_producer_id::is_before_lookup(ctx, m) => {
-                self.init_producer_id(ctx, m, out)
+                self.handle_init_producer_id(ctx, m, out)
             }
-            Message::InitProducerId(m) => {
-                self.serving(ctx, message, out, |c, out| c.init_producer_id(ctx, m, out))
-            }
+            Message::InitProducerId(m) => self.serving(ctx, message, out, |c, out| {
+                c.handle_init_producer_id(ctx, m, out)
+            }),
             Message::AddPartitionsToTxn(m) => self.serving(ctx, message, out, |c, out| {
-                c.add_partitions_to_txn(ctx, m, RequestKind::AddPartitionsToTxn, out)
+                c.handle_add_partitions_to_txn(ctx, m, RequestKind::AddPartitionsToTxn, out)
             }),
             Message::AddOffsetsToTxn(m) => self.serving(ctx, message, out, |c, out| {
-                c.add_partitions_to_txn(ctx, m, RequestKind::AddOffsetsToTxn, out)
+                c.handle_add_partitions_to_txn(ctx, m, RequestKind::AddOffsetsToTxn, out)
             }),
-            Message::VerifyPartition(m) => {
-                self.serving(ctx, message, out, |c, out| c.verify_partition(ctx, m, out))
+            Message::VerifyPartition(m) => self.serving(ctx, message, out, |c, out| {
+                c.handle_verify_partition(ctx, m, out)
+            }),
+            Message::EndTxn(m) => {
+                self.serving(ctx, message, out, |c, out| c.handle_end_txn(ctx, m, out))
             }
-            Message::EndTxn(m) => self.serving(ctx, message, out, |c, out| c.end_txn(ctx, m, out)),
             Message::WriteTxnMarkersAnswer(m) => self.marker_answered(ctx, m, true, out),
             Message::AppendTxnRecordAnswer(m) => self.append_finished(ctx, m, out),
             Message::Produce(_)

@@ -1,4 +1,4 @@
-//! What the guards of a request to the coordinator answer in any order.
+//! Predicts the coordinator's error under a guard order.
 
 use super::add_partitions_to_txn::{self, of_verification};
 use super::{Coordinator, Role, init_producer_id};
@@ -8,7 +8,7 @@ use crate::precedence::Precedence;
 use crate::step::Context;
 
 impl Coordinator {
-    /// The first refusal in this order; `None` also for a request whose guards are not asked.
+    /// The error of the first failing guard; `None` if all pass or the request does not reach them.
     pub(crate) fn first_refusal(
         &self,
         ctx: &Context<'_>,

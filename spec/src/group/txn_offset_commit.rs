@@ -6,28 +6,27 @@
 use super::{Group, GroupState, Staged};
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
-use crate::guard::{STAGING_GUARDS, StagingGuard};
+use crate::guard::StagingGuard;
 use crate::message::{Message, TxnOffsetCommit};
 use crate::partition::{ParkedRequest, Partition, Record, RecordKind, passed_error};
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
 impl Group {
     /// Handles TxnOffsetCommit.
-    pub fn txn_offset_commit(
+    pub(crate) fn handle_txn_offset_commit(
         &mut self,
         partition: &mut Partition,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         request: &TxnOffsetCommit,
         out: &mut Out,
     ) -> Step {
         if partition.recovering {
             return Step::NotEnabled;
         }
-        let rules = &ctx.rules.group;
+        let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
         if !rules.staging_atomic
-            && let Some(error) =
-                self.staging_refusal(&STAGING_GUARDS, partition, ctx, (request, true))
+            && let Some(error) = self.staging_refusal(guards, partition, ctx, (request, true))
         {
             return self.stage_answer(request, error, out);
         }
@@ -46,11 +45,11 @@ impl Group {
         self.stage(partition, ctx, request, true, out)
     }
 
-    /// The coordinator has answered for a parked offset.
-    pub fn staging_verified(
+    /// Resumes a TxnOffsetCommit after its verification.
+    pub(crate) fn txn_offset_commit_verified(
         &mut self,
         partition: &mut Partition,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         (request, guard_stands): (&TxnOffsetCommit, bool),
         error: ErrorCode,
         out: &mut Out,
@@ -65,15 +64,15 @@ impl Group {
     fn stage(
         &mut self,
         partition: &mut Partition,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         request: &TxnOffsetCommit,
         guard_stands: bool,
         out: &mut Out,
     ) -> Step {
-        let rules = &ctx.rules.group;
+        let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
         if rules.staging_atomic
             && let Some(error) =
-                self.staging_refusal(&STAGING_GUARDS, partition, ctx, (request, guard_stands))
+                self.staging_refusal(guards, partition, ctx, (request, guard_stands))
         {
             return self.stage_answer(request, error, out);
         }
@@ -104,7 +103,7 @@ impl Group {
         Step::Handled
     }
 
-    /// What the guards answer, in this order.
+    /// The error of the first of `guards` that fails.
     pub(crate) fn staging_refusal(
         &self,
         guards: &[StagingGuard],

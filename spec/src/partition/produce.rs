@@ -8,14 +8,19 @@
 use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
-use crate::guard::{PRODUCE_GUARDS, ProduceGuard};
+use crate::guard::ProduceGuard;
 use crate::message::{Message, Produce};
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
 impl Partition {
-    /// Handles Produce: asks the coordinator first where the transaction is not open here.
-    pub fn produce(&mut self, ctx: &Context<'_>, request: &Produce, out: &mut Out) -> Step {
+    /// Handles Produce. The first batch of a transaction is verified with the coordinator.
+    pub(crate) fn handle_produce(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        request: &Produce,
+        out: &mut Out,
+    ) -> Step {
         if self.recovering {
             return Step::NotEnabled;
         }
@@ -64,7 +69,7 @@ impl Partition {
     /// The coordinator has answered for a parked batch.
     pub(crate) fn produce_verified(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         parked: &Parked,
         request: &Produce,
         error: ErrorCode,
@@ -78,19 +83,21 @@ impl Partition {
 
     fn append_batch(
         &mut self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         request: &Produce,
         guard_stands: bool,
         out: &mut Out,
     ) -> Step {
-        if let Some(offset) = self.duplicate(request.identity, request.sequence) {
+        let error = self.append_refusal(&ctx.guards.produce, ctx, (request, guard_stands));
+        if error == Some(ErrorCode::None)
+            && let Some(offset) = self.duplicate(request.identity, request.sequence)
+        {
             out.cell = Some(self.produce_cell(request, ErrorCode::None));
             let answer = answer_of(request, ErrorCode::None);
             self.answer_when_replicated(ctx.rules, offset, answer, out);
             return Step::Handled;
         }
-        let [_, guards @ ..] = &PRODUCE_GUARDS;
-        if let Some(error) = self.append_refusal(guards, ctx, (request, guard_stands)) {
+        if let Some(error) = error {
             return self.produce_answer(ctx, request, error, out);
         }
         out.cell = Some(self.produce_cell(request, ErrorCode::None));
@@ -120,7 +127,7 @@ impl Partition {
         Some(batch.offset)
     }
 
-    /// What the guards answer, in this order.
+    /// The error of the first of `guards` that fails.
     pub(crate) fn append_refusal(
         &self,
         guards: &[ProduceGuard],

@@ -1,15 +1,16 @@
 //! Rules of releases after Kafka 4.4.0.
 
-use super::compat::{self, Changed};
-use super::value::{Value, others, set};
-use super::{Rule, Rules};
+use super::Rule;
+use super::editable::Field;
+use super::overrides::{Override, Overrides};
+use super::value::Value;
 use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
 use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
 
-/// The answer of KAFKA-20785 to a commit that comes after the abort.
-const LATE_COMMIT: Changed = (
+/// KAFKA-20785's response to a commit that arrives after the abort.
+const LATE_COMMIT: Override = (
     EndTxnCell {
         version: TransactionVersion::Tv2,
         state: TransactionState::CompleteAbort,
@@ -19,30 +20,44 @@ const LATE_COMMIT: Changed = (
     EndTxnRow::Refuse(ErrorCode::ProducerFenced),
 );
 
-/// Answers of later releases, each as a rule that is off.
+/// All are off by default.
 pub(super) const LATER: &[Rule] = &[Rule {
     key: "later.late_commit_is_fenced",
-    says: "EndTxn v5: a commit that comes after its transaction was aborted is PRODUCER_FENCED, not INVALID_TXN_STATE.",
+    description: "EndTxn v5: a commit that comes after its transaction was aborted is PRODUCER_FENCED, not INVALID_TXN_STATE.",
     source: "KAFKA-20785",
-    get: |rules| is_fenced(rules).text(),
-    set: |rules, text| {
-        let mut on = false;
-        let known = set(&mut on, text);
-        let (cell, row) = LATE_COMMIT;
-        if known && on {
-            rules.end_txn.change_cell((cell, row));
-        } else if known && is_fenced(rules) {
-            let mut others = compat::of(rules.end_txn.cell);
-            others.remove(&cell);
-            rules.end_txn.cell = compat::rule(others);
-        }
-        known
-    },
-    choices: bool::choices,
-    others: |rules| others(&is_fenced(rules)),
+    field: |it| Box::new(Toggle(&mut it.overrides, LATE_COMMIT)),
 }];
 
-fn is_fenced(rules: &Rules) -> bool {
-    let (cell, row) = LATE_COMMIT;
-    rules.end_txn.changed_row(cell) == Some(row)
+/// A boolean rule that adds or removes one override.
+struct Toggle<'a>(&'a mut Overrides, Override);
+
+impl Toggle<'_> {
+    fn is_on(&self) -> bool {
+        let (cell, row) = self.1;
+        self.0.get(&cell) == Some(&row)
+    }
+}
+
+impl Field for Toggle<'_> {
+    fn value(&self) -> String {
+        self.is_on().text()
+    }
+
+    fn set(&mut self, text: &str) -> Option<()> {
+        let (cell, row) = self.1;
+        if bool::parse(text)? {
+            self.0.insert(cell, row);
+        } else if self.is_on() {
+            self.0.remove(&cell);
+        }
+        Some(())
+    }
+
+    fn choices(&self) -> Vec<String> {
+        bool::choices()
+    }
+
+    fn mutations(&self) -> Vec<String> {
+        vec![(!self.is_on()).text()]
+    }
 }

@@ -1,9 +1,7 @@
-//! What a rule may be, as text.
+//! Parsing and printing of rule values.
 
-use super::compat::{self, Changed};
 use super::{EpochRule, OpenRule};
-use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
-use crate::error_code::ErrorCode;
+use crate::end_txn_table::Freshness;
 use crate::guard::EndTxnGuard;
 use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
@@ -11,33 +9,18 @@ use std::fmt::Debug;
 
 /// The value of a rule.
 pub(crate) trait Value: Sized {
-    /// What it may be: every value, or where there are many what they look like.
+    /// Every valid value, or a description of the syntax if there are many.
     fn choices() -> Vec<String>;
-    /// As people write it.
+    /// The canonical text.
     fn text(&self) -> String;
-    /// From the text, in letters of either case; `None` for what is no such value.
-    fn read(text: &str) -> Option<Self>;
-    /// What else it may be, one change each; where there are many, those that lie nearest.
-    fn others(&self) -> Vec<Self>;
-    /// What it is once it is set to `value`: that alone, but for a rule that is made of several.
-    fn set_to(&self, value: Self) -> Self {
-        value
+    /// Parses a value, ignoring case.
+    fn parse(text: &str) -> Option<Self>;
+    /// The values that differ by one change, for mutation testing.
+    fn mutations(&self) -> Vec<Self>;
+    /// Applies a setting.
+    fn assign(&mut self, value: Self) {
+        *self = value;
     }
-}
-
-/// Reads a value into its place; false for what is no such value.
-pub(super) fn set<T: Value>(place: &mut T, text: &str) -> bool {
-    let value = T::read(text);
-    let known = value.is_some();
-    if let Some(value) = value {
-        *place = place.set_to(value);
-    }
-    known
-}
-
-/// Every other value, as text.
-pub(super) fn others<T: Value>(value: &T) -> Vec<String> {
-    value.others().iter().map(Value::text).collect()
 }
 
 impl Value for bool {
@@ -49,7 +32,7 @@ impl Value for bool {
         if *self { "on" } else { "off" }.to_owned()
     }
 
-    fn read(text: &str) -> Option<Self> {
+    fn parse(text: &str) -> Option<Self> {
         match text.to_ascii_lowercase().as_str() {
             "on" | "true" | "yes" => Some(true),
             "off" | "false" | "no" => Some(false),
@@ -57,7 +40,7 @@ impl Value for bool {
         }
     }
 
-    fn others(&self) -> Vec<Self> {
+    fn mutations(&self) -> Vec<Self> {
         vec![!self]
     }
 }
@@ -71,11 +54,11 @@ impl Value for u8 {
         self.to_string()
     }
 
-    fn read(text: &str) -> Option<Self> {
+    fn parse(text: &str) -> Option<Self> {
         text.parse().ok().filter(|n| *n > 0)
     }
 
-    fn others(&self) -> Vec<Self> {
+    fn mutations(&self) -> Vec<Self> {
         let mut others = vec![1, self.saturating_sub(1), self.saturating_add(1)];
         others.retain(|it| *it > 0 && it != self);
         others.dedup();
@@ -83,7 +66,7 @@ impl Value for u8 {
     }
 }
 
-/// A value with a few names: those of its variants, as in `same_epoch` for `SameEpoch`.
+/// An enum that is written as its variant in snake case.
 pub(crate) trait Named: Copy + Debug + 'static {
     const ALL: &'static [Self];
 }
@@ -137,20 +120,20 @@ impl<T: Named> Value for T {
         text
     }
 
-    fn read(text: &str) -> Option<Self> {
+    fn parse(text: &str) -> Option<Self> {
         let plain = |text: &str| text.replace(['_', '-'], "").to_ascii_lowercase();
         let is_it = |it: &&T| plain(&format!("{it:?}")) == plain(text);
         T::ALL.iter().find(is_it).copied()
     }
 
-    fn others(&self) -> Vec<Self> {
+    fn mutations(&self) -> Vec<Self> {
         let own = self.text();
         let others = T::ALL.iter().filter(|it| it.text() != own);
         others.copied().collect()
     }
 }
 
-/// The order in which a request's guards refuse.
+/// The order of a request's guards.
 impl<G: Named, const N: usize> Value for [G; N] {
     fn choices() -> Vec<String> {
         let guards = G::choices().join(", ");
@@ -161,13 +144,13 @@ impl<G: Named, const N: usize> Value for [G; N] {
         self.each_ref().map(Value::text).join(",")
     }
 
-    fn read(text: &str) -> Option<Self> {
-        let guards: Option<Vec<_>> = text.split(',').map(|it| Value::read(it.trim())).collect();
+    fn parse(text: &str) -> Option<Self> {
+        let guards: Option<Vec<_>> = text.split(',').map(|it| Value::parse(it.trim())).collect();
         guards?.try_into().ok()
     }
 
-    /// Any two of them in each other's place.
-    fn others(&self) -> Vec<Self> {
+    /// Every swap of two guards.
+    fn mutations(&self) -> Vec<Self> {
         let later = |one: usize| (one + 1..self.len()).map(move |other| (one, other));
         let swapped = |(one, other)| {
             let mut guards = *self;
@@ -176,102 +159,4 @@ impl<G: Named, const N: usize> Value for [G; N] {
         };
         (0..self.len()).flat_map(later).map(swapped).collect()
     }
-}
-
-/// Cells of EndTxn's table, and what they say instead.
-impl Value for Option<Changed> {
-    fn choices() -> Vec<String> {
-        vec![
-            "none".to_owned(),
-            "VERSION:STATE:RESULT:FRESHNESS:ANSWER, as in tv2:complete_commit:commit:retry:INVALID_TXN_STATE \
-             (freshness: current or retry; answer: begin, begin_empty, already_done or an error), \
-             or several with commas between them"
-                .to_owned(),
-        ]
-    }
-
-    fn text(&self) -> String {
-        let cells: Vec<_> = compat::of(*self).into_iter().map(cell_text).collect();
-        match cells.is_empty() {
-            true => "none".to_owned(),
-            false => cells.join(","),
-        }
-    }
-
-    fn read(text: &str) -> Option<Self> {
-        if text.eq_ignore_ascii_case("none") {
-            return Some(None);
-        }
-        let cells: Option<_> = text.split(',').map(read_cell).collect();
-        Some(compat::rule(cells?))
-    }
-
-    /// Each cell is a rule of its own, so that one does not take back another.
-    fn set_to(&self, value: Self) -> Self {
-        let mut cells = compat::of(value.and(*self));
-        cells.extend(compat::of(value));
-        compat::rule(cells)
-    }
-
-    /// Every cell with every other answer that the tables have.
-    fn others(&self) -> Vec<Self> {
-        let answers = [
-            EndTxnRow::Begin,
-            EndTxnRow::AlreadyDone,
-            EndTxnRow::Refuse(ErrorCode::InvalidTxnState),
-            EndTxnRow::Refuse(ErrorCode::ProducerFenced),
-            EndTxnRow::Refuse(ErrorCode::ConcurrentTransactions),
-        ];
-        let others = |cell: EndTxnCell| {
-            let own = cell.row();
-            let others = answers.into_iter().filter(move |row| *row != own);
-            others.map(move |row| Some((cell, row)))
-        };
-        EndTxnCell::all().flat_map(others).collect()
-    }
-}
-
-fn cell_text((cell, row): Changed) -> String {
-    let row = match row {
-        EndTxnRow::Begin => "begin",
-        EndTxnRow::BeginEmpty => "begin_empty",
-        EndTxnRow::AlreadyDone => "already_done",
-        EndTxnRow::Refuse(error) => error.name(),
-    };
-    let EndTxnCell {
-        version,
-        state,
-        result,
-        freshness,
-    } = cell;
-    let words = [
-        version.text(),
-        state.text(),
-        result.text(),
-        freshness.text(),
-    ];
-    format!("{}:{row}", words.join(":"))
-}
-
-fn read_cell(text: &str) -> Option<Changed> {
-    let words: Vec<_> = text.split(':').map(str::trim).collect();
-    let [version, state, result, freshness, row] = words.as_slice() else {
-        return None;
-    };
-    let row = match row.to_ascii_lowercase().as_str() {
-        "begin" => EndTxnRow::Begin,
-        "begin_empty" => EndTxnRow::BeginEmpty,
-        "already_done" => EndTxnRow::AlreadyDone,
-        error => {
-            let is_it = |it: &&ErrorCode| it.name().eq_ignore_ascii_case(error);
-            EndTxnRow::Refuse(*ErrorCode::ALL.iter().find(is_it)?)
-        }
-    };
-    let cell = EndTxnCell {
-        version: Value::read(version)?,
-        state: Value::read(state)?,
-        result: Value::read(result)?,
-        freshness: Value::read(freshness)?,
-    };
-    Some((cell, row))
 }

@@ -39,7 +39,7 @@ pub struct Entry {
     pub says: &'static str,
     /// In which set it runs.
     pub profile: Profile,
-    /// Under which rules it runs, and exactly what they break.
+    /// Its rule sets, each with exactly the properties that it violates.
     pub runs: &'static [(RuleSet, &'static [Id])],
     pub(super) build: Build,
 }
@@ -47,25 +47,27 @@ pub struct Entry {
 /// Where a scenario comes from.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Build {
-    /// It is coded here.
+    /// The catalogue.
     Coded(fn(RuleSet) -> Scenario),
-    /// Somebody wrote it down.
-    Written(&'static Written),
-    /// It is made of faults.
-    Strike(Strike),
+    /// A scenario file or a fault combination.
+    Defined(&'static Definition),
 }
 
-/// What somebody wrote down.
+/// A scenario that is built at run time.
 #[derive(Debug)]
-pub(super) struct Written {
-    /// Who takes part, and which faults.
+pub(super) struct Definition {
+    /// Identifies it in traces and URLs: the name of a fault combination, or the whole text in one line.
+    pub key: String,
+    pub name: String,
+    pub description: String,
+    /// Its rule sets, each with the known violations.
+    pub runs: Vec<(RuleSet, Vec<Id>)>,
     pub scenario: Scenario,
     /// Whether the rules start from `tv2-fixed` instead of Kafka's.
     pub fixed: bool,
-    /// The rules that were changed.
     pub settings: Vec<Setting>,
-    /// The whole of it in one line.
-    pub word: String,
+    /// The fault combination that generated it.
+    pub combination: Option<Strike>,
 }
 
 impl Entry {
@@ -76,8 +78,7 @@ impl Entry {
             says: self.says,
             ..match self.build {
                 Build::Coded(build) => build(rules),
-                Build::Written(written) => written.scenario.clone(),
-                Build::Strike(strike) => strike.scenario(),
+                Build::Defined(it) => it.scenario.clone(),
             }
         };
         match rules {
@@ -86,7 +87,7 @@ impl Entry {
         }
     }
 
-    /// The right rules for this scenario.
+    /// This scenario's rules, without a mutant.
     pub fn rules(&self, rules: RuleSet) -> Rules {
         let version = match rules {
             RuleSet::Tv1 | RuleSet::Upgrade => TransactionVersion::Tv1,
@@ -100,12 +101,12 @@ impl Entry {
         if self.is_fixed() {
             fix_rules(&mut value);
         }
-        value.with(self.settings())
+        value.with(self.settings()).expect("a free key")
     }
 
     /// Whether it runs under [`tv2-fixed`](Self::fixed).
     pub fn is_fixed(&self) -> bool {
-        matches!(self.build, Build::Written(written) if written.fixed)
+        matches!(self.build, Build::Defined(it) if it.fixed)
     }
 
     /// The value of `--rules` that selects this run.
@@ -117,33 +118,33 @@ impl Entry {
         }
     }
 
-    /// The rules that were changed by hand.
+    /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) | Build::Strike(_) => &[],
-            Build::Written(written) => &written.settings,
+            Build::Coded(_) => &[],
+            Build::Defined(it) => &it.settings,
         }
     }
 
-    /// The faults that it is made of, and whom they strike; `None` for a scenario that somebody chose.
+    /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<Strike> {
         match self.build {
-            Build::Strike(strike) => Some(strike),
-            Build::Coded(_) | Build::Written(_) => None,
+            Build::Coded(_) => None,
+            Build::Defined(it) => it.combination,
         }
     }
 
-    /// What a trace or an address names it by: its name, or for a scenario that somebody wrote down all that it says.
+    /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) | Build::Strike(_) => self.name,
-            Build::Written(written) => &written.word,
+            Build::Coded(_) => self.name,
+            Build::Defined(it) => &it.key,
         }
     }
 
-    /// Whether it is of the catalogue or of the pairs, as it stands there.
+    /// Whether it is an unmodified catalogue entry or fault combination.
     pub fn is_built_in(&self) -> bool {
-        matches!(self.build, Build::Coded(_) | Build::Strike(_))
+        matches!(self.build, Build::Coded(_)) || self.strike().is_some()
     }
 }
 
@@ -160,7 +161,7 @@ impl RuleSet {
         }
     }
 
-    /// The rule set of this name, in letters of either case.
+    /// The rule set of this name, ignoring case.
     pub fn parse(name: &str) -> Option<Self> {
         let is_it = |set: &Self| set.name().eq_ignore_ascii_case(name);
         Self::ALL.into_iter().find(is_it)

@@ -3,6 +3,7 @@
 mod build;
 mod catalogue;
 mod combination;
+mod compat;
 mod entry;
 mod fixes;
 mod known;

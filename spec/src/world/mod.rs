@@ -24,7 +24,7 @@ use crate::coverage::Cell;
 use crate::message::Message;
 use crate::rules::Rules;
 use crate::scenario::Scenario;
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::TransactionVersion;
 
 /// A scenario under rules: a [`stateright::Model`].
@@ -82,23 +82,23 @@ impl World {
     ) -> bool {
         next.clone_from(state);
         let mut out = Out::default();
-        let step = self.advance(state, action, next, &mut out);
+        let ctx = self.context(state.version);
+        let is_enabled = self.apply(&ctx, next, action, &mut out) == Step::Handled;
+        if is_enabled {
+            self.finish_step(state, action, next, &mut out);
+        }
         if let Some(cell) = out.cell {
             note(cell);
         }
-        step == Step::Handled
+        is_enabled
     }
 
-    /// Takes `next`, which equals `state`, one step further.
-    fn advance(&self, state: &State, action: &Action, next: &mut State, out: &mut Out) -> Step {
-        let step = self.apply(next, action, out);
-        if step == Step::Handled {
-            next.network.append(&mut out.messages);
-            self.settle(next);
-            self.monitor(state, action, next);
-            next.seal();
-        }
-        step
+    /// Sends the messages of an applied action, and updates the ghost state.
+    fn finish_step(&self, state: &State, action: &Action, next: &mut State, out: &mut Out) {
+        next.network.append(&mut out.messages);
+        self.settle(next);
+        self.monitor(state, action, next);
+        next.seal();
     }
 
     /// The cell that `action` decides in `state`, also where the decision leaves its request waiting, as a retriable
@@ -106,14 +106,15 @@ impl World {
     pub fn cell(&self, state: &State, action: &Action, scratch: &mut State) -> Option<Cell> {
         scratch.clone_from(state);
         let mut out = Out::default();
-        self.apply(scratch, action, &mut out);
+        self.apply(&self.context(state.version), scratch, action, &mut out);
         out.cell
     }
 
     /// The messages that `action` sends in `state`, including those that the scenario delivers or drops within the step.
     pub fn sent(&self, state: &State, action: &Action) -> Vec<Message> {
         let mut out = Out::default();
-        self.apply(&mut state.clone(), action, &mut out);
+        let ctx = self.context(state.version);
+        self.apply(&ctx, &mut state.clone(), action, &mut out);
         out.messages.to_vec()
     }
 
@@ -127,11 +128,11 @@ impl World {
             .collect()
     }
 
-    pub(crate) fn context(&self, version: TransactionVersion) -> Context<'_> {
-        Context {
+    pub(crate) fn context(&self, version: TransactionVersion) -> RequestContext<'_> {
+        RequestContext::from(&Context {
             rules: &self.rules,
             version,
             blocking: self.scenario.blocking,
-        }
+        })
     }
 }

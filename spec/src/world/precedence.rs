@@ -1,4 +1,4 @@
-//! Steps in which other guards answer first.
+//! Steps under a guard order other than Kafka's.
 
 use super::exemptions::can_go_on;
 use super::{Action, Part, State, World};
@@ -8,14 +8,12 @@ use crate::message::{Message, RequestKind};
 use crate::partition::{Parked, ParkedRequest, Partition};
 use crate::precedence::Precedence;
 use crate::property_id::Id;
-use crate::scenario::Scenario;
-use crate::step::{Context, Out, Step};
+use crate::step::{Context, Out, RequestContext, Step};
 
 impl World {
-    /// Takes a step as [`take_into`](Self::take_into) does, with the guards in this order.
+    /// Like [`take_into`](Self::take_into), with the guards in this order.
     ///
-    /// Guards only refuse: where the first to refuse is another one, its error takes the place of the answer, and nothing else
-    /// is different.
+    /// The step violates S7 if it returns a fatal error to a live producer, and Kafka's order returns a recoverable one.
     pub fn take_in_order(
         &self,
         order: &Precedence,
@@ -23,51 +21,29 @@ impl World {
         action: &Action,
         next: &mut State,
     ) -> bool {
-        let first = |order| self.first_refusal(state, action, order);
-        let (kafkas, error) = match (first(&Precedence::KAFKA), first(order)) {
-            (Some(kafkas), Some(error)) if kafkas != error => (kafkas, error),
-            (_, _) => return self.take_into(state, action, next, |_| ()),
-        };
-        if self.scenario.blocking && error.is_retriable() {
+        next.clone_from(state);
+        let ctx = RequestContext::new(*self.context(state.version), order);
+        let mut out = Out::default();
+        if self.apply(&ctx, next, action, &mut out) != Step::Handled {
             return false;
         }
-        let Some(mut out) = self.answered(state, action, next) else {
-            return false;
-        };
-        out.messages.iter_mut().for_each(|it| tell(it, error));
-        let stops = |answer: &Message| self.stops_in_vain(state, answer, kafkas);
-        if out.messages.iter().any(stops) {
+        let first = |order| self.first_refusal(state, action, order);
+        if let Some(kafkas) = first(&Precedence::KAFKA)
+            && first(order) != Some(kafkas)
+            && out
+                .messages
+                .iter()
+                .any(|it| self.is_needlessly_fatal(state, it, kafkas))
+        {
             next.ghost_broken |= Id::S7.bit();
         }
-        next.network.append(&mut out.messages);
-        self.settle(next);
-        self.monitor(state, action, next);
-        next.seal();
+        self.finish_step(state, action, next, &mut out);
         true
     }
 
-    /// Takes a step that refuses a request, with its answer, also one that the scenario or the partition would keep back.
-    fn answered(&self, state: &State, action: &Action, next: &mut State) -> Option<Out> {
-        let answering = World {
-            scenario: Scenario {
-                blocking: false,
-                ..self.scenario.clone()
-            },
-            rules: self.rules.clone(),
-        };
-        next.clone_from(state);
-        let mut out = Out::default();
-        if answering.apply(next, action, &mut out) != Step::Handled {
-            return None;
-        }
-        let waiting = answer_taken_back(next, action, &out);
-        out.messages.extend(waiting);
-        Some(out)
-    }
-
-    /// S7 where two guards refuse: whether this answer stops a producer that can go on, and would at the other error.
-    fn stops_in_vain(&self, state: &State, answer: &Message, other: ErrorCode) -> bool {
-        let (correlation, request, error) = match answer {
+    /// Whether `response` is fatal to a producer that could have continued after the `other` error.
+    fn is_needlessly_fatal(&self, state: &State, response: &Message, other: ErrorCode) -> bool {
+        let (correlation, request, error) = match response {
             Message::CoordinatorAnswer(m) => (m.correlation, Some(m.request), m.error),
             Message::ProduceAnswer {
                 correlation, error, ..
@@ -77,21 +53,22 @@ impl World {
             }
             _ => return false,
         };
-        let stops = |error| classify(request, error) == ErrorClass::Fatal;
+        let is_fatal = |error| classify(request, error) == ErrorClass::Fatal;
         let sender = state.producers.get(usize::from(correlation.producer.0));
-        let hears =
-            |sender: &Part<Producer>| sender.awaits(answer) && can_go_on(self, state, sender);
-        stops(error) && !stops(other) && sender.is_some_and(hears)
+        let is_live =
+            |sender: &Part<Producer>| sender.awaits(response) && can_go_on(self, state, sender);
+        is_fatal(error) && !is_fatal(other) && sender.is_some_and(is_live)
     }
 
-    /// What the guards answer to the request that `action` delivers, in this order. In any order they refuse the same requests.
+    /// Predicts the error of the first failing guard for the request that `action` delivers, without taking the step.
+    /// Every order rejects the same requests.
     pub fn first_refusal(
         &self,
         state: &State,
         action: &Action,
         order: &Precedence,
     ) -> Option<ErrorCode> {
-        // Nobody hears what a stranger is told.
+        // Responses to arbitrary clients are discarded.
         let Action::Deliver { message, broker } = action else {
             return None;
         };
@@ -114,7 +91,7 @@ impl World {
     }
 }
 
-/// The partition whose leader takes this message, by its place.
+/// The index of the partition that receives this message.
 fn leader(state: &State, message: &Message) -> Option<usize> {
     match message {
         Message::Produce(m) => Some(usize::from(m.partition.0)),
@@ -124,20 +101,20 @@ fn leader(state: &State, message: &Message) -> Option<usize> {
     }
 }
 
-/// The request that comes to its append with this message, and whether the coordinator's answer is about the transaction that
-/// is written now; `None` where the coordinator has to be asked first, or has refused.
+/// The request that reaches the append with this message, and whether its verification guard is still valid.
+/// `None` if verification is outstanding or has failed.
 fn at_append(
     ctx: &Context<'_>,
     partition: &Partition,
     message: &Message,
 ) -> Option<(ParkedRequest, bool)> {
-    let asks = |it: &ParkedRequest| match it {
+    let needs_verification = |it: &ParkedRequest| match it {
         ParkedRequest::Produce(m) => {
             partition.must_ask(ctx, m.identity, m.transactional, m.version)
         }
         ParkedRequest::TxnOffsetCommit(m) => partition.must_ask(ctx, m.identity, true, m.version),
     };
-    let direct = |it: ParkedRequest| (!asks(&it)).then_some((it, true));
+    let direct = |it: ParkedRequest| (!needs_verification(&it)).then_some((it, true));
     if partition.recovering || partition.deleted {
         return None;
     }
@@ -160,33 +137,12 @@ fn at_append(
     }
 }
 
-/// The answer to a batch that was written before, if it waits for replication.
-fn answer_taken_back(next: &mut State, action: &Action, out: &Out) -> Option<Message> {
-    let Action::Deliver { message, .. } = action else {
-        return None;
-    };
-    let at = leader(next, message).filter(|_| out.messages.is_empty())?;
-    next.partitions[at].waiting.pop().map(|it| it.answer)
-}
-
-/// Puts an error into an answer.
-fn tell(answer: &mut Message, told: ErrorCode) {
-    match answer {
-        Message::CoordinatorAnswer(m) => (m.error, m.identity, m.ongoing) = (told, None, None),
-        Message::ProduceAnswer { error, .. }
-        | Message::TxnOffsetCommitAnswer { error, .. }
-        | Message::VerifyAnswer { error, .. } => *error = told,
-        _ => {}
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::precedence::Swap;
     use crate::properties::violated;
     use crate::scenario::{RuleSet, find};
-    use crate::types::List;
     use fencepost_search::{Checks, Options, run_bfs};
     use stateright::Model;
     use std::sync::LazyLock;
@@ -200,7 +156,7 @@ mod tests {
         ("group.timer.rebalance", RuleSet::Tv2),
     ];
 
-    /// A world in which the guards refuse in an order of their own.
+    /// A world with a custom guard order.
     struct Ordered(World, Precedence);
 
     impl Model for Ordered {
@@ -240,35 +196,56 @@ mod tests {
         !found.violations.is_empty()
     }
 
-    /// Whether somebody is stopped by Kafka's answer who would go on at another guard's.
-    fn stops_somebody_in_vain(world: &World, state: &State) -> bool {
+    /// Whether Kafka's order returns a fatal error where another order lets the producer continue.
+    fn has_needless_fatal_error(world: &World, state: &State) -> bool {
         let mut actions = Vec::new();
         world.candidates(state, &mut actions);
-        let first = |action, order| world.first_refusal(state, action, order);
         actions.iter().any(|action| {
-            let kafkas = first(action, &Precedence::KAFKA);
-            let others = SWAPS.iter().map(|it| first(action, &it.precedence));
-            let others: Vec<_> = others.flatten().filter(|it| kafkas != Some(*it)).collect();
-            let told = (!others.is_empty()).then(|| {
-                let answered = world.answered(state, action, &mut state.clone());
-                answered.map_or(List::new(), |out| out.messages)
-            });
-            told.into_iter().flatten().any(|answer| {
-                let in_vain = |other: &ErrorCode| world.stops_in_vain(state, &answer, *other);
-                others.iter().any(in_vain)
+            let first = |order| world.first_refusal(state, action, order);
+            let kafkas = first(&Precedence::KAFKA);
+            let others = SWAPS.iter().filter_map(|it| first(&it.precedence));
+            others.filter(|it| kafkas != Some(*it)).any(|other| {
+                let responses = world.sent(state, action);
+                responses
+                    .iter()
+                    .any(|it| world.is_needlessly_fatal(state, it, other))
             })
         })
     }
 
+    /// Whether a handler returns another error than `first_refusal` predicts, in any order.
+    fn has_wrong_prediction(world: &World, state: &State) -> bool {
+        let mut actions = Vec::new();
+        world.candidates(state, &mut actions);
+        actions.retain(|it| world.first_refusal(state, it, &Precedence::KAFKA).is_some());
+        itertools::iproduct!(&actions, &*SWAPS).any(|(action, swap)| {
+            let ctx = RequestContext::new(*world.context(state.version), &swap.precedence);
+            let mut out = Out::default();
+            world.apply(&ctx, &mut state.clone(), action, &mut out);
+            let predicted = world.first_refusal(state, action, &swap.precedence);
+            out.cell.is_some_and(|it| predicted != Some(it.answer))
+        })
+    }
+
     #[test]
-    fn kafkas_order_stops_nobody_in_vain() {
+    fn handlers_follow_the_order() {
         for run in RUNS {
-            assert!(!breaks(run, Precedence::KAFKA, stops_somebody_in_vain));
+            assert!(
+                !breaks(run, Precedence::KAFKA, has_wrong_prediction),
+                "{run:?}"
+            );
         }
     }
 
     #[test]
-    fn another_order_does() {
+    fn kafkas_order_returns_no_needless_fatal_error() {
+        for run in RUNS {
+            assert!(!breaks(run, Precedence::KAFKA, has_needless_fatal_error));
+        }
+    }
+
+    #[test]
+    fn other_orders_violate_s7() {
         let s7 = |world: &World, state: &State| violated(world, state) & Id::S7.bit() != 0;
         for (run, text) in [
             (RUNS[0], "add.guards=same_producer_id,"),

@@ -37,7 +37,8 @@ impl World {
             return false;
         };
         let message = state.network.remove(at);
-        self.deliver(state, &message, None, &mut out);
+        let ctx = self.context(state.version);
+        self.deliver(&ctx, state, &message, None, &mut out);
         state.network.extend(out.messages);
         true
     }

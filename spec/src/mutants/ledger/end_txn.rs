@@ -44,7 +44,7 @@ pub(super) const M16A: Mutant = Mutant {
             EndTxnGuard::CurrentEpoch,
             EndTxnGuard::CurrentEpoch,
         ];
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv1,
                 state: TransactionState::PrepareAbort,
@@ -68,7 +68,7 @@ pub(super) const M16A_TV2: Mutant = Mutant {
             EndTxnGuard::CurrentEpoch,
             EndTxnGuard::CurrentEpoch,
         ];
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv2,
                 state: TransactionState::PrepareAbort,
@@ -86,7 +86,7 @@ pub(super) const M16B: Mutant = Mutant {
     bug: "B16",
     says: "A commit of an aborted transaction succeeds.",
     edit: |r| {
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv1,
                 state: TransactionState::CompleteAbort,
@@ -110,7 +110,7 @@ pub(super) const M16B_TV2: Mutant = Mutant {
     bug: "B16",
     says: "A late commit of an aborted transaction succeeds.",
     edit: |r| {
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv2,
                 state: TransactionState::CompleteAbort,
@@ -128,7 +128,7 @@ pub(super) const M17: Mutant = Mutant {
     bug: "B17",
     says: "A retried commit gets INVALID_TXN_STATE.",
     edit: |r| {
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv1,
                 state: TransactionState::CompleteCommit,
@@ -146,7 +146,7 @@ pub(super) const M17_TV2: Mutant = Mutant {
     bug: "B17",
     says: "A retried commit gets INVALID_TXN_STATE.",
     edit: |r| {
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv2,
                 state: TransactionState::CompleteCommit,
@@ -194,7 +194,7 @@ pub(super) const M16A_COMMIT: Mutant = Mutant {
             EndTxnGuard::CurrentEpoch,
             EndTxnGuard::CurrentEpoch,
         ];
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv1,
                 state: TransactionState::PrepareCommit,
@@ -212,7 +212,7 @@ pub(super) const M17_M46: Mutant = Mutant {
     bug: "B17",
     says: "A retried commit gets INVALID_TXN_STATE, which the client reports as success.",
     edit: |r| {
-        r.end_txn.change_cell((
+        r.override_cell((
             EndTxnCell {
                 version: TransactionVersion::Tv1,
                 state: TransactionState::CompleteCommit,

@@ -1,8 +1,7 @@
-//! Every pair of faults, and each fault alone, as small scenarios made by construction.
+//! Generated scenarios for every fault and every pair of faults.
 //!
-//! Nobody chooses which two things may go wrong at once: for each pair and each [`Cast`] that it can strike there is a
-//! scenario, `two.timer.election`, with a budget of one each. What a search of it finds stands in [`found`], and why
-//! Kafka's own rules break something there in [`reasons`]. More faults at once are made when somebody names them.
+//! Each pair has a scenario for each [`Cast`] that it applies to, such as `two.timer.election`, with a budget of one per
+//! fault. [`found`] records their violations and [`reasons`] explains them. Larger combinations are built on demand.
 
 mod apart;
 pub mod found;
@@ -13,11 +12,9 @@ pub use super::combination::{Cast, Faults, Strike};
 pub use apart::{APART, Apart, apart};
 pub use square::{News, Square};
 
-use super::entry::{Build, Entry, Profile, RuleSet};
+use super::entry::{Definition, Entry, RuleSet};
 use crate::fault::Fault;
-use crate::property_id::Id;
-use std::collections::BTreeMap;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::LazyLock;
 
 impl Strike {
     /// Under which rules it runs.
@@ -28,20 +25,20 @@ impl Strike {
         }
     }
 
-    fn entry(self) -> Entry {
-        let breaks = |set: &RuleSet| -> (RuleSet, &'static [Id]) {
-            (*set, found::breaks(self, *set).leak())
-        };
-        let runs: Vec<_> = self.rules().iter().map(breaks).collect();
+    fn entry(self) -> &'static Entry {
+        let run = |set: &RuleSet| (*set, found::breaks(self, *set));
         let faults: Vec<_> = self.faults.iter().map(Fault::name).collect();
-        let says = format!("{}: {}.", self.cast.says(), faults.join(" and "));
-        Entry {
-            name: self.to_string().leak(),
-            says: says.leak(),
-            profile: Profile::Named,
-            runs: runs.leak(),
-            build: Build::Strike(self),
-        }
+        let definition = Definition {
+            key: self.to_string(),
+            name: self.to_string(),
+            description: format!("{}: {}.", self.cast.says(), faults.join(" and ")),
+            runs: self.rules().iter().map(run).collect(),
+            scenario: self.scenario(),
+            fixed: false,
+            settings: Vec::new(),
+            combination: Some(self),
+        };
+        definition.intern()
     }
 }
 
@@ -49,7 +46,7 @@ static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     let mut sets = [Faults::sets(1), Faults::sets(2)].concat();
     sets.sort();
     let strikes = sets.into_iter().flat_map(strikes);
-    strikes.map(Strike::entry).collect()
+    strikes.map(Strike::entry).copied().collect()
 });
 
 /// The scenarios of every pair, and of each fault alone.
@@ -61,7 +58,7 @@ pub fn all() -> &'static [Entry] {
 pub fn sets(size: usize) -> Vec<&'static Entry> {
     let apart = |faults: &Faults| APART.iter().any(|it| it.separates(*faults));
     let sets = Faults::sets(size).into_iter().filter(|it| !apart(it));
-    sets.flat_map(strikes).map(made).collect()
+    sets.flat_map(strikes).map(Strike::entry).collect()
 }
 
 /// These faults in every cast that they can strike.
@@ -82,20 +79,7 @@ pub fn named(name: &str) -> Vec<&'static Entry> {
         return Vec::new();
     };
     let wanted = strikes(faults).filter(|it| cast.is_none_or(|cast| cast == it.cast));
-    wanted.map(made).collect()
-}
-
-/// More than two faults at once, each set made once and kept: whoever holds a scenario holds it for ever.
-static MORE: Mutex<BTreeMap<Strike, &'static Entry>> = Mutex::new(BTreeMap::new());
-
-fn made(strike: Strike) -> &'static Entry {
-    if strike.faults.count() <= 2 {
-        let known = all().iter().find(|entry| entry.strike() == Some(strike));
-        return known.expect("every pair has its scenarios");
-    }
-    let mut more = MORE.lock().unwrap_or_else(PoisonError::into_inner);
-    more.entry(strike)
-        .or_insert_with(|| Box::leak(Box::new(strike.entry())))
+    wanted.map(Strike::entry).collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Scenarios that somebody wrote down, in a file or in one line:
+//! User-defined scenarios, in a file or in one line:
 //!
 //! ```text
 //! scenario: two-instances
@@ -11,8 +11,8 @@
 //! rule: log.timer_bumps_epoch=off
 //! ```
 //!
-//! `like: NAME` begins with a scenario of the catalogue, and what follows changes it. So a rule that was changed by hand
-//! is a scenario too: `like: late;rule: log.timer_bumps_epoch=off`.
+//! `like: NAME` starts from a built-in scenario, and the other lines modify it. A rule change is therefore
+//! a scenario too: `like: late;rule: log.timer_bumps_epoch=off`.
 
 mod bounds;
 mod clauses;
@@ -21,61 +21,56 @@ mod read;
 
 pub use read::KEYS;
 
-use super::entry::{Build, Entry, Profile, RuleSet, Written};
+use super::entry::{Definition, Entry, RuleSet};
 use super::fixes::TV2_FIXED;
 use super::lookup::find;
 use crate::fault::{Budgets, Fault};
-use crate::property_id::Id;
-use crate::rules::Setting;
+use crate::rules::{Rules, Setting};
 use crate::syntax::{Unreadable, header_line, lines};
-use read::Draft;
-use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use crate::types::TransactionVersion;
 
-/// Between the lines of a scenario that stands in one line.
-const BREAK: char = ';';
+/// Separates lines in the one-line form.
+const SEPARATOR: char = ';';
 
-/// Every scenario that was written down, by its word. They are found again and never dropped: whoever holds a scenario,
-/// a trace say, holds it for ever, as those of the catalogue.
-static WRITTEN: Mutex<BTreeMap<String, &'static Entry>> = Mutex::new(BTreeMap::new());
-
-/// The scenario of the catalogue with this name, or the one that the text describes: a file, or the same in one line
-/// with `;` between the lines. In one line a later rule may take back an earlier one, as where a command line changes what a
-/// file says; in a file it may not.
+/// The built-in scenario with this name, or the one that the text defines: a file, or its lines joined by `;`.
+/// Only the one-line form lets a rule override an earlier one, as `--rule` overrides a file.
 ///
 /// # Errors
-/// [`Unreadable`] with the line for a text that names or describes none.
+/// [`Unreadable`], with the line number, if the text is invalid.
 pub fn named(text: &str) -> Result<&'static Entry, Unreadable> {
     if let Some(entry) = find(text.trim()) {
         return Ok(entry);
     }
-    // As one line it has no line of its own to name, so that both forms are read alike.
     let is_file = text.contains('\n');
     let text = match is_file {
         true => text.to_owned(),
-        false => text.replace(BREAK, "\n"),
+        false => text.replace(SEPARATOR, "\n"),
     };
     // A description may contain the separator of the one-line form.
-    let said: Vec<_> = lines(&text)
-        .map(|(_, line)| line.replace(BREAK, ","))
+    let fields: Vec<_> = lines(&text)
+        .map(|(_, line)| line.replace(SEPARATOR, ","))
         .collect();
-    let word = said
+    let key = fields
         .join(";")
         .split_whitespace()
         .collect::<Vec<_>>()
         .join(" ");
-    if let Some(known) = known().get(&word) {
-        return Ok(known);
-    }
     let draft = match is_file {
-        true => Draft::read_file(&text)?,
-        false => Draft::read(&text)?,
+        true => Definition::read_file(&text)?,
+        false => Definition::read(&text)?,
     };
-    Ok(keep(word, draft))
+    // `Entry::rules` cannot return this error.
+    let rules = Rules::kafka(TransactionVersion::Tv2).with(&draft.settings);
+    rules.map_err(|error| Unreadable {
+        line: text.lines().count(),
+        what: error.to_string(),
+        expected: "at most one overridden cell until the process restarts".to_owned(),
+    })?;
+    Ok(Definition { key, ..draft }.intern())
 }
 
 impl Entry {
-    /// The same with rules changed by hand.
+    /// This scenario with the settings applied.
     pub fn with_settings(&'static self, settings: &[Setting]) -> &'static Self {
         if settings.is_empty() {
             return self;
@@ -83,15 +78,15 @@ impl Entry {
         let base = self.text_without(&[]);
         let changes: String = settings
             .iter()
-            .map(|it| format!("{BREAK}rule: {it}"))
+            .map(|it| format!("{SEPARATOR}rule: {it}"))
             .collect();
-        let word = base + &changes;
-        let mut draft = Draft::of(self);
+        let key = base + &changes;
+        let mut draft = Definition::of(self);
         settings.iter().for_each(|it| draft.set(it.clone()));
-        keep(word, draft)
+        Definition { key, ..draft }.intern()
     }
 
-    /// The same with budgets for these faults alone.
+    /// This scenario with its fault budgets replaced.
     pub fn with_faults(&'static self, budgets: Budgets) -> &'static Self {
         // An upgrade comes with the rules of a run.
         let budgets = budgets.with(Fault::Upgrade, 0);
@@ -99,11 +94,11 @@ impl Entry {
             return self;
         }
         let base = self.text_without(&[]);
-        let none = format!("{base}{BREAK}faults: none");
-        named(&format!("{none}{BREAK}faults: {budgets}")).unwrap_or(self)
+        let none = format!("{base}{SEPARATOR}faults: none");
+        named(&format!("{none}{SEPARATOR}faults: {budgets}")).unwrap_or(self)
     }
 
-    /// The same without the rules that were changed by hand.
+    /// This scenario without its rule changes.
     pub fn without_settings(&'static self) -> &'static Self {
         if self.settings().is_empty() {
             return self;
@@ -117,15 +112,15 @@ impl Entry {
         if self.is_fixed() {
             return self;
         }
-        let mut draft = Draft::of(self);
+        let mut draft = Definition::of(self);
         draft.fix();
         let base = self.text_without(&["rules", "breaks", "routing"]);
-        let mut word = format!("{base}{BREAK}rules: {TV2_FIXED}");
+        let mut key = format!("{base}{SEPARATOR}rules: {TV2_FIXED}");
         let waived: Vec<_> = draft.runs[0].1.iter().map(|id| id.name()).collect();
         if !self.is_built_in() && !waived.is_empty() {
-            word += &format!("{BREAK}breaks: tv2 {}", waived.join(" "));
+            key += &format!("{SEPARATOR}breaks: tv2 {}", waived.join(" "));
         }
-        keep(word, draft)
+        Definition { key, ..draft }.intern()
     }
 
     /// The scenario in one line, without the lines that have these keys.
@@ -134,33 +129,7 @@ impl Entry {
             return format!("like: {}", self.name);
         }
         let is_dropped = |(key, _): (&str, _)| keys.iter().any(|it| it.eq_ignore_ascii_case(key));
-        let lines = self.word().split(BREAK);
+        let lines = self.word().split(SEPARATOR);
         Vec::from_iter(lines.filter(|line| !header_line(line).is_some_and(is_dropped))).join(";")
     }
-}
-
-fn known() -> std::sync::MutexGuard<'static, BTreeMap<String, &'static Entry>> {
-    WRITTEN.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn keep(word: String, draft: Draft) -> &'static Entry {
-    if let Some(known) = known().get(&word) {
-        return known;
-    }
-    let runs = draft.runs.into_iter();
-    let runs: Vec<(RuleSet, &'static [Id])> = runs.map(|(set, ids)| (set, &*ids.leak())).collect();
-    let written: &'static Written = Box::leak(Box::new(Written {
-        scenario: draft.scenario,
-        fixed: draft.fixed,
-        settings: draft.settings,
-        word: word.clone(),
-    }));
-    let entry: &'static Entry = Box::leak(Box::new(Entry {
-        name: draft.name.leak(),
-        says: draft.says.leak(),
-        profile: Profile::Named,
-        runs: runs.leak(),
-        build: Build::Written(written),
-    }));
-    known().entry(word).or_insert(entry)
 }

@@ -1,4 +1,4 @@
-//! Reading a scenario: the lines, each a key and what it says.
+//! Parses the `key: value` lines of a scenario.
 
 use super::bounds::within;
 use super::clauses::{self, Wrong, number, partition, producer};
@@ -6,6 +6,7 @@ use crate::client::{Item, Workload};
 use crate::fault::{Budgets, Fault};
 use crate::property_id::{Id, PROPERTIES};
 use crate::rules::{NoSetting, Setting};
+use crate::scenario::entry::Definition;
 use crate::scenario::fixes::{TV2_FIXED, fix_routing};
 use crate::scenario::lookup::find;
 use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
@@ -13,7 +14,7 @@ use crate::syntax::{Unreadable, header_line, lines};
 use crate::types::IsolationLevel;
 use crate::words::nearest;
 
-/// The keys of a scenario, each with what it says, as an example.
+/// The keys of a scenario, each with an example value.
 pub const KEYS: &[(&str, &str)] = &[
     ("scenario", "two-instances"),
     ("says", "A one-sentence description."),
@@ -46,46 +47,37 @@ const MAX_LINES: usize = 300;
 /// Enough for every cell on one line.
 const MAX_LINE_BYTES: usize = 8_192;
 
-/// A scenario as far as it was read.
-#[derive(Clone, Debug)]
-pub(super) struct Draft {
-    pub name: String,
-    pub says: String,
-    pub runs: Vec<(RuleSet, Vec<Id>)>,
-    pub scenario: Scenario,
-    pub fixed: bool,
-    pub settings: Vec<Setting>,
-}
-
 /// One line.
 #[derive(Clone, Copy, Debug)]
-struct Said<'a> {
+struct Field<'a> {
     line: usize,
     key: &'static str,
     value: &'a str,
 }
 
-impl Draft {
-    /// What an entry says.
+impl Definition {
+    /// An editable copy of an entry.
     pub fn of(entry: &Entry) -> Self {
         let runs = entry.runs.iter().map(|(set, ids)| (*set, ids.to_vec()));
         Self {
             name: entry.name.to_owned(),
-            says: entry.says.to_owned(),
+            description: entry.says.to_owned(),
             runs: runs.collect(),
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
             fixed: entry.is_fixed(),
             settings: entry.settings().to_vec(),
+            combination: None,
+            key: entry.word().to_owned(),
         }
     }
 
-    /// Reads a text.
+    /// Parses and validates a scenario.
     pub fn read(text: &str) -> Result<Self, Unreadable> {
-        let said = said(text)?;
+        let fields = fields(text)?;
         let last = text.lines().count().max(1);
-        let mut draft = Self::begun(&said, last)?;
-        for it in &said {
+        let mut draft = Self::base(&fields, last)?;
+        for it in &fields {
             draft.take(*it).map_err(|(what, expected)| Unreadable {
                 line: it.line,
                 what,
@@ -93,7 +85,7 @@ impl Draft {
             })?;
         }
         within(&draft.scenario).map_err(|(keys, what, expected)| {
-            let of_it = said.iter().rfind(|it| keys.contains(&it.key));
+            let of_it = fields.iter().rfind(|it| keys.contains(&it.key));
             Unreadable {
                 line: of_it.map_or(last, |it| it.line),
                 what,
@@ -103,10 +95,10 @@ impl Draft {
         Ok(draft)
     }
 
-    /// The same for a file, in which no rule takes back another.
+    /// Like [`Self::read`], but rejects contradictory rules.
     pub fn read_file(text: &str) -> Result<Self, Unreadable> {
         let mut settings = Vec::new();
-        for it in said(text)?.iter().filter(|it| it.key == "rule") {
+        for it in fields(text)?.iter().filter(|it| it.key == "rule") {
             let invalid = |NoSetting { what, expected }| Unreadable {
                 line: it.line,
                 what,
@@ -119,11 +111,11 @@ impl Draft {
         Self::read(text)
     }
 
-    /// What is said before the first line: the scenario that it is like, or its producers alone.
-    fn begun(said: &[Said<'_>], last: usize) -> Result<Self, Unreadable> {
+    /// The starting point: the scenario that `like` names, or only the producers.
+    fn base(fields: &[Field<'_>], last: usize) -> Result<Self, Unreadable> {
         let mut workloads = Vec::new();
         for name in ["P", "Q", "R", "S"] {
-            let Some(it) = said.iter().rfind(|it| it.key == name) else {
+            let Some(it) = fields.iter().rfind(|it| it.key == name) else {
                 continue;
             };
             let wrong = |(what, expected)| Unreadable {
@@ -139,7 +131,7 @@ impl Draft {
             }
             workloads.push(clauses::workload(it.value).map_err(wrong)?);
         }
-        let like = said.iter().rfind(|it| it.key == "like");
+        let like = fields.iter().rfind(|it| it.key == "like");
         let mut draft = match like {
             Some(like) => {
                 let entry = find(like.value).ok_or_else(|| Unreadable {
@@ -159,11 +151,13 @@ impl Draft {
             }
             None => Self {
                 name: "written".to_owned(),
-                says: "A user-defined scenario.".to_owned(),
+                description: "A user-defined scenario.".to_owned(),
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
                 fixed: false,
                 settings: Vec::new(),
+                combination: None,
+                key: String::new(),
             },
         };
         if !workloads.is_empty() {
@@ -221,12 +215,12 @@ impl Draft {
         self.settings.push(setting);
     }
 
-    fn take(&mut self, said: Said<'_>) -> Result<(), Wrong> {
-        let Said { key, value, .. } = said;
+    fn take(&mut self, field: Field<'_>) -> Result<(), Wrong> {
+        let Field { key, value, .. } = field;
         let scenario = &mut self.scenario;
         match key {
             "scenario" => self.name = name(value)?,
-            "says" => self.says = value.to_owned(),
+            "says" => self.description = value.to_owned(),
             "rules" if value.eq_ignore_ascii_case(TV2_FIXED) => self.fix(),
             "rules" => (self.runs, self.fixed) = (sets(value)?, false),
             "breaks" => self.breaks(value)?,
@@ -319,7 +313,7 @@ impl Draft {
 const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];
 
 /// The lines, with their keys as they are written here.
-fn said(text: &str) -> Result<Vec<Said<'_>>, Unreadable> {
+fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
     let keys = || KEYS.iter().map(|(key, _)| *key);
     let read = |(line, text): (usize, &'_ str)| -> Result<_, Unreadable> {
         let wrong = |what: String, expected: String| Unreadable {
@@ -338,9 +332,9 @@ fn said(text: &str) -> Result<Vec<Said<'_>>, Unreadable> {
             .ok_or_else(|| wrong(format!("no key `{key}`"), nearest(key, keys()).join(" or ")))?;
         Ok((line, known, value.len()))
     };
-    let mut said = Vec::new();
+    let mut fields = Vec::new();
     for (line, text) in lines(text) {
-        if said.len() == MAX_LINES || text.len() > MAX_LINE_BYTES {
+        if fields.len() == MAX_LINES || text.len() > MAX_LINE_BYTES {
             return Err(Unreadable {
                 line,
                 what: "the scenario is too large".to_owned(),
@@ -350,15 +344,15 @@ fn said(text: &str) -> Result<Vec<Said<'_>>, Unreadable> {
             });
         }
         let (line, key, length) = read((line, text))?;
-        said.push(Said {
+        fields.push(Field {
             line,
             key,
             value: &text[text.len() - length..],
         });
     }
     // A line that another one needs to be read comes before it, wherever it stands.
-    said.sort_by_key(|it| keys().position(|key| key == it.key));
-    Ok(said)
+    fields.sort_by_key(|it| keys().position(|key| key == it.key));
+    Ok(fields)
 }
 
 /// The value with this word, whatever the space and the letter case.

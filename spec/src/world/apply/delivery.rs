@@ -7,19 +7,19 @@ use crate::group::Group;
 use crate::message::{Message, Produce, WriteTxnMarkers};
 use crate::partition::{ParkedRequest, Partition};
 use crate::property_id::Id;
-use crate::step::{Context, Out, Step};
+use crate::step::{Out, RequestContext, Step};
 use crate::types::*;
 
 impl World {
     /// Hands a message to its actor.
     pub(in crate::world) fn deliver(
         &self,
+        ctx: &RequestContext<'_>,
         state: &mut State,
         message: &Message,
         broker: Option<BrokerId>,
         out: &mut Out,
     ) -> Step {
-        let ctx = self.context(state.version);
         if is_to_coordinator_role(message) {
             let Some(broker) = broker else {
                 return Step::NotEnabled;
@@ -27,16 +27,16 @@ impl World {
             let known = known_coordinator(state, message);
             return match state.coordinators.get_mut(usize::from(broker.0)) {
                 Some(coordinator) if coordinator.epoch < known => Step::NotEnabled,
-                Some(coordinator) => coordinator.handle(&ctx, message, out),
+                Some(coordinator) => coordinator.receive(ctx, message, out),
                 None => Step::NotEnabled,
             };
         }
         match message {
             Message::WriteTxnMarkersAnswer(m) => {
-                state.coordinators[usize::from(m.broker.0)].handle(&ctx, message, out)
+                state.coordinators[usize::from(m.broker.0)].receive(ctx, message, out)
             }
             Message::AppendTxnRecordAnswer(m) => {
-                state.coordinators[usize::from(m.broker.0)].handle(&ctx, message, out)
+                state.coordinators[usize::from(m.broker.0)].receive(ctx, message, out)
             }
             Message::AppendTxnRecord(m) => {
                 state.log.append(m, false, out);
@@ -45,9 +45,9 @@ impl World {
             Message::Produce(m) if overtakes_first_copy(state, m) => Step::NotEnabled,
             Message::Produce(m) => {
                 self.share_routing(state, m.correlation.producer, usize::from(m.partition.0));
-                self.deliver_to_partition(state, m.partition, message, out)
+                self.deliver_to_partition(ctx, state, m.partition, message, out)
             }
-            Message::WriteTxnMarkers(m) => self.deliver_marker(state, m, out),
+            Message::WriteTxnMarkers(m) => self.deliver_marker(ctx, state, m, out),
             Message::VerifyAnswer {
                 partition,
                 coordinator_epoch,
@@ -55,16 +55,16 @@ impl World {
             } => {
                 let known = &mut state.partitions[usize::from(partition.0)].known_coordinator;
                 *known = (*coordinator_epoch).max(*known);
-                self.deliver_to_partition(state, *partition, message, out)
+                self.deliver_to_partition(ctx, state, *partition, message, out)
             }
             Message::TxnOffsetCommit(m) => {
                 let at = PartitionIndex(self.scenario.partitions);
                 self.share_routing(state, m.correlation.producer, usize::from(at.0));
-                self.deliver_to_partition(state, at, message, out)
+                self.deliver_to_partition(ctx, state, at, message, out)
             }
             Message::OffsetFetch(_) => {
                 let at = PartitionIndex(self.scenario.partitions);
-                self.deliver_to_partition(state, at, message, out)
+                self.deliver_to_partition(ctx, state, at, message, out)
             }
             Message::CoordinatorAnswer(m) => {
                 self.deliver_answer(state, m.correlation.producer, message, out)
@@ -95,6 +95,7 @@ impl World {
 
     pub(super) fn deliver_marker(
         &self,
+        ctx: &RequestContext<'_>,
         state: &mut State,
         marker: &WriteTxnMarkers,
         out: &mut Out,
@@ -104,20 +105,20 @@ impl World {
             *known = marker.coordinator_epoch.max(*known);
         }
         let message = Message::WriteTxnMarkers(*marker);
-        self.deliver_to_partition(state, marker.partition, &message, out)
+        self.deliver_to_partition(ctx, state, marker.partition, &message, out)
     }
 
     pub(super) fn deliver_to_partition(
         &self,
+        ctx: &RequestContext<'_>,
         state: &mut State,
         at: PartitionIndex,
         message: &Message,
         out: &mut Out,
     ) -> Step {
-        let ctx = self.context(state.version);
         let group = state.group.as_deref_mut().filter(|_| self.is_offsets(at));
         match state.partitions.get_mut(usize::from(at.0)) {
-            Some(partition) => self.partition_receives(&ctx, (partition, group), message, out),
+            Some(partition) => self.partition_receives(ctx, (partition, group), message, out),
             None => Step::NotEnabled,
         }
     }
@@ -125,19 +126,19 @@ impl World {
     /// A message reaches a partition leader, which for the offsets partition is the group too.
     pub(crate) fn partition_receives(
         &self,
-        ctx: &Context<'_>,
+        ctx: &RequestContext<'_>,
         (partition, group): (&mut Partition, Option<&mut Group>),
         message: &Message,
         out: &mut Out,
     ) -> Step {
         match (message, group) {
-            (Message::Produce(m), _) => partition.produce(ctx, m, out),
+            (Message::Produce(m), _) => partition.handle_produce(ctx, m, out),
             (Message::WriteTxnMarkers(m), Some(group)) => {
                 group.write_txn_markers(partition, ctx, m, out)
             }
             (Message::WriteTxnMarkers(m), None) => partition.write_txn_markers(ctx, m, out),
             (Message::TxnOffsetCommit(m), Some(group)) => {
-                group.txn_offset_commit(partition, ctx, m, out)
+                group.handle_txn_offset_commit(partition, ctx, m, out)
             }
             (Message::OffsetFetch(m), Some(group)) => group.offset_fetch(partition, ctx, m, out),
             (
@@ -158,7 +159,7 @@ impl World {
                     }
                     (ParkedRequest::TxnOffsetCommit(m), Some(group)) => {
                         let staging = (&m, parked.guard_stands);
-                        group.staging_verified(partition, ctx, staging, *error, out)
+                        group.txn_offset_commit_verified(partition, ctx, staging, *error, out)
                     }
                     (ParkedRequest::TxnOffsetCommit(_), None) => Step::NotEnabled,
                 }

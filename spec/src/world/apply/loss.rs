@@ -79,7 +79,7 @@ impl World {
         out: &mut Out,
     ) -> Step {
         spending(state, Fault::Stranger, |state| {
-            self.deliver(state, message, broker, out)
+            self.deliver(&self.context(state.version), state, message, broker, out)
         })
     }
 
@@ -99,7 +99,7 @@ impl World {
         {
             return Step::NotEnabled;
         }
-        let step = self.deliver_marker(state, marker, out);
+        let step = self.deliver_marker(&ctx, state, marker, out);
         // Others wait for their replicas there, and arrive.
         let lost = |m: &Message| match m {
             Message::WriteTxnMarkersAnswer(answer) => *m == marker_answer(marker, answer.error),
@@ -145,6 +145,6 @@ impl World {
             },
             coordinator_epoch,
         };
-        self.deliver_to_partition(state, partition, &lost, out)
+        self.deliver_to_partition(&self.context(state.version), state, partition, &lost, out)
     }
 }

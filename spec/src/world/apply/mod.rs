@@ -11,16 +11,22 @@ mod reader;
 use super::{Action, State, World};
 use crate::fault::Fault;
 use crate::message::Message;
-use crate::step::{Out, Step};
+use crate::step::{Out, RequestContext, Step};
 use crate::types::TransactionVersion;
 use partition::at;
 
 impl World {
     /// Applies `action`; on NotEnabled the state is not to be used.
-    pub(super) fn apply(&self, state: &mut State, action: &Action, out: &mut Out) -> Step {
+    pub(super) fn apply(
+        &self,
+        ctx: &RequestContext<'_>,
+        state: &mut State,
+        action: &Action,
+        out: &mut Out,
+    ) -> Step {
         match *action {
             Action::Deliver { message, broker } if take_message(state, &message) => {
-                self.deliver(state, &message, broker, out)
+                self.deliver(ctx, state, &message, broker, out)
             }
             Action::Deliver { .. } => Step::NotEnabled,
             Action::FailAppend(record) => self.fail_append(state, &record, out),

@@ -1,8 +1,8 @@
-//! The rules as a list, and changes of them by hand: `end_txn.bump_epoch_at_prepare=off`.
+//! Rules by key, and settings that change them: `end_txn.bump_epoch_at_prepare=off`.
 
 use super::Rules;
-use super::compat::{self, Cells};
-use crate::types::TransactionVersion;
+use super::compat::TooManyTables;
+use super::editable::{EditableRules, Field};
 use crate::words::nearest;
 use std::fmt;
 use thiserror::Error;
@@ -12,40 +12,38 @@ use thiserror::Error;
 pub struct Rule {
     /// Its key: `end_txn.bump_epoch_at_prepare`.
     pub key: &'static str,
-    pub(super) says: &'static str,
-    /// Where it comes from: proposals and issues of Apache Kafka.
+    pub(super) description: &'static str,
+    /// The KIPs and Kafka issues that define it.
     pub source: &'static str,
-    pub(super) get: fn(&Rules) -> String,
-    pub(super) set: fn(&mut Rules, &str) -> bool,
-    pub(super) choices: fn() -> Vec<String>,
-    pub(super) others: fn(&Rules) -> Vec<String>,
+    pub(super) field: fn(&mut EditableRules) -> Box<dyn Field + '_>,
 }
 
 impl Rule {
-    /// What it says when it is on, in a sentence.
+    /// A description of the behaviour when the rule is on.
     pub fn says(&self) -> &'static str {
-        self.says.trim_start()
+        self.description.trim_start()
     }
 
     /// Its value in these rules.
     pub fn value(&self, rules: &Rules) -> String {
-        (self.get)(rules)
+        (self.field)(&mut rules.into()).value()
     }
 
-    /// What it may be: every value, or where there are many what they look like.
+    /// Every valid value, or a description of the syntax if there are many.
     pub fn choices(&self) -> Vec<String> {
-        (self.choices)()
+        (self.field)(&mut EditableRules::kafka()).choices()
     }
 
-    /// The rule with every other value that it may have, one change each: a number with those beside it, an order with
-    /// any two in each other's place.
+    /// The settings that differ from `rules` by one change, such as an adjacent number or two swapped guards.
     pub fn others(&'static self, rules: &Rules) -> impl Iterator<Item = Setting> {
-        let setting = move |value| Setting { rule: self, value };
-        (self.others)(rules).into_iter().map(setting)
+        let values = (self.field)(&mut rules.into()).mutations();
+        values
+            .into_iter()
+            .map(move |value| Setting { rule: self, value })
     }
 }
 
-/// A rule and the value that it is to have.
+/// An assignment of a value to a rule.
 #[derive(Clone, Debug)]
 pub struct Setting {
     /// The rule.
@@ -53,7 +51,7 @@ pub struct Setting {
     value: String,
 }
 
-/// A text that changes no rule.
+/// An invalid setting.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{what}; expected {expected}")]
 pub struct NoSetting {
@@ -64,10 +62,10 @@ pub struct NoSetting {
 }
 
 impl Setting {
-    /// Reads `KEY=VALUE`, in letters of either case.
+    /// Parses `KEY=VALUE`, ignoring case.
     ///
     /// # Errors
-    /// [`NoSetting`] with the nearest keys, or with the values that the rule may have.
+    /// [`NoSetting`] with the nearest keys, or with the valid values.
     pub fn read(text: &str) -> Result<Self, NoSetting> {
         let Some((key, value)) = text.split_once('=') else {
             return Err(NoSetting {
@@ -83,30 +81,35 @@ impl Setting {
             what: format!("no rule `{key}`"),
             expected: nearest(key, known().map(|rule| rule.key)).join(" or "),
         })?;
-        let mut scratch = Rules::kafka(TransactionVersion::Tv2);
-        if !(rule.set)(&mut scratch, value) {
-            return Err(NoSetting {
-                what: format!("`{value}` is not a value of {}", rule.key),
-                expected: rule.choices().join(" or "),
-            });
-        }
-        // As the rule writes it, whatever the letter case.
-        let value = rule.value(&scratch);
+        let mut scratch = EditableRules::kafka();
+        let mut field = (rule.field)(&mut scratch);
+        field.set(value).ok_or_else(|| NoSetting {
+            what: format!("`{value}` is not a value of {}", rule.key),
+            expected: field.choices().join(" or "),
+        })?;
+        let value = field.value();
         Ok(Self { rule, value })
     }
 
     /// Changes the rules.
+    ///
+    /// # Panics
+    /// If the process has built several hundred distinct rule sets that each override more than one EndTxn cell.
     pub fn apply(&self, rules: &mut Rules) {
-        let known = (self.rule.set)(rules, &self.value);
-        debug_assert!(known, "it was read when it was made");
+        *rules = rules.with(std::slice::from_ref(self)).expect("a free key");
     }
 
-    /// What the rule is to be.
+    fn edit(&self, rules: &mut EditableRules) {
+        let result = (self.rule.field)(rules).set(&self.value);
+        debug_assert!(result.is_some(), "settings are validated on construction");
+    }
+
+    /// The value, in canonical form.
     pub fn value(&self) -> &str {
         &self.value
     }
 
-    /// What has to be changed in one value of the rules to have the other: a mutant, say, as it is written by hand.
+    /// The settings that turn `from` into `to`.
     pub fn between(from: &Rules, to: &Rules) -> Vec<Self> {
         let changed = Rules::all().filter(|rule| rule.value(from) != rule.value(to));
         let setting = |rule: &'static Rule| Self {
@@ -116,16 +119,16 @@ impl Setting {
         changed.map(setting).collect()
     }
 
-    /// Whether nothing is left of this one where `later` follows it.
+    /// Whether this setting has no effect when `later` follows it.
     pub(crate) fn is_replaced_by(&self, later: &Self) -> bool {
         let [both, alone] = [&[self, later][..], &[later]].map(applied);
         self.rule.key == later.rule.key && both == alone
     }
 
-    /// Whether these can be set together, in any order.
+    /// Checks that the result of these settings does not depend on their order.
     ///
     /// # Errors
-    /// [`NoSetting`] names the first that takes back an earlier one.
+    /// [`NoSetting`] names the first that contradicts an earlier one.
     pub fn agree(settings: &[Self]) -> Result<(), NoSetting> {
         let mut settings_in_order = settings.iter().enumerate();
         settings_in_order.try_for_each(|(at, later)| later.agrees_with(&settings[..at]))
@@ -145,37 +148,18 @@ impl Setting {
 }
 
 /// Kafka's rules with these settings applied.
-fn applied(settings: &[&Setting]) -> (Rules, Cells) {
-    edited(
-        Rules::kafka(TransactionVersion::Tv2),
-        settings.iter().copied(),
-    )
-}
-
-/// Applies settings, keeping the EndTxn overrides in a table of their own.
-fn edited<'a>(mut rules: Rules, settings: impl Iterator<Item = &'a Setting>) -> (Rules, Cells) {
-    let mut cells = compat::of(rules.end_txn.cell.take());
-    for setting in settings {
-        setting.apply(&mut rules);
-        match rules.end_txn.cell.take() {
-            added @ Some(_) => cells.extend(compat::of(added)),
-            // A setting that adds no override may remove some.
-            None => cells.retain(|cell, row| {
-                rules.end_txn.cell = Some((*cell, *row));
-                setting.apply(&mut rules);
-                rules.end_txn.cell.take().is_some()
-            }),
-        }
-    }
-    (rules, cells)
+fn applied(settings: &[&Setting]) -> EditableRules {
+    let mut rules = EditableRules::kafka();
+    settings.iter().for_each(|it| it.edit(&mut rules));
+    rules
 }
 
 impl Rules {
     /// These rules with the settings applied in order.
-    pub(crate) fn with(self, settings: &[Setting]) -> Self {
-        let (mut rules, cells) = edited(self, settings.iter());
-        rules.end_txn.cell = compat::rule(cells);
-        rules
+    pub(crate) fn with(&self, settings: &[Setting]) -> Result<Self, TooManyTables> {
+        let mut rules = EditableRules::from(self);
+        settings.iter().for_each(|it| it.edit(&mut rules));
+        rules.into_rules()
     }
 }
 
@@ -187,7 +171,7 @@ impl PartialEq for Setting {
 
 impl Eq for Setting {}
 
-/// As it is read.
+/// `KEY=VALUE`.
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={}", self.rule.key, self.value)
@@ -267,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_word_gets_the_nearest_right_ones() {
+    fn invalid_settings_get_suggestions() {
         let wrong = |text: &str| Setting::read(text).map_err(|error| error.to_string());
         for (text, expected) in [
             ("end_txn.bump_epoch=off", "end_txn.bump_epoch_at_prepare"),

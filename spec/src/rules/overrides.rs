@@ -1,0 +1,202 @@
+//! Overrides of single cells of EndTxn's decision table.
+
+use super::value::Value;
+use crate::end_txn_table::{EndTxnCell, EndTxnRow};
+use crate::error_code::ErrorCode;
+use std::collections::BTreeMap;
+
+/// A cell, and the row that replaces Kafka's.
+pub(super) type Override = (EndTxnCell, EndTxnRow);
+
+pub(super) type Overrides = BTreeMap<EndTxnCell, EndTxnRow>;
+
+impl Value for Overrides {
+    fn choices() -> Vec<String> {
+        vec![
+            "none".to_owned(),
+            "VERSION:STATE:RESULT:FRESHNESS:ANSWER, as in tv2:complete_commit:commit:retry:INVALID_TXN_STATE \
+             (freshness: current or retry; answer: begin, begin_empty, already_done or an error), \
+             or several with commas between them"
+                .to_owned(),
+        ]
+    }
+
+    fn text(&self) -> String {
+        let cells: Vec<_> = self.clone().into_iter().map(cell_text).collect();
+        match cells.is_empty() {
+            true => "none".to_owned(),
+            false => cells.join(","),
+        }
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        if text.eq_ignore_ascii_case("none") {
+            return Some(Self::new());
+        }
+        text.split(',').map(parse_cell).collect()
+    }
+
+    /// Overrides of different cells accumulate; `none` removes them all.
+    fn assign(&mut self, value: Self) {
+        if value.is_empty() {
+            self.clear();
+        }
+        self.extend(value);
+    }
+
+    /// Every cell with every other common row.
+    fn mutations(&self) -> Vec<Self> {
+        let rows = [
+            EndTxnRow::Begin,
+            EndTxnRow::AlreadyDone,
+            EndTxnRow::Refuse(ErrorCode::InvalidTxnState),
+            EndTxnRow::Refuse(ErrorCode::ProducerFenced),
+            EndTxnRow::Refuse(ErrorCode::ConcurrentTransactions),
+        ];
+        let others = |cell: EndTxnCell| {
+            let own = cell.row();
+            let others = rows.into_iter().filter(move |row| *row != own);
+            others.map(move |row| Self::from([(cell, row)]))
+        };
+        EndTxnCell::all().flat_map(others).collect()
+    }
+}
+
+fn cell_text((cell, row): Override) -> String {
+    let row = match row {
+        EndTxnRow::Begin => "begin",
+        EndTxnRow::BeginEmpty => "begin_empty",
+        EndTxnRow::AlreadyDone => "already_done",
+        EndTxnRow::Refuse(error) => error.name(),
+    };
+    let EndTxnCell {
+        version,
+        state,
+        result,
+        freshness,
+    } = cell;
+    let words = [
+        version.text(),
+        state.text(),
+        result.text(),
+        freshness.text(),
+    ];
+    format!("{}:{row}", words.join(":"))
+}
+
+fn parse_cell(text: &str) -> Option<Override> {
+    let words: Vec<_> = text.split(':').map(str::trim).collect();
+    let [version, state, result, freshness, row] = words.as_slice() else {
+        return None;
+    };
+    let row = match row.to_ascii_lowercase().as_str() {
+        "begin" => EndTxnRow::Begin,
+        "begin_empty" => EndTxnRow::BeginEmpty,
+        "already_done" => EndTxnRow::AlreadyDone,
+        error => {
+            let is_it = |it: &&ErrorCode| it.name().eq_ignore_ascii_case(error);
+            EndTxnRow::Refuse(*ErrorCode::ALL.iter().find(is_it)?)
+        }
+    };
+    let cell = EndTxnCell {
+        version: Value::parse(version)?,
+        state: Value::parse(state)?,
+        result: Value::parse(result)?,
+        freshness: Value::parse(freshness)?,
+    };
+    Some((cell, row))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::end_txn_table::{EndTxnCell, EndTxnRow};
+    use crate::rules::{Rules, Setting};
+    use crate::scenario::{RuleSet, named};
+    use crate::types::TransactionVersion::Tv2;
+
+    fn settings(texts: &[&str]) -> Vec<Setting> {
+        let read = |text: &&str| Setting::read(text).unwrap_or_else(|error| panic!("{error}"));
+        texts.iter().map(read).collect()
+    }
+
+    fn changed(texts: &[&str]) -> Rules {
+        let mut rules = Rules::kafka(Tv2);
+        settings(texts).iter().for_each(|it| it.apply(&mut rules));
+        rules
+    }
+
+    const LATE: &str = "later.late_commit_is_fenced=on";
+    const ONE: &str = "end_txn.cell=tv2:complete_commit:abort:current:already_done";
+    const TWO: &str = "end_txn.cell=tv2:empty:abort:current:already_done";
+
+    #[test]
+    fn overrides_of_different_cells_accumulate() {
+        let all = [ONE, LATE, TWO];
+        let rules = changed(&all);
+        let differs = |cell: &EndTxnCell| rules.end_txn.overridden_row(*cell).is_some();
+        assert_eq!(EndTxnCell::all().filter(differs).count(), 3);
+        // In any order, and as one text, they are the same rules.
+        assert_eq!(changed(&[TWO, ONE, LATE]), rules);
+        let [written] = &Setting::between(&Rules::kafka(Tv2), &rules)[..] else {
+            panic!("one rule is changed");
+        };
+        assert_eq!(changed(&[&written.to_string()]), rules);
+        assert_eq!(
+            changed(&[ONE, LATE, "later.late_commit_is_fenced=off"]),
+            changed(&[ONE])
+        );
+        assert!(Setting::agree(&settings(&all)).is_ok());
+    }
+
+    #[test]
+    fn a_scenario_file_can_override_every_cell() {
+        let lines = EndTxnCell::all().map(|cell| {
+            let mut rules = Rules::kafka(Tv2);
+            rules.end_txn.cell = Some((cell, EndTxnRow::AlreadyDone));
+            format!(
+                "rule: {}\n",
+                Setting::between(&Rules::kafka(Tv2), &rules)[0]
+            )
+        });
+        let entry =
+            named(&format!("like: smoke\n{}", lines.collect::<String>())).expect("a scenario");
+        let rules = entry.rules(RuleSet::Tv2).end_txn;
+        assert!(
+            EndTxnCell::all()
+                .all(|cell| rules.overridden_row(cell) == Some(EndTxnRow::AlreadyDone))
+        );
+    }
+
+    #[test]
+    fn parsing_and_comparing_settings_interns_nothing() {
+        // More tables than `compat` has keys.
+        let text = |cell| super::cell_text((cell, EndTxnRow::Begin));
+        let cells: Vec<_> = EndTxnCell::all().map(text).collect();
+        for (one, other) in itertools::iproduct!(&cells, &cells) {
+            let both = format!("end_txn.cell={one},{other}");
+            assert!(Setting::agree(&settings(&[&both, &both])).is_ok());
+        }
+    }
+
+    #[test]
+    fn contradictory_settings_are_rejected() {
+        let late = "end_txn.cell=tv2:complete_abort:commit:retry:already_done";
+        for (texts, agree) in [
+            (["verification=off", "verification=on"], false),
+            (["verification=off", "verification=off"], true),
+            ([late, LATE], false),
+            ([ONE, "end_txn.cell=none"], false),
+            (
+                [ONE, "end_txn.cell=tv2:complete_commit:abort:current:begin"],
+                false,
+            ),
+            ([ONE, TWO], true),
+        ] {
+            assert_eq!(
+                Setting::agree(&settings(&texts)).is_ok(),
+                agree,
+                "{texts:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! Converts an owned [`Definition`] to the released [`Entry`], whose public fields are `&'static`.
+//!
+//! Entries are interned for the life of the process, once per distinct scenario. No other module extends a lifetime.
+
+use super::entry::{Build, Definition, Entry, Profile};
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+static ENTRIES: Mutex<BTreeMap<&str, &Entry>> = Mutex::new(BTreeMap::new());
+
+impl Definition {
+    pub(super) fn intern(self) -> &'static Entry {
+        let mut entries = ENTRIES.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(entry) = entries.get(self.key.as_str()) {
+            return entry;
+        }
+        let definition: &Self = Box::leak(Box::new(self));
+        let runs = definition.runs.iter().map(|(set, ids)| (*set, &ids[..]));
+        let entry = Box::leak(Box::new(Entry {
+            name: &definition.name,
+            says: &definition.description,
+            profile: Profile::Named,
+            runs: Vec::from_iter(runs).leak(),
+            build: Build::Defined(definition),
+        }));
+        entries.entry(&definition.key).or_insert(entry)
+    }
+}
