@@ -20,3 +20,4 @@ pub mod group;
 pub mod partition;
 pub mod records;
 pub mod types;
+mod varint;

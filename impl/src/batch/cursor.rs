@@ -4,7 +4,7 @@ use std::io::{self, BufRead, Write};
 
 use super::codecs::StreamError;
 use super::error::BatchError;
-use super::varint::{take_i32, take_i64};
+use crate::varint::{take_i32, take_i64};
 
 /// The fields before a record's key.
 pub(super) struct Prefix {

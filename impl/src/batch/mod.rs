@@ -16,7 +16,6 @@ mod record_batch;
 mod retain;
 mod rewrite;
 mod scan;
-mod varint;
 mod visit;
 mod writer;
 

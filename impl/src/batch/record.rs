@@ -2,8 +2,8 @@
 
 use super::error::BatchError;
 use super::header::Header;
-use super::varint::{take_i32, take_i64};
 use crate::types::{Offset, Timestamp};
+use crate::varint::{take_i32, take_i64};
 
 /// One record, borrowing from its batch.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,8 +9,8 @@ use super::header::{
     HEADER_LEN, LOG_OVERHEAD, MAX_TIMESTAMP_AT, RECORD_COUNT_AT,
 };
 use super::record_batch::RecordBatch;
-use super::varint::{put_i32, put_i64};
 use crate::types::Timestamp;
+use crate::varint::{put_i32, put_i64};
 
 /// Changes to one batch. The offset range, producer and sequences always stay, even if no record does.
 ///

@@ -6,8 +6,8 @@ use super::control::EndTxnMarker;
 use super::error::BatchError;
 use super::header::{BatchProducer, CRC_AT, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, attributes};
 use super::record_batch::RecordBatch;
-use super::varint::{put_i32, put_i64};
 use crate::types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use crate::varint::{put_i32, put_i64};
 
 /// A header of a record to write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -2,6 +2,7 @@
 //! texts, byte strings and arrays, and tagged fields.
 
 use super::RecordError;
+use crate::varint;
 
 /// Whether a version of a message uses the compact forms and ends in tagged fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,19 +64,12 @@ impl<'a> Reader<'a> {
 
     /// An unsigned varint of at most 32 bits.
     pub(super) fn unsigned_varint(&mut self) -> Result<u32, RecordError> {
-        let mut value: u32 = 0;
-        for shift in [0, 7, 14, 21, 28] {
-            let [byte] = self.take_array()?;
-            let bits = u32::from(byte & 0x7f);
-            if shift == 28 && bits > 0x0f {
-                return Err(RecordError::InvalidLength);
-            }
-            value |= bits << shift;
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
-        }
-        Err(RecordError::InvalidLength)
+        // Only the fifth byte can overflow.
+        let error = match self.rest.len() {
+            ..5 => RecordError::UnexpectedEnd,
+            5.. => RecordError::InvalidLength,
+        };
+        varint::take_u32(&mut self.rest).ok_or(error)
     }
 
     /// A nullable length, checked against the remaining bytes.
@@ -195,12 +189,8 @@ impl Writer {
         self.bytes.extend_from_slice(value);
     }
 
-    pub(super) fn unsigned_varint(&mut self, mut value: u32) {
-        while value >= 0x80 {
-            self.bytes.push((value & 0x7f) as u8 | 0x80);
-            value >>= 7;
-        }
-        self.bytes.push(value as u8);
+    pub(super) fn unsigned_varint(&mut self, value: u32) {
+        varint::put_unsigned(&mut self.bytes, value.into());
     }
 
     fn length(&mut self, form: Form, short: bool, length: usize) -> Result<(), RecordError> {

@@ -1,28 +1,33 @@
-//! Zigzag variable-length integers, as the records of format v2 use them.
+//! Variable-length integers: zigzag-encoded in v2 records, unsigned in flexible messages.
 
 use bytes::BufMut;
 
 /// Takes a 32-bit integer off the front of `bytes`; `None` when it is cut short or longer than 5 bytes.
-pub(super) fn take_i32(bytes: &mut &[u8]) -> Option<i32> {
-    let raw = u32::try_from(take(bytes, 5)?).ok()?;
+pub(crate) fn take_i32(bytes: &mut &[u8]) -> Option<i32> {
+    let raw = take_u32(bytes)?;
     Some((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
 }
 
 /// Takes a 64-bit integer off the front of `bytes`; `None` when it is cut short or longer than 10 bytes.
-pub(super) fn take_i64(bytes: &mut &[u8]) -> Option<i64> {
+pub(crate) fn take_i64(bytes: &mut &[u8]) -> Option<i64> {
     let raw = take(bytes, 10)?;
     Some((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
 }
 
+/// The unsigned form of [`take_i32`].
+pub(crate) fn take_u32(bytes: &mut &[u8]) -> Option<u32> {
+    u32::try_from(take(bytes, 5)?).ok()
+}
+
 fn take(bytes: &mut &[u8], longest: usize) -> Option<u64> {
     let mut value = 0_u64;
-    for place in 0..longest {
+    for index in 0..longest {
         let (&byte, rest) = bytes.split_first()?;
         *bytes = rest;
         let low = u64::from(byte & 0x7f);
         // The tenth byte has room for one bit only.
-        let shifted = low << (7 * place);
-        if shifted >> (7 * place) != low {
+        let shifted = low << (7 * index);
+        if shifted >> (7 * index) != low {
             return None;
         }
         value |= shifted;
@@ -34,13 +39,16 @@ fn take(bytes: &mut &[u8], longest: usize) -> Option<u64> {
 }
 
 /// Appends a 32-bit integer.
-pub(super) fn put_i32(out: &mut Vec<u8>, value: i32) {
+pub(crate) fn put_i32(out: &mut Vec<u8>, value: i32) {
     put_i64(out, i64::from(value));
 }
 
 /// Appends a 64-bit integer.
-pub(super) fn put_i64(out: &mut Vec<u8>, value: i64) {
-    let mut rest = ((value << 1) ^ (value >> 63)).cast_unsigned();
+pub(crate) fn put_i64(out: &mut Vec<u8>, value: i64) {
+    put_unsigned(out, ((value << 1) ^ (value >> 63)).cast_unsigned());
+}
+
+pub(crate) fn put_unsigned(out: &mut Vec<u8>, mut rest: u64) {
     while rest >= 0x80 {
         out.put_u8((rest & 0x7f) as u8 | 0x80);
         rest >>= 7;
