@@ -5,15 +5,14 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
 use fencepost::types::Timestamp;
 use fencepost_broker::commit::{CommitGate, Journal};
 use fencepost_broker::node::{
     Clock, ConnectionId, Event, Node, NodeConfig, Outgoing, Reply, Unwatched,
 };
+use fencepost_broker::protocol::client::{Encoder, decode};
 use fencepost_storage::{Group, Options, SimDisk, Storage, Writer};
-use kafka_protocol::messages::RequestHeader;
-use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
+use kafka_protocol::protocol::Request;
 
 pub(super) const START: Clock = Clock {
     now: Timestamp::from_millis(1_800_000_000_000),
@@ -61,20 +60,10 @@ impl Broker {
 
     /// Returns the node's response, whether or not the gate releases it.
     pub fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, String> {
-        let header = RequestHeader::default()
-            .with_request_api_key(R::KEY)
-            .with_request_api_version(version);
-        let mut frame = BytesMut::new();
-        header
-            .encode(&mut frame, R::header_version(version))
-            .map_err(text)?;
-        request.encode(&mut frame, version).map_err(text)?;
+        let frame = Encoder("").encode(version, request).map_err(text)?;
         self.connection.0 += 1;
-        let (connection, host, request) = (
-            self.connection,
-            Ipv4Addr::LOCALHOST.into(),
-            frame.freeze().into(),
-        );
+        let (connection, host, request) =
+            (self.connection, Ipv4Addr::LOCALHOST.into(), frame.into());
         self.step(Event::Opened { connection, host });
         let mut outgoing = self.step(Event::Request {
             connection,
@@ -99,9 +88,7 @@ impl Broker {
         };
         self.released
             .extend(self.gate.submit(connection, *after, ()).map(|it| it.0));
-        // The length, the correlation ID and a flexible header's empty tagged fields.
-        let mut body = frame.slice(8 + usize::from(R::Response::header_version(version) > 0)..);
-        R::Response::decode(&mut body, version).map_err(text)
+        decode::<R>(version, frame.slice(size_of::<i32>()..)).map_err(text)
     }
 
     pub fn pass(&mut self, time: Duration) -> Vec<Outgoing> {

@@ -2,22 +2,25 @@
 
 use std::cell::Cell;
 use std::future::poll_fn;
+use std::io;
 use std::marker::PhantomData;
 use std::task::Poll;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use fencepost_broker::node::ConnectionId;
+use fencepost_broker::protocol::client::{Encoder, decode};
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::{MetadataRequest, RequestHeader};
-use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
+use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::protocol::Request;
 
 use super::Context;
 use crate::agenda::Happening;
 use crate::network::Cut;
 
+pub(super) const CLIENT: Encoder = Encoder("simulated");
 /// How long a client waits for an answer before it gives the connection up: `request.timeout.ms`.
-const PATIENCE: Duration = Duration::from_secs(8);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// Lets a client leave a paused leader that still has its request. Only TV2 makes that safe.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(1800);
 
@@ -27,26 +30,21 @@ pub(crate) struct Connection {
     context: Context,
     id: ConnectionId,
     node: i32,
-    /// [`Asked::term`] of the last response.
+    /// [`Sent::term`] of the last response.
     term: Cell<u64>,
 }
 
-/// A request that was sent; its answer is one of the next.
+/// An in-flight request.
 #[derive(Debug)]
-pub(crate) struct Asked<R> {
-    version: i16,
+pub(super) struct Sent {
     until: Duration,
     /// The newest term that had a leader when it was sent.
     term: u64,
-    request: PhantomData<R>,
 }
 
-impl<R> Asked<R> {
-    /// The version in which it was asked.
-    pub(crate) fn version(&self) -> i16 {
-        self.version
-    }
-}
+/// An in-flight request of type `R`.
+#[derive(Debug)]
+pub(crate) struct Asked<R>(Sent, i16, PhantomData<R>);
 
 impl Connection {
     /// Connects to the leader, or sometimes to its predecessor, as a client does after metadata from a lagging broker.
@@ -75,16 +73,13 @@ impl Connection {
     /// # Panics
     /// Where the request cannot be written in this version: the client is wrong.
     pub(crate) fn ask<R: Request>(&self, version: i16, request: &R) -> Asked<R> {
-        let header = RequestHeader::default()
-            .with_request_api_key(R::KEY)
-            .with_request_api_version(version)
-            .with_client_id(Some(StrBytes::from_static_str("simulated")));
-        let mut frame = BytesMut::new();
-        let written = header
-            .encode(&mut frame, R::header_version(version))
-            .and_then(|()| request.encode(&mut frame, version));
-        assert!(written.is_ok(), "version {version}: {written:?}");
-        let frame = Happening::Request(self.id, frame.freeze());
+        let sent = self.send(CLIENT.encode(version, request));
+        Asked(sent, version, PhantomData)
+    }
+
+    /// Like [`Self::ask`], for an encoded request.
+    pub(super) fn send(&self, frame: io::Result<Bytes>) -> Sent {
+        let frame = Happening::Request(self.id, frame.expect("a valid request"));
         let mut shared = self.context.shared.borrow_mut();
         let shared = &mut *shared;
         let network = &mut shared.network;
@@ -93,19 +88,27 @@ impl Connection {
         let timeout = if may_overtake {
             SHORT_TIMEOUT
         } else {
-            PATIENCE
+            REQUEST_TIMEOUT
         };
-        Asked {
-            version,
+        Sent {
             until: shared.agenda.now() + timeout,
             term: shared.leaders.as_ref().map_or(0, |it| it.newest().0),
-            request: PhantomData,
         }
     }
 
     /// Waits for the answer to the earliest request that has none.
     pub(crate) async fn answer<R: Request>(&self, asked: &Asked<R>) -> Result<R::Response, Cut> {
-        let response = self.receive(asked).await;
+        let Asked(sent, version, _) = asked;
+        self.response(sent, |it| decode::<R>(*version, it)).await
+    }
+
+    /// Like [`Self::answer`], with the caller's decoder.
+    pub(super) async fn response<T>(
+        &self,
+        sent: &Sent,
+        decode: impl FnOnce(Bytes) -> io::Result<T>,
+    ) -> Result<T, Cut> {
+        let response = self.receive(sent, decode).await;
         if response.is_err() {
             self.refresh_metadata().await;
         }
@@ -145,7 +148,9 @@ impl Connection {
         };
         let connection = Self::to(context, 1 + context.below(nodes as u64) as i32);
         let request = MetadataRequest::default().with_topics(None);
-        if let Ok(metadata) = connection.receive(&connection.ask(12, &request)).await {
+        let sent = connection.send(CLIENT.encode(12, &request));
+        let decode = |frame| decode::<MetadataRequest>(12, frame);
+        if let Ok(metadata) = connection.receive(&sent, decode).await {
             let partition = metadata.topics.iter().flat_map(|it| &it.partitions).next();
             let leader = partition.map_or(metadata.controller_id, |it| it.leader_id);
             let [known, _] = context.leaders.get();
@@ -155,13 +160,14 @@ impl Connection {
         }
     }
 
-    async fn receive<R: Request>(&self, asked: &Asked<R>) -> Result<R::Response, Cut> {
-        self.term.set(asked.term);
-        let bytes = self.next(asked.until).await?;
-        // The length, the correlation id, and the tagged fields of a flexible header, which this broker leaves empty.
-        let head = 8 + usize::from(R::Response::header_version(asked.version) > 0);
-        let mut body = bytes.slice(head..);
-        R::Response::decode(&mut body, asked.version).map_err(|_| Cut)
+    async fn receive<T>(
+        &self,
+        sent: &Sent,
+        decode: impl FnOnce(Bytes) -> io::Result<T>,
+    ) -> Result<T, Cut> {
+        self.term.set(sent.term);
+        let frame = self.next(sent.until).await?;
+        decode(frame.slice(size_of::<i32>()..)).map_err(|_| Cut)
     }
 
     /// Sends a request and waits for its answer.

@@ -1,5 +1,4 @@
-//! A session of a transactional producer: the client core with a connection around it. Batches go out without waiting for
-//! each other.
+//! Drives a `TransactionManager` over a simulated connection. Batches are pipelined.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -10,17 +9,10 @@ use fencepost::client::{
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{TopicPartition, TransactionResult};
-use fencepost_broker::protocol::producer as wire;
-use kafka_protocol::messages::txn_offset_commit_request::{
-    TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::{
-    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, EndTxnRequest, FindCoordinatorRequest,
-    GroupId, InitProducerIdRequest, ProduceRequest, TxnOffsetCommitRequest,
-};
-use kafka_protocol::protocol::StrBytes;
+use fencepost_broker::protocol::{client, producer as wire};
+use kafka_protocol::messages::ProduceRequest;
 
-use super::connection::Asked;
+use super::connection::{Asked, CLIENT, Sent};
 use super::records::{FILLERS, compress, written};
 use super::{Connection, Context};
 use crate::history::{Kind, Value, What};
@@ -31,15 +23,10 @@ pub(crate) const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(4);
 /// Before something is sent again.
 const RETRY: Duration = Duration::from_millis(40);
 
-/// Something that waits for its answer.
+/// An in-flight request.
 #[derive(Debug)]
 enum Flight {
-    FindCoordinator(Asked<FindCoordinatorRequest>),
-    InitProducerId(Asked<InitProducerIdRequest>),
-    AddPartitions(Asked<AddPartitionsToTxnRequest>),
-    AddOffsets(Asked<AddOffsetsToTxnRequest>),
-    TxnOffsetCommit(Asked<TxnOffsetCommitRequest>),
-    EndTxn(Asked<EndTxnRequest>),
+    Request(Request, Sent),
     Produce(ProduceBatch, Asked<ProduceRequest>),
 }
 
@@ -64,7 +51,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Gets an identity, which fences whoever else has this transactional id.
+    /// Calls InitProducerId, which fences earlier instances.
     pub(super) async fn start(
         context: &Context,
         transactional_id: &str,
@@ -125,7 +112,7 @@ impl Session {
     async fn call(&mut self, call: Call) -> Result<(), CallError> {
         self.ended = None;
         let effects = self.manager.step(Input::Call(call));
-        self.carry_out(effects).await;
+        self.execute(effects).await;
         self.ended.take().unwrap_or(Ok(()))
     }
 
@@ -133,12 +120,12 @@ impl Session {
     pub(super) async fn perform(&mut self, call: Call) -> Result<(), CallError> {
         self.ended = None;
         let effects = self.manager.step(Input::Call(call));
-        self.carry_out(effects).await;
+        self.execute(effects).await;
         loop {
             if let Some(ended) = self.ended.take() {
                 return ended;
             }
-            self.hear().await;
+            self.poll_response().await;
         }
     }
 
@@ -146,7 +133,7 @@ impl Session {
     ///
     /// # Panics
     /// Where none can come: the client core waits for nothing.
-    async fn hear(&mut self) {
+    async fn poll_response(&mut self) {
         let Some(flight) = self.in_flight.pop_front() else {
             panic!("a producer waits for nothing: {:?}", self.manager);
         };
@@ -165,10 +152,10 @@ impl Session {
             self.context.pause(RETRY).await;
         }
         let effects = self.manager.step(input);
-        self.carry_out(effects).await;
+        self.execute(effects).await;
     }
 
-    /// Nobody knows what has become of anything that was on its way.
+    /// The outcome of every in-flight request is unknown.
     async fn disconnected(&mut self, first: Flight) {
         self.connection = None;
         self.context.pause(RETRY).await;
@@ -183,18 +170,13 @@ impl Session {
                     batch: batch.batch,
                     code: ErrorCode::NetworkException,
                 },
-                Flight::FindCoordinator(_)
-                | Flight::InitProducerId(_)
-                | Flight::AddPartitions(_)
-                | Flight::AddOffsets(_)
-                | Flight::TxnOffsetCommit(_)
-                | Flight::EndTxn(_) => Input::Disconnected,
+                Flight::Request(..) => Input::Disconnected,
             }));
         }
-        self.carry_out(effects).await;
+        self.execute(effects).await;
     }
 
-    async fn carry_out(&mut self, effects: Vec<Effect>) {
+    async fn execute(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
                 Effect::Refused(why) => self.ended = Some(Err(why)),
@@ -213,7 +195,7 @@ impl Session {
                     if backoff != Backoff::None {
                         self.context.pause(RETRY).await;
                     }
-                    let flight = self.request(&request);
+                    let flight = self.request(request);
                     self.in_flight.push_back(flight);
                 }
                 Effect::Produce(batch) => {
@@ -230,76 +212,13 @@ impl Session {
             .get_or_insert_with(|| Connection::open(context))
     }
 
-    fn request(&mut self, request: &Request) -> Flight {
-        let id = wire::transactional_id(&self.transactional_id);
-        match request {
-            Request::FindCoordinator(_) => {
-                let request = FindCoordinatorRequest::default()
-                    .with_key(text(&self.transactional_id))
-                    .with_key_type(1);
-                Flight::FindCoordinator(self.connection().ask(3, &request))
-            }
-            Request::InitProducerId { expected } => {
-                let timeout = i32::try_from(TRANSACTION_TIMEOUT.as_millis()).unwrap_or(i32::MAX);
-                let request = wire::init_producer_id(&self.transactional_id, *expected, timeout);
-                Flight::InitProducerId(self.connection().ask(wire::INIT_PRODUCER_ID, &request))
-            }
-            Request::AddPartitionsToTxn {
-                producer,
-                partitions,
-            } => {
-                let request =
-                    wire::add_partitions_to_txn(&self.transactional_id, *producer, partitions);
-                Flight::AddPartitions(self.connection().ask(wire::ADD_PARTITIONS_TO_TXN, &request))
-            }
-            Request::AddOffsetsToTxn {
-                producer, member, ..
-            } => {
-                let (producer_id, epoch) = wire::on_wire(Some(*producer));
-                let request = AddOffsetsToTxnRequest::default()
-                    .with_transactional_id(id)
-                    .with_producer_id(producer_id)
-                    .with_producer_epoch(epoch)
-                    .with_group_id(GroupId(text(member.group.as_str())));
-                Flight::AddOffsets(self.connection().ask(3, &request))
-            }
-            Request::TxnOffsetCommit {
-                producer,
-                member,
-                offsets,
-                version,
-            } => {
-                let (producer_id, epoch) = wire::on_wire(Some(*producer));
-                let topics = offsets.iter().map(|(at, it)| {
-                    let partition = TxnOffsetCommitRequestPartition::default()
-                        .with_partition_index(at.partition)
-                        .with_committed_offset(it.offset.get());
-                    TxnOffsetCommitRequestTopic::default()
-                        .with_name(wire::topic_name(at.topic.as_str()))
-                        .with_partitions(vec![partition])
-                });
-                let request = TxnOffsetCommitRequest::default()
-                    .with_transactional_id(id)
-                    .with_group_id(GroupId(text(member.group.as_str())))
-                    .with_producer_id(producer_id)
-                    .with_producer_epoch(epoch)
-                    .with_generation_id(member.generation.map_or(-1, |it| it.get()))
-                    .with_member_id(text(member.member_id.as_str()))
-                    .with_topics(topics.collect());
-                let version = if version.supports_epoch_bump() { 5 } else { 4 };
-                Flight::TxnOffsetCommit(self.connection().ask(version, &request))
-            }
-            Request::EndTxn {
-                producer,
-                result,
-                version,
-            } => {
-                self.may_be_committed |= *result == TransactionResult::Commit;
-                let request = wire::end_txn(&self.transactional_id, *producer, *result);
-                let version = wire::end_txn_version(*version);
-                Flight::EndTxn(self.connection().ask(version, &request))
-            }
+    fn request(&mut self, request: Request) -> Flight {
+        if let Request::EndTxn { result, .. } = request {
+            self.may_be_committed |= result == TransactionResult::Commit;
         }
+        let frame =
+            CLIENT.encode_transactional(&self.transactional_id, TRANSACTION_TIMEOUT, &request);
+        Flight::Request(request, self.connection().send(frame))
     }
 
     fn produce(&mut self, batch: &ProduceBatch) -> Asked<ProduceRequest> {
@@ -315,40 +234,18 @@ impl Session {
         self.connection().ask(version, &request)
     }
 
-    /// What the client core is told.
+    /// Waits for a response, and converts it to an input of the `TransactionManager`.
     async fn answer(&mut self, flight: &Flight) -> Result<Input, Cut> {
         let connection = self.connection.as_ref().ok_or(Cut)?;
         let response = match flight {
-            Flight::FindCoordinator(asked) => {
-                let code = wire::code(connection.answer(asked).await?.error_code);
-                return Ok(Input::Answered(Response::Code(code)));
-            }
-            Flight::InitProducerId(asked) => {
-                let answer = connection.answer(asked).await?;
-                wire::identity(answer.error_code, answer.producer_id, answer.producer_epoch)
-            }
-            Flight::AddPartitions(asked) => wire::added(&connection.answer(asked).await?),
-            Flight::AddOffsets(asked) => {
-                Response::Code(wire::code(connection.answer(asked).await?.error_code))
-            }
-            Flight::TxnOffsetCommit(asked) => {
-                let topics = connection.answer(asked).await?.topics;
-                let lines = topics.iter().flat_map(|topic| {
-                    let lines = topic.partitions.iter();
-                    lines.map(|it| {
-                        let at = TopicPartition::new(topic.name.as_str(), it.partition_index);
-                        (at, wire::code(it.error_code))
-                    })
-                });
-                Response::Partitions(lines.collect())
-            }
-            Flight::EndTxn(asked) => {
-                let answer = connection.answer(asked).await?;
-                if asked.version() >= 5 {
-                    wire::identity(answer.error_code, answer.producer_id, answer.producer_epoch)
-                } else {
-                    Response::Code(wire::code(answer.error_code))
+            Flight::Request(request, sent) => {
+                let decode = |frame| client::decode_transactional(request, frame);
+                let response = connection.response(sent, decode).await?;
+                // Any node serves FindCoordinator.
+                if matches!(request, Request::FindCoordinator(_)) {
+                    return Ok(Input::Answered(response));
                 }
+                response
             }
             Flight::Produce(batch, asked) => {
                 let answer = connection.answer(asked).await?;
@@ -379,8 +276,4 @@ impl Session {
         connection.expect_leader(code).await?;
         Ok(Input::Answered(response))
     }
-}
-
-fn text(value: &str) -> StrBytes {
-    StrBytes::from_string(value.to_owned())
 }

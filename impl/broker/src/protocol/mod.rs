@@ -1,6 +1,8 @@
 //! The wire protocol: framing, schemas, size limits, and the messages that the codec crate lacks.
 
 pub(crate) mod apis;
+#[doc(hidden)]
+pub mod client;
 pub mod compression;
 mod error;
 mod frame;

@@ -49,7 +49,7 @@ pub fn topic_name(topic: &str) -> TopicName {
     TopicName(text(topic))
 }
 
-fn text(value: &str) -> StrBytes {
+pub(super) fn text(value: &str) -> StrBytes {
     StrBytes::from_string(value.to_owned())
 }
 

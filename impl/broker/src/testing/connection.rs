@@ -7,10 +7,12 @@ use std::time::Duration;
 use bytes::{BufMut, Bytes, BytesMut};
 use fencepost::client::CallError;
 use fencepost::error_code::ErrorCode;
-use kafka_protocol::messages::RequestHeader;
-use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
+use kafka_protocol::protocol::Request;
 use thiserror::Error;
 
+use crate::protocol::client::{Encoder, decode};
+
+pub(super) const CLIENT: Encoder = Encoder("fencepost");
 /// How long an answer may take.
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -62,28 +64,21 @@ impl Connection {
         version: i16,
         request: &R,
     ) -> io::Result<R::Response> {
-        let header = RequestHeader::default()
-            .with_request_api_key(R::KEY)
-            .with_request_api_version(version)
-            .with_client_id(Some(StrBytes::from_static_str("fencepost")));
-        let mut body = BytesMut::new();
-        header
-            .encode(&mut body, R::header_version(version))
-            .and_then(|()| request.encode(&mut body, version))
-            .map_err(io::Error::other)?;
+        decode::<R>(version, self.exchange(&CLIENT.encode(version, request)?)?)
+    }
+
+    /// Sends a frame and reads the response.
+    pub(super) fn exchange(&mut self, body: &[u8]) -> io::Result<Bytes> {
         let length = i32::try_from(body.len()).map_err(io::Error::other)?;
         let mut frame = BytesMut::with_capacity(4 + body.len());
         frame.put_i32(length);
-        frame.put_slice(&body);
+        frame.put_slice(body);
         self.stream.write_all(&frame)?;
         let mut length = [0; 4];
         self.stream.read_exact(&mut length)?;
         let length = u64::from(u32::from_be_bytes(length));
         let mut answer = Vec::new();
         (&self.stream).take(length).read_to_end(&mut answer)?;
-        // The correlation id, and the tagged fields of a flexible header, which this broker leaves empty.
-        let head = 4 + usize::from(R::Response::header_version(version) > 0);
-        let mut answer = Bytes::from(answer).split_off(head);
-        R::Response::decode(&mut answer, version).map_err(io::Error::other)
+        Ok(answer.into())
     }
 }

@@ -15,10 +15,10 @@ use fencepost::client::{
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{ProducerIdAndEpoch, TopicPartition, TransactionVersion};
 
-use super::connection::{Connection, Error};
-use crate::protocol::producer as wire;
+use super::connection::{CLIENT, Connection, Error};
+use crate::protocol::{client, producer as wire};
 
-const TRANSACTION_TIMEOUT_MS: i32 = 60_000;
+const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// Waits are short: a test is in a hurry, and its broker is near.
 const BACKOFF: Duration = Duration::from_millis(2);
 /// A client of production tries for a minute or two; whoever waits for a test has misspelt a topic.
@@ -246,42 +246,14 @@ impl Producer {
     }
 
     fn ask(&mut self, request: &Request) -> Result<Response, Error> {
-        let id = self.transactional_id.clone();
-        Ok(match request {
-            // There is one broker.
-            Request::FindCoordinator(_) => Response::Code(ErrorCode::None),
-            Request::InitProducerId { expected } => {
-                let request = wire::init_producer_id(&id, *expected, TRANSACTION_TIMEOUT_MS);
-                let answer = self.connection()?.call(wire::INIT_PRODUCER_ID, &request)?;
-                wire::identity(answer.error_code, answer.producer_id, answer.producer_epoch)
-            }
-            Request::AddPartitionsToTxn {
-                producer,
-                partitions,
-            } => {
-                let request = wire::add_partitions_to_txn(&id, *producer, partitions);
-                let connection = self.connection()?;
-                wire::added(&connection.call(wire::ADD_PARTITIONS_TO_TXN, &request)?)
-            }
-            Request::EndTxn {
-                producer,
-                result,
-                version,
-            } => {
-                let request = wire::end_txn(&id, *producer, *result);
-                let connection = self.connection()?;
-                let answer = connection.call(wire::end_txn_version(*version), &request)?;
-                if version.supports_epoch_bump() {
-                    wire::identity(answer.error_code, answer.producer_id, answer.producer_epoch)
-                } else {
-                    Response::Code(wire::code(answer.error_code))
-                }
-            }
-            // This producer has no call for offsets.
-            Request::AddOffsetsToTxn { .. } | Request::TxnOffsetCommit { .. } => {
-                Response::Code(ErrorCode::InvalidRequest)
-            }
-        })
+        // There is one broker.
+        if matches!(request, Request::FindCoordinator(_)) {
+            return Ok(Response::Code(ErrorCode::None));
+        }
+        let frame =
+            CLIENT.encode_transactional(&self.transactional_id, TRANSACTION_TIMEOUT, request)?;
+        let response = self.connection()?.exchange(&frame)?;
+        Ok(client::decode_transactional(request, response)?)
     }
 
     fn produce(&mut self, batch: &ProduceBatch) -> Result<ErrorCode, Error> {
