@@ -16,7 +16,6 @@ mod export;
 mod file_kind;
 mod grid;
 mod input;
-mod junit;
 mod ledger;
 mod model;
 mod modes;

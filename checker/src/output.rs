@@ -1,6 +1,6 @@
 //! Writing results to stdout.
 
-use crate::exit::Failure;
+use crate::exit::{Exit, Failure};
 use crate::progress;
 use serde::Serialize;
 use std::io::{self, ErrorKind, IsTerminal, Write};
@@ -38,6 +38,21 @@ pub fn say_json(ok: bool, report: &impl Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(&envelope)
         .map_err(|error| Failure::Internal(error.to_string()))?;
     say(&format!("{text}\n"))
+}
+
+/// Prints a command's result as JSON or as text, and returns its exit status.
+pub fn print_report<R: Serialize>(
+    json: bool,
+    ok: bool,
+    report: &R,
+    text: impl FnOnce(&R) -> String,
+) -> Result<Exit, Failure> {
+    if json {
+        say_json(ok, report)?;
+    } else {
+        say(&text(report))?;
+    }
+    Ok(Exit::of_report(ok))
 }
 
 /// Whether text may be coloured: stdout is a terminal and NO_COLOR is not set.

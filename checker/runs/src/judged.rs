@@ -1,5 +1,6 @@
 //! The world with all of safety as one property, so that stateright judges a state once, as this engine does.
 
+use crate::property_checks;
 use fencepost_search::{
     BenchReport, BenchRow, Checks, Effort, TooManyProperties, bench_bfs, bench_spawn_bfs,
 };
@@ -41,11 +42,7 @@ impl Model for Judged {
 /// # Errors
 /// [`TooManyProperties`] never: the model has few.
 pub fn checks() -> Result<Checks<Judged>, TooManyProperties> {
-    let checks = Checks::new(
-        properties::NAMES.iter().copied(),
-        |judged: &Judged, state| u64::from(properties::violated(&judged.0, state)),
-        |judged: &Judged, state| u64::from(properties::violated_terminally(&judged.0, state)),
-    )?;
+    let checks = property_checks(|it: &Judged| &it.0, 0)?;
     Ok(checks.stepping(|judged, from, action, to| judged.0.take_into(from, &action, to, |_| ())))
 }
 

@@ -20,7 +20,9 @@ pub use few::{AT_ONCE, Together};
 pub use find::{Answer, Way, find, find_in};
 pub use met::Met;
 
-use fencepost_search::{Checks, Estimate, Options, Outcome, TooManyProperties, run_bfs};
+use fencepost_search::{
+    Checks, Estimate, Options, Outcome, SearchModel, TooManyProperties, run_bfs,
+};
 use fencepost_spec::properties;
 use fencepost_spec::world::{Action, State, World};
 use std::time::Duration;
@@ -28,16 +30,24 @@ use std::time::Duration;
 /// What a search of a world found.
 pub type Found = Outcome<State, Action>;
 
+/// Checks every property outside the `ignored` bit mask, on a model that wraps a world.
+fn property_checks<M: SearchModel<State = State>>(
+    world: impl Fn(&M) -> &World + Copy + Send + Sync + 'static,
+    ignored: u32,
+) -> Result<Checks<M>, TooManyProperties> {
+    Checks::new(
+        properties::NAMES.iter().copied(),
+        move |it, state| u64::from(properties::violated(world(it), state) & !ignored),
+        move |it, state| u64::from(properties::violated_terminally(world(it), state) & !ignored),
+    )
+}
+
 /// Every property, in every state and in terminal ones.
 ///
 /// # Errors
 /// [`TooManyProperties`] never: the model has few.
 pub fn checks() -> Result<Checks<World>, TooManyProperties> {
-    let checks = Checks::new(
-        properties::NAMES.iter().copied(),
-        |world: &World, state| u64::from(properties::violated(world, state)),
-        |world: &World, state| u64::from(properties::violated_terminally(world, state)),
-    )?;
+    let checks = property_checks(|it: &World| it, 0)?;
     Ok(checks.stepping(|world, from, action, to| world.take_into(from, &action, to, |_| ())))
 }
 
@@ -51,13 +61,7 @@ pub fn search_news(
     known: u32,
     options: &Options,
 ) -> Result<Found, TooManyProperties> {
-    let checks = Checks::new(
-        properties::NAMES.iter().copied(),
-        move |world: &World, state| u64::from(properties::violated(world, state) & !known),
-        move |world: &World, state| {
-            u64::from(properties::violated_terminally(world, state) & !known)
-        },
-    )?;
+    let checks = property_checks(|it: &World| it, known)?;
     let checks =
         checks.stepping(|world, from, action, to| world.take_into(from, &action, to, |_| ()));
     let options = Options {

@@ -7,7 +7,6 @@ use fencepost_search::{
 };
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::precedence::Precedence;
-use fencepost_spec::properties;
 use fencepost_spec::trace::vocabulary::VERBS;
 use fencepost_spec::world::{Action, State, World};
 use stateright::Model;
@@ -15,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::Found;
+use crate::{Found, property_checks};
 
 /// Words of 64 bits for so many numbers.
 const fn words(numbers: usize) -> usize {
@@ -169,13 +168,7 @@ impl Model for Watched {
 /// # Errors
 /// [`TooManyProperties`] never: the model has few.
 pub fn checks() -> Result<Checks<Watched>, TooManyProperties> {
-    let checks = Checks::new(
-        properties::NAMES.iter().copied(),
-        |watched: &Watched, state| u64::from(properties::violated(&watched.world, state)),
-        |watched: &Watched, state| {
-            u64::from(properties::violated_terminally(&watched.world, state))
-        },
-    )?;
+    let checks = property_checks(|it: &Watched| &it.world, 0)?;
     // There are fewer verbs than a way has numbers.
     let checks = checks.ways(|_, action: &Action| action.verb_number() as u16);
     Ok(checks.stepping(|watched, from, action, to| watched.step(from, &action, to)))
@@ -187,14 +180,7 @@ impl Watched {
     /// # Errors
     /// [`TooManyProperties`] never: the model has few.
     pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
-        let news = move |broken: u32| u64::from(broken & !known);
-        let checks = Checks::new(
-            properties::NAMES.iter().copied(),
-            move |watched: &Self, state| news(properties::violated(&watched.world, state)),
-            move |watched: &Self, state| {
-                news(properties::violated_terminally(&watched.world, state))
-            },
-        )?;
+        let checks = property_checks(|it: &Watched| &it.world, known)?;
         let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
         let options = Options {
             stop_at_first: true,

@@ -182,6 +182,12 @@ pub struct Random(u64);
 impl Random {
     const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
 
+    /// The standard sequence of this seed.
+    #[doc(hidden)]
+    pub fn from_seed(seed: u64) -> Self {
+        Self(seed)
+    }
+
     /// A stream of its own for each walk.
     pub fn new(seed: u64, walk: u64) -> Self {
         let mut random = Self(seed);

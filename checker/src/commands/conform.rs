@@ -3,11 +3,11 @@
 use super::{conform_broker, conform_journal};
 use crate::args::{Conform, ConformProfile, Shard};
 use crate::exit::{Exit, Failure};
-use crate::junit;
 use crate::output::{bold, say, say_json};
 use crate::select;
 use crate::traces;
 use fencepost_conformance::journal_replay::Replay;
+use fencepost_conformance::suite::junit;
 use fencepost_conformance::suite::{self as cases, CaseResult, OwnReport};
 use fencepost_lockstep::{self as lockstep, Options, Report, Run};
 use fencepost_spec::fault::Fault;
@@ -118,7 +118,7 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     if let Some(path) = &args.junit {
         let mut cases: Vec<_> = report.runs.iter().map(case).collect();
         cases.extend(journal.iter().map(conform_journal::case));
-        traces::write(path, &junit::report("fencepost conform", &cases))?;
+        traces::write(path, &junit::report("fencepost conform", &cases, None))?;
     }
     if json {
         say_json(
@@ -356,9 +356,6 @@ fn case(run: &Run) -> junit::Case {
         (None, true) => None,
         (None, false) => Some("not every state pair was explored".to_owned()),
     };
-    junit::Case {
-        name: format!("{} {}", run.scenario, run.rules),
-        seconds: run.seconds,
-        failure,
-    }
+    let name = format!("{} {}", run.scenario, run.rules);
+    junit::Case::new(name, run.seconds, failure)
 }

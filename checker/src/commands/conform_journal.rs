@@ -4,8 +4,9 @@ use crate::args::{Conform, ConformProfile};
 use crate::exit::Failure;
 use crate::output::{bold, say};
 use crate::parallel::in_order;
-use crate::{junit, select};
+use crate::select;
 use fencepost_conformance::journal_replay::{Replay, replay};
+use fencepost_conformance::suite::junit;
 use fencepost_spec::journal::catalogue::{CATALOGUE, find};
 use std::thread::available_parallelism;
 
@@ -58,9 +59,6 @@ fn text(run: &Replay) -> String {
 }
 
 pub fn case(run: &Replay) -> junit::Case {
-    junit::Case {
-        name: format!("{} {}", run.scenario, run.rules),
-        seconds: run.seconds,
-        failure: run.divergence.clone(),
-    }
+    let name = format!("{} {}", run.scenario, run.rules);
+    junit::Case::new(name, run.seconds, run.divergence.clone())
 }

@@ -6,7 +6,7 @@ use crate::exit::{Exit, Failure};
 use crate::ledger::guards::{self, GuardRow, Shown};
 use crate::ledger::mutants::{Row, Status, Subject, check};
 use crate::model::{self, MUTANTS, Mutant, MutantPlan};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_report, say, say_json};
 use crate::parallel::in_order;
 use serde::Serialize;
 
@@ -70,12 +70,7 @@ pub fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Failure> 
         mutants: rows,
         guards,
     };
-    if json {
-        say_json(ok, &report)?;
-    } else {
-        say(&summary(&report))?;
-    }
-    Ok(Exit::of_report(ok))
+    print_report(json, ok, &report, summary)
 }
 
 /// Searches for what the guards' rows say there is not.

@@ -1,10 +1,10 @@
 //! `fencepost replay --list`: the traces that the program has with it.
 
 use crate::exit::{Exit, Failure};
-use crate::output::{say, say_json};
+use crate::output::print_report;
 use crate::shipped;
 use crate::traces::Trace;
-use fencepost_conformance::cases;
+use fencepost_conformance::suite;
 use serde::Serialize;
 use std::path::Path;
 
@@ -27,12 +27,7 @@ pub fn run(json: bool) -> Result<Exit, Failure> {
     let report = Report {
         traces: names.map(row).collect::<Result<_, _>>()?,
     };
-    if json {
-        say_json(true, &report)?;
-    } else {
-        say(&text(&report))?;
-    }
-    Ok(Exit::AsExpected)
+    print_report(json, true, &report, text)
 }
 
 /// The file's name, which is enough to find it.
@@ -44,7 +39,7 @@ fn row(trace: &'static str) -> Result<Row, Failure> {
     let file = Trace::read(Path::new(trace))?;
     Ok(Row {
         trace,
-        drivable: file.protocol().is_some_and(|it| cases::plan(&it).is_ok()),
+        drivable: file.protocol().is_some_and(|it| suite::plan(&it).is_ok()),
         story: file.description,
     })
 }

@@ -20,7 +20,7 @@ use serde::Serialize;
 use crate::args::{ProfileArg, Simulate};
 use crate::exit::{Exit, Failure};
 use crate::numbers::count;
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_report};
 use crate::parallel::in_order;
 use crate::progress::Pace;
 use by_model::{ByModel, Judged};
@@ -102,12 +102,7 @@ pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure>
     }
     let report = report(first, seeds, args.nodes, Pace::of(progress))?;
     let ok = report.violations.is_empty();
-    if json {
-        say_json(ok, &report)?;
-    } else {
-        say(&text(&report))?;
-    }
-    Ok(Exit::of_report(ok))
+    print_report(json, ok, &report, text)
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {

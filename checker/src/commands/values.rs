@@ -6,7 +6,7 @@ use crate::ledger::grounds::Grounds;
 use crate::ledger::killed;
 use crate::ledger::values::{self, Tried};
 use crate::numbers::several;
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_report, say};
 use crate::parallel::in_order;
 use serde::Serialize;
 
@@ -39,12 +39,7 @@ pub fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
     let ok = values.iter().all(Tried::is_ok);
     let seconds = started.elapsed().as_secs_f64();
     let report = Report { seconds, values };
-    if json {
-        say_json(ok, &report)?;
-    } else {
-        say(&summary(&report))?;
-    }
-    Ok(Exit::of_report(ok))
+    print_report(json, ok, &report, summary)
 }
 
 fn line(tried: &Tried) -> String {

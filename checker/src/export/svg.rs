@@ -3,7 +3,7 @@
 //! It stands alone; a page that shows it may give its classes other colours.
 
 use super::chart::{Chart, Note, Step};
-use crate::junit::escape;
+use fencepost_conformance::suite::junit::escape;
 use std::fmt::Write;
 
 /// From one lane to the next, what is left of the first and, at least, right of the last.

@@ -67,11 +67,22 @@ pub fn init_producer_id(rules: &Rules) -> Vec<Row> {
     )
 }
 
+const ADD_CASES: [(&str, Identity, PartitionIndex); 4] = [
+    (
+        "the stored identity, a partition that is there",
+        CURRENT,
+        DATA,
+    ),
+    ("the stored identity, a new partition", CURRENT, OFFSETS),
+    ("an older epoch", OLDER, DATA),
+    ("another producer id", OTHER, DATA),
+];
+
 /// AddPartitionsToTxn from clients, then from brokers.
 pub fn add_partitions_to_txn(rules: &Rules) -> Vec<Row> {
     let version = rules.transaction_version;
     let verify_only = version == TransactionVersion::Tv1;
-    let from_broker = |name, identity, partition| {
+    let from_broker = |(name, identity, partition)| {
         let request = VerifyPartition {
             partition,
             transactional_id: ID,
@@ -83,47 +94,18 @@ pub fn add_partitions_to_txn(rules: &Rules) -> Vec<Row> {
         (name, Message::VerifyPartition(request))
     };
     let from_client =
-        |name, identity, partition| (name, Message::AddPartitionsToTxn(add(identity, partition)));
+        |(name, identity, partition)| (name, Message::AddPartitionsToTxn(add(identity, partition)));
     table(
         rules,
-        &[
-            from_client(
-                "the stored identity, a partition that is there",
-                CURRENT,
-                DATA,
-            ),
-            from_client("the stored identity, a new partition", CURRENT, OFFSETS),
-            from_client("an older epoch", OLDER, DATA),
-            from_client("another producer id", OTHER, DATA),
-            from_broker(
-                "the stored identity, a partition that is there",
-                CURRENT,
-                DATA,
-            ),
-            from_broker("the stored identity, a new partition", CURRENT, OFFSETS),
-            from_broker("an older epoch", OLDER, DATA),
-            from_broker("another producer id", OTHER, DATA),
-        ],
+        &[ADD_CASES.map(from_client), ADD_CASES.map(from_broker)].concat(),
     )
 }
 
 /// AddOffsetsToTxn.
 pub fn add_offsets_to_txn(rules: &Rules) -> Vec<Row> {
     let given =
-        |name, identity, partition| (name, Message::AddOffsetsToTxn(add(identity, partition)));
-    table(
-        rules,
-        &[
-            given(
-                "the stored identity, a partition that is there",
-                CURRENT,
-                DATA,
-            ),
-            given("the stored identity, a new partition", CURRENT, OFFSETS),
-            given("an older epoch", OLDER, DATA),
-            given("another producer id", OTHER, DATA),
-        ],
-    )
+        |(name, identity, partition)| (name, Message::AddOffsetsToTxn(add(identity, partition)));
+    table(rules, &ADD_CASES.map(given))
 }
 
 /// EndTxn: commit, then abort.

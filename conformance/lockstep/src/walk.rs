@@ -46,14 +46,12 @@ pub fn walk_crowds(walks: u64, seed: u64, shortened: bool) -> Result<u64, Box<Di
     Ok(steps)
 }
 
-/// Numbers from a seed (SplitMix64).
 fn choices(seed: u64) -> Vec<u32> {
-    let mut state = seed;
+    let mut random = fencepost_search::Random::from_seed(seed);
     let mut next = || {
-        state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (state ^ state >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed >> 32) as u32
+        let high = (random.number() >> 32) as u32;
+        // Undoes SplitMix64's last shift, so that a seed selects the same walk in every release.
+        high ^ high >> 31
     };
     (0..6_000).map(|_| next()).collect()
 }

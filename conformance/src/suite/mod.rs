@@ -11,6 +11,8 @@ mod case;
 mod error;
 mod glob;
 mod judge;
+#[doc(hidden)]
+pub mod junit;
 pub mod kafka_server;
 mod known_failures;
 mod listing;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencepost_chaos::{Report, Run, Status, Verdict};
-use maud::{PreEscaped, html};
+use fencepost_conformance::suite::junit;
 use serde_json::{Value, json};
 
 use super::chart;
@@ -141,29 +141,22 @@ pub fn json(report: &Report, args: &Chaos) -> Value {
 }
 
 pub fn junit(report: &Report, args: &Chaos) -> String {
-    let xml = html! {
-        (PreEscaped("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"))
-        testsuite name="fencepost chaos" tests=(report.runs.len()) failures=(count(report, Status::Failed))
-            errors=(count(report, Status::Inconclusive)) skipped=(count(report, Status::Untested))
-            time=(format!("{:.3}", report.seconds)) {
-            @for run in &report.runs {
-                "\n"
-                testcase classname="fencepost chaos" name=(name(run)) time=(format!("{:.3}", run.seconds)) {
-                    @match run.status {
-                        Status::Passed => {}
-                        Status::Untested => { skipped message=[&run.reason] {} }
-                        Status::Hung => { system-out { (details(run, args)) } }
-                        Status::Failed => { failure message=[run.violations.first().map(|it| &it.message)] { (details(run, args)) } }
-                        _ => { error message=[&run.reason] { (details(run, args)) } }
-                    }
-                }
-            }
+    let case = |run: &Run| {
+        let reason = run.reason.clone();
+        let violation = run.violations.first().map(|it| it.message.clone());
+        let (status, message, details) = match run.status {
+            Status::Passed => (junit::Status::Passed, None, String::new()),
+            Status::Untested => (junit::Status::Skipped, reason, String::new()),
+            Status::Hung => (junit::Status::Passed, None, details(run, args)),
+            Status::Failed => (junit::Status::Failed, violation, details(run, args)),
+            _ => (junit::Status::Error, reason, details(run, args)),
+        };
+        junit::Case {
+            status,
+            details,
+            ..junit::Case::new(name(run).to_owned(), run.seconds, message)
         }
-        "\n"
     };
-    // XML 1.0 cannot represent most control characters.
-    xml.into_string().replace(
-        |it: char| it.is_control() && !it.is_ascii_whitespace() || it == '\x0c',
-        "\u{fffd}",
-    )
+    let cases: Vec<_> = report.runs.iter().map(case).collect();
+    junit::report("fencepost chaos", &cases, Some(report.seconds))
 }

@@ -16,7 +16,8 @@ use crate::modes::Plan;
 use crate::output::{say, say_json};
 use crate::parallel::in_order;
 use crate::search::search;
-use crate::{junit, run, traces};
+use crate::{run, traces};
+use fencepost_conformance::suite::junit;
 use fencepost_spec::scenario::{Profile, pairs};
 use report::{Report, RunReport};
 use sharing::Sharing;
@@ -67,7 +68,7 @@ pub fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
     let report = Report::of(runs, started.elapsed());
     if let Some(path) = &args.junit {
         let cases: Vec<_> = report.runs.iter().map(RunReport::junit_case).collect();
-        traces::write(path, &junit::report("fencepost check", &cases))?;
+        traces::write(path, &junit::report("fencepost check", &cases, None))?;
     }
     if json {
         say_json(report.is_ok(), &report)?;

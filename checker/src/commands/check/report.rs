@@ -6,11 +6,11 @@ use crate::args::Check;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
 use crate::explorer::address;
-use crate::junit;
 use crate::model::{Model, Target, with_model};
 use crate::modes::{How, Never, Observed, Plan, Seen, Symmetry};
 use crate::search::{Counterexample, Searched, Stats};
 use crate::traces::replay;
+use fencepost_conformance::suite::junit;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::Id;
 use serde::Serialize;
@@ -210,11 +210,12 @@ impl RunReport {
         let violated = self.unexpected.iter().map(|id| format!("{id} is violated"));
         let reasons: Vec<_> = violated.chain(self.problems()).collect();
         let kind = if self.target.fair { " liveness" } else { "" };
-        junit::Case {
-            name: format!("{} {}{kind}", self.scenario, self.rules),
-            seconds: self.stats.seconds,
-            failure: (!self.ok).then(|| reasons.join("; ")),
-        }
+        let name = format!("{} {}{kind}", self.scenario, self.rules);
+        junit::Case::new(
+            name,
+            self.stats.seconds,
+            (!self.ok).then(|| reasons.join("; ")),
+        )
     }
 }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::exit::{Exit, Failure};
 use crate::input;
 use crate::numbers::several;
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_report};
 
 #[derive(Serialize)]
 struct Report {
@@ -52,12 +52,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         transactions,
         violations,
     };
-    if json {
-        say_json(ok, &report)?;
-    } else {
-        say(&text(&report))?;
-    }
-    Ok(Exit::of_report(ok))
+    print_report(json, ok, &report, text)
 }
 
 fn text(report: &Report) -> String {

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use fencepost::coordinator::partition_for;
-use fencepost_conformance::wire::{Connection, TransactionDescription};
+use fencepost_conformance::suite::wire::{Connection, TransactionDescription};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::DescribeAclsRequest;
 use kafka_protocol::protocol::StrBytes;

@@ -1,81 +1,33 @@
-//! JUnit XML in the Jenkins dialect.
+//! The report as JUnit XML, with one suite per area.
 
-use std::fmt::Write;
-
-use super::escape;
 use super::text::LEGEND;
+use crate::suite::junit::{self, Case, Status};
 use crate::suite::result::{CaseResult, Report, Verdict};
 
-/// A suite an area, in the order of the report.
 pub(super) fn render(report: &Report) -> String {
-    let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".to_owned();
-    let _ = writeln!(
-        text,
-        "<testsuites tests=\"{}\" failures=\"{}\" skipped=\"{}\" time=\"{:.3}\">",
-        report.cases.len(),
-        report.failed,
-        report.skipped + report.inconclusive + report.known,
-        report.seconds
-    );
-    for suite in report.cases.chunk_by(|a, b| area(a) == area(b)) {
-        render_suite(&mut text, suite);
-    }
-    text.push_str("</testsuites>\n");
-    text
+    let areas = report.cases.chunk_by(|a, b| area(a) == area(b));
+    let suites = areas.map(|it| (area(&it[0]), it.iter().map(case).collect()));
+    junit::report_suites(&Vec::from_iter(suites), report.seconds)
 }
 
-fn render_suite(text: &mut String, suite: &[CaseResult]) {
-    let name = suite.first().map_or("", area);
-    let failures = suite.iter().filter(|case| is_failure(case)).count();
-    let skipped = suite
-        .iter()
-        .filter(|case| !is_failure(case) && case.verdict != Verdict::Pass)
-        .count();
-    let _ = writeln!(
-        text,
-        "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" skipped=\"{skipped}\">",
-        escape(name),
-        suite.len()
-    );
-    for case in suite {
-        let _ = write!(
-            text,
-            "    <testcase classname=\"{}\" name=\"{} {}\" time=\"{:.3}\"",
-            escape(name),
-            escape(&case.id),
-            escape(&case.name),
-            case.seconds
-        );
-        let _ = match case.verdict {
-            Verdict::Pass => writeln!(text, "/>"),
-            Verdict::Fail | Verdict::UnexpectedPass => writeln!(
-                text,
-                ">\n      <failure message=\"{}\">{}{}</failure>\n    </testcase>",
-                escape(&case.reason),
-                escape(&case.story()),
-                escape(LEGEND)
-            ),
-            Verdict::Inconclusive => writeln!(
-                text,
-                ">\n      <skipped message=\"{}: {}\">{}{}</skipped>\n    </testcase>",
-                case.verdict.name(),
-                escape(&case.reason),
-                escape(&case.story()),
-                escape(LEGEND)
-            ),
-            Verdict::Skip | Verdict::Known => writeln!(
-                text,
-                ">\n      <skipped message=\"{}: {}\"/>\n    </testcase>",
-                case.verdict.name(),
-                escape(&case.reason)
-            ),
-        };
+fn case(result: &CaseResult) -> Case {
+    let transcript = || result.story() + LEGEND;
+    let skipped = format!("{}: {}", result.verdict.name(), result.reason);
+    let (status, message, details) = match result.verdict {
+        Verdict::Pass => (Status::Passed, String::new(), String::new()),
+        Verdict::Fail | Verdict::UnexpectedPass => {
+            (Status::Failed, result.reason.clone(), transcript())
+        }
+        Verdict::Inconclusive => (Status::Skipped, skipped, transcript()),
+        Verdict::Skip | Verdict::Known => (Status::Skipped, skipped, String::new()),
+    };
+    Case {
+        name: format!("{} {}", result.id, result.name),
+        seconds: result.seconds,
+        status,
+        message,
+        details,
     }
-    text.push_str("  </testsuite>\n");
-}
-
-fn is_failure(case: &CaseResult) -> bool {
-    matches!(case.verdict, Verdict::Fail | Verdict::UnexpectedPass)
 }
 
 fn area(case: &CaseResult) -> &str {

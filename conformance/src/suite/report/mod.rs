@@ -8,6 +8,7 @@ mod text;
 
 use std::fmt;
 
+use super::junit::escape;
 use super::result::Report;
 
 /// Version of the JSON fields.
@@ -74,23 +75,6 @@ impl Report {
             Format::Html => html::render(self),
         }
     }
-}
-
-/// Text for an XML or HTML element or attribute; characters that XML does not allow become `?`.
-fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '&' => escaped.push_str("&amp;"),
-            '"' => escaped.push_str("&quot;"),
-            '\n' | '\t' => escaped.push(character),
-            control if control.is_control() => escaped.push('?'),
-            other => escaped.push(other),
-        }
-    }
-    escaped
 }
 
 #[cfg(test)]
