@@ -153,7 +153,8 @@ fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTx
         },
     };
     let at_max = metadata.producer_epoch == ProducerEpoch::MAX;
-    let commits = request.result == TransactionResult::Commit;
+    let commits =
+        metadata.state == TransactionState::Ongoing && request.result == TransactionResult::Commit;
     if at_max && commits && request.version == TransactionVersion::Tv2 {
         // Observed on Kafka 4.4.0: there is no epoch left for the marker of a commit.
         return EndTxnRow::Refuse(ErrorCode::UnknownServerError);
