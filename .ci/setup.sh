@@ -62,3 +62,16 @@ need_tool() {
 need_cargo_deny() {
     need_tool cargo-deny 0.19.0
 }
+
+# Puts the LLVM tools that read rustc's coverage format on PATH.
+need_llvm_tools() {
+    local version prefix
+    version=$(rustc -vV | sed -n 's/^LLVM version: //p')
+    prefix=$tools/llvm-tools-$version
+    if [ -x "$prefix/bin/llvm-cov" ] || { has micromamba && micromamba create -q -y -p "$prefix" -c conda-forge "llvm-tools=$version"; }; then
+        PATH=$prefix/bin:$PATH
+    else
+        rustup component add llvm-tools
+        PATH=$(rustc --print target-libdir)/../bin:$PATH
+    fi
+}

@@ -40,7 +40,7 @@ struct Walks {
 }
 
 /// How often each crowd is walked through, and the seed of the first walk.
-const WALKS: (u64, u64) = (2, 890);
+const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
 
 /// Runs it.
 pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
@@ -107,17 +107,22 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         (true, false) => report.claim(),
     };
     let beside = asks_for_more(args) && args.shard.is_none_or(Shard::is_first);
-    let walks = beside.then(walks);
+    let walks = walks(args);
     let cases = beside
         .then(|| cases::judge_our_own(&cases::MUTATION))
         .transpose()
         .map_err(|error| Failure::Unreachable(error.to_string()))?;
     let strayed = walks.as_ref().and_then(|it| it.divergence.as_ref());
+    let claim = strayed.map_or(claim, |_| "A random walk diverged.".to_owned());
     let passed = cases.as_ref().is_none_or(|it| it.bad.is_empty());
     let ok = report.ok && strayed.is_none() && passed && replayed;
     if let Some(path) = &args.junit {
         let mut cases: Vec<_> = report.runs.iter().map(case).collect();
         cases.extend(journal.iter().map(conform_journal::case));
+        if walks.is_some() {
+            let failure = strayed.map(ToString::to_string);
+            cases.push(junit::Case::new("random walks".to_owned(), 0.0, failure));
+        }
         traces::write(path, &junit::report("fencepost conform", &cases, None))?;
     }
     if json {
@@ -156,18 +161,28 @@ fn asks_for_more(args: &Conform) -> bool {
     args.names.is_empty() && args.profile == ConformProfile::Mutation
 }
 
-/// Walks through scenarios that are too large to search.
-fn walks() -> Walks {
+/// Samples the scenarios that the profile does not search.
+fn walks(args: &Conform) -> Option<Walks> {
+    if !args.names.is_empty() || !args.shard.is_none_or(Shard::is_first) {
+        return None;
+    }
     let (times, seed) = WALKS;
-    let (steps, divergence) = match lockstep::walk_crowds(times, seed, true) {
+    let runs = |entry| select::runs_of(entry, args.rules);
+    let result = match args.profile {
+        ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
+        ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
+        ConformProfile::Mutation => lockstep::walk_crowds(times, seed, true),
+        ConformProfile::Pairs => return None,
+    };
+    let (steps, divergence) = match result {
         Ok(steps) => (steps, None),
         Err(found) => (0, Some(*found)),
     };
-    Walks {
+    Some(Walks {
         seed,
         steps,
         divergence,
-    }
+    })
 }
 
 /// Saves the trace of a run's divergence, where a place is named.

@@ -215,7 +215,7 @@ fn the_properties_bite_on_production_without_any_comparison() {
         let differences = divergence
             .map(|it| it.differences.join(" "))
             .unwrap_or_default();
-        if differences.starts_with("properties that are broken") {
+        if differences.starts_with("violated properties") {
             found.push((fault, differences));
         }
     }

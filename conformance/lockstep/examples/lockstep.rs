@@ -1,7 +1,11 @@
 //! Runs scenarios in lockstep: `lockstep SCENARIO RULES [MAX_PAIRS]`, `lockstep default [MAX_PAIRS]` for the default
-//! cases, or `lockstep catalogue [MAX_PAIRS]` for every scenario under each of its rule sets.
+//! cases, `lockstep sample [STEPS]` for random walks through the others, or `lockstep catalogue [MAX_PAIRS]` for
+//! every scenario under each of its rule sets.
 
-use fencepost_lockstep::{DEFAULT, Options, Run, run, run_case};
+use fencepost_lockstep::{
+    DEFAULT, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
+};
+use fencepost_spec::offsets;
 use fencepost_spec::scenario::{CATALOGUE, RuleSet, find};
 use std::collections::BTreeMap;
 
@@ -12,17 +16,27 @@ fn main() {
         ..Options::default()
     };
     if words.first().is_some_and(|word| word == "default") {
-        let report = run(DEFAULT, options(1));
+        let mut runs = run(DEFAULT, options(1)).runs;
+        for entry in offsets::catalogue::CATALOGUE {
+            runs.extend(entry.runs.iter().map(|it| run_offsets_case(entry, it.0)));
+        }
+        let report = Report::of(runs);
         report.runs.iter().for_each(print);
         let mut left_out: BTreeMap<&str, u64> = BTreeMap::new();
         for row in report.runs.iter().flat_map(|run| &run.exclusions) {
             *left_out.entry(&row.what).or_default() += row.count;
         }
         for (what, count) in left_out {
-            println!("left out {count} times: {what}");
+            println!("excluded {count} times: {what}");
         }
+        let walks_agree = sample(SAMPLED_STEPS);
         println!("{}", report.claim());
-        return;
+        let runs_agree = report.runs.iter().all(|run| run.divergence.is_none());
+        std::process::exit(i32::from(!(runs_agree && walks_agree)));
+    }
+    if words.first().is_some_and(|word| word == "sample") {
+        let steps = words.get(1).and_then(|word| word.parse().ok());
+        std::process::exit(i32::from(!sample(steps.unwrap_or(SAMPLED_STEPS))));
     }
     if words.first().is_some_and(|word| word == "catalogue") {
         for entry in CATALOGUE {
@@ -37,7 +51,7 @@ fn main() {
         words.get(1).and_then(|word| RuleSet::parse(word)),
     ) else {
         eprintln!(
-            "usage: lockstep SCENARIO RULES [MAX_PAIRS] | default [MAX_PAIRS] | catalogue [MAX_PAIRS]"
+            "usage: lockstep SCENARIO RULES [MAX_PAIRS] | default [MAX_PAIRS] | sample [STEPS] | catalogue [MAX_PAIRS]"
         );
         return;
     };
@@ -45,7 +59,7 @@ fn main() {
     print(&run);
     for row in &run.exclusions {
         println!(
-            "  left out {} times: {} ({})",
+            "  excluded {} times: {} ({})",
             row.count, row.what, row.reason
         );
     }
@@ -62,6 +76,16 @@ fn main() {
     if let Some(divergence) = &run.divergence {
         println!("{divergence}");
     }
+}
+
+fn sample(steps: usize) -> bool {
+    fencepost_lockstep::sample(
+        |entry| entry.runs.iter().map(move |it| (entry, it.0)),
+        steps,
+    )
+    .inspect(|steps| println!("random walks: {steps} steps agree"))
+    .inspect_err(|divergence| println!("{divergence}"))
+    .is_ok()
 }
 
 fn print(run: &Run) {

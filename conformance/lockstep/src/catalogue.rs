@@ -87,6 +87,8 @@ pub const DEFAULT: &[Case] = &[
     case("inputs-read-on", Tv1),
     case("inputs-read-on", Tv2),
     case("leaderless", Tv2),
+    case("operator", Tv1),
+    case("operator", Tv2),
     case("abandoned", Tv2),
     case("zombie-unverified", Tv1),
     case("zombie-unverified", Tv2),

@@ -248,7 +248,7 @@ impl fmt::Display for Divergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.trace)?;
         if let Some(waiting) = &self.waiting {
-            writeln!(f, "# The request that the model leaves waiting: {waiting}")?;
+            writeln!(f, "# The request that the model defers: {waiting}")?;
         }
         writeln!(f, "# The sides differ:")?;
         for line in &self.differences {

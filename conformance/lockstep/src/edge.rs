@@ -115,7 +115,7 @@ impl Lockstep {
             && read.model != read.production
         {
             return Err(Mismatch::Value {
-                what: "what the reader is given".to_owned(),
+                what: "records returned to the consumer".to_owned(),
                 model: read.model,
                 production: read.production,
             });
@@ -268,7 +268,7 @@ impl Lockstep {
                 Single::Own => remove(&mut state, &action),
                 Single::Cut(_) => {
                     return Err(Mismatch::Refused(
-                        "a settling step is none of a core".to_owned(),
+                        "an internal step belongs to no state machine".to_owned(),
                     ));
                 }
             }

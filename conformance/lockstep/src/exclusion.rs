@@ -18,9 +18,9 @@ pub enum Exclusion {
     OffsetsSequences,
     /// A marker that is appended and not applied.
     MarkerAhead,
-    /// The refusal of a wrong identity while a transaction is kept.
+    /// The error code for a wrong producer ID or epoch after keepPreparedTxn.
     KeptIdentity,
-    /// TV1's EndTxn of a kept transaction.
+    /// TV1 EndTxn after keepPreparedTxn.
     KeptTv1,
     /// Batches that Kafka forgets where it recovers from a snapshot.
     SnapshotBatches,
@@ -58,14 +58,18 @@ impl Exclusion {
         match self {
             Self::Environment => "network, transaction-state log and the external manager",
             Self::Client(gap) => gap.what(),
-            Self::Ghost => "ghost numbers",
+            Self::Ghost => "ghost variables",
             Self::DecidedPartitions => "partitions of a decided transaction in memory",
             Self::OffsetsSequences => "sequences on the offsets partition",
             Self::MarkerAhead => "OffsetFetch between a marker's append and its application",
-            Self::KeptIdentity => "refusal of a wrong identity while a transaction is kept",
-            Self::KeptTv1 => "TV1's EndTxn of a kept transaction",
-            Self::SnapshotBatches => "remembered batches but the last, where snapshots are taken",
-            Self::Applied => "application behind the log",
+            Self::KeptIdentity => {
+                "error code for a wrong producer ID or epoch after keepPreparedTxn"
+            }
+            Self::KeptTv1 => "TV1 EndTxn after keepPreparedTxn",
+            Self::SnapshotBatches => {
+                "cached batches other than the last, in scenarios with snapshots"
+            }
+            Self::Applied => "records appended but not yet applied",
             Self::Action(excluded) => excluded.what,
         }
     }
@@ -73,24 +77,24 @@ impl Exclusion {
     /// Why.
     pub fn reason(self) -> &'static str {
         match self {
-            Self::Environment => "they are the model's on both sides",
+            Self::Environment => "both sides use the model's",
             Self::Client(gap) => gap.reason(),
-            Self::Ghost => "no actor knows them",
+            Self::Ghost => "only properties read them",
             Self::DecidedPartitions => {
-                "production drops a partition when its marker is written; the markers that are left are compared"
+                "production drops a partition when its marker is written; the pending markers are compared"
             }
             Self::OffsetsSequences => {
-                "the model numbers staged offsets; records of the offsets partition have no sequences"
+                "the model numbers pending offsets; records of the offsets partition have no sequences"
             }
             Self::MarkerAhead => "production applies a marker in the step that appends it",
             Self::KeptIdentity => {
-                "which refusal: KIP-939 does not say, Kafka 4.4 does not serve it"
+                "KIP-939 does not specify it, and Kafka 4.4 does not support keepPreparedTxn"
             }
             Self::KeptTv1 => {
-                "production asks for version 5, the model judges by TV1's table: KIP-939 does not say"
+                "KIP-939 does not specify it: production requires EndTxn v5, and the model uses the TV1 table"
             }
             Self::SnapshotBatches => {
-                "production's snapshots keep them, where Kafka's have each producer's last batch alone"
+                "production's snapshots retain them; Kafka's have only each producer's last batch"
             }
             Self::Applied => "production applies a record in the step that appends it",
             Self::Action(excluded) => excluded.reason,

@@ -42,16 +42,16 @@ fn reason(field: &str) -> String {
     let field = field.trim_matches(|c: char| !c.is_alphanumeric() && c != '_');
     let known = match field {
         "VerificationGuard" | "guard" | "guard: VerificationGuard" | "held" => {
-            "numbers of verification guards: which is the smallest free one depends on what else was asked"
+            "verification guard numbers, which depend on the other pending verifications"
         }
         "has_failed_epoch_fence" => {
-            "a failed fence that is remembered after the decision that made it irrelevant"
+            "the failed-fence flag of a transaction that is already decided"
         }
         "entries" | "aborted: AbortedIndex" | "last_stable_offset" => {
-            "the last stable offset that an entry of the transaction index was written with"
+            "the last stable offset stored in a transaction index entry"
         }
         "batches" | "last_offset: Offset" | "last_sequence: Sequence" => {
-            "remembered batches before the last, which the model forgets where it recovers from a snapshot"
+            "cached batches before the last, which the model drops on recovery from a snapshot"
         }
         "partitions: PartitionSet" | "sorted" | "topic" => {
             "partitions of a decided transaction whose marker is written"
@@ -65,8 +65,8 @@ fn reason(field: &str) -> String {
             "records that the model does not write: tombstones of expired offsets and generations of the group"
         }
         // One text goes on where the other one closes a list.
-        "" => "how many entries one of the collections has",
-        "Correlation" => "who waits for an append whose answer nobody reads any more",
+        "" => "the size of a collection",
+        "Correlation" => "the correlation ID of an abandoned request that awaits an append",
         other => return format!("field {other}"),
     };
     known.to_owned()

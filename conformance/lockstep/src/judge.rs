@@ -36,7 +36,7 @@ pub(super) struct Disagree {
 impl From<Disagree> for Mismatch {
     fn from(disagree: Disagree) -> Self {
         Self::Value {
-            what: "properties that are broken".to_owned(),
+            what: "violated properties".to_owned(),
             model: names(disagree.model).join(", "),
             production: names(disagree.production).join(", "),
         }

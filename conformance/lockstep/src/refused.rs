@@ -7,7 +7,9 @@ use super::walk::without_strangers;
 use super::{Exclusion, Lockstep, Mismatch, Tally};
 use crate::actors::{Frame, Production, Took};
 use crate::map::is_to_coordinator;
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
+use fencepost_spec::types::Payload;
 use fencepost_spec::world::{Action, State};
 use stateright::Model;
 
@@ -64,7 +66,8 @@ impl Lockstep {
             Took::Core(out) => out.messages,
             Took::Client(..) | Took::Own | Took::Excluded(_) => return Ok(false),
         };
-        let expected = new_messages(state, action, &answered);
+        let mut expected = new_messages(state, action, &answered);
+        expected.iter_mut().for_each(clear_offset_of_error);
         let known = known_difference(state, action, &expected, &sent);
         match (same_messages(expected, sent), known) {
             (Ok(()), _) => {}
@@ -78,9 +81,18 @@ impl Lockstep {
             Ok(true)
         } else {
             Err(Mismatch::Refused(
-                "changed by a request that it refused".to_owned(),
+                "a rejected request changed the state".to_owned(),
             ))
         }
+    }
+}
+
+/// An OffsetFetch error has no offset on the wire. The model fills in the field, and its client ignores it.
+fn clear_offset_of_error(response: &mut Message) {
+    if let Message::OffsetFetchAnswer { error, offset, .. } = response
+        && *error != ErrorCode::None
+    {
+        *offset = Payload(0);
     }
 }
 

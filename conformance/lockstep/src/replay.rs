@@ -17,7 +17,7 @@ pub enum ReplayError {
     #[error("model and production differ at step {}", .0.steps)]
     Differs(Box<Divergence>),
     /// A step is left out of the comparison, and the sides are in different states after it.
-    #[error("step {step} is left out: {what}")]
+    #[error("step {step} is excluded: {what}")]
     Excluded {
         /// Which step, from 1.
         step: usize,
@@ -99,11 +99,11 @@ pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
     if trace.mutant.is_none() {
         None
     } else if world.rules == right {
-        Some("the mutant is what Kafka does, and edits nothing")
+        Some("the mutant is Kafka's own behaviour and changes no rule")
     } else if clients == right && leaves_a_client_out(trace) {
-        Some("the client that has the fault is left out by then")
+        Some("the faulty client is excluded before that step")
     } else if readers == right && world.scenario.pace.apply_lag {
-        Some("what readers are given is left out where application lags behind the log")
+        Some("reads are excluded while appended records are not yet applied")
     } else {
         None
     }

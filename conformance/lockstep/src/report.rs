@@ -131,18 +131,18 @@ impl Report {
         let edges: u64 = self.runs.iter().map(|run| run.edges).sum();
         let hidden: u64 = self.runs.iter().map(|run| run.hidden_states).sum();
         if !self.ok {
-            return "The two sides differ, or a run was not finished or met a state in two forms: nothing is claimed."
+            return "Conformance is not established: a run diverged, was incomplete, had an unexpected verdict or had unexpected hidden state."
                 .to_owned();
         }
         let proviso = if hidden == 0 {
-            "each model state was met with one production state".to_owned()
+            "each model state corresponds to one production state".to_owned()
         } else {
             format!(
-                "{hidden} model states were met with several production states, each of them explored"
+                "{hidden} model states correspond to several production states, all of which were explored"
             )
         };
         format!(
-            "Within the bounds of these scenarios, and but for the exclusions, model and production cores are \
+            "Within the bounds of these scenarios, and apart from the exclusions, the model and the production state machines are \
              bisimilar: {edges} steps compared; {proviso}."
         )
     }

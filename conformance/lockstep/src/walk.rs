@@ -46,7 +46,7 @@ pub fn walk_crowds(walks: u64, seed: u64, shortened: bool) -> Result<u64, Box<Di
     Ok(steps)
 }
 
-fn choices(seed: u64) -> Vec<u32> {
+pub(super) fn choices(seed: u64) -> Vec<u32> {
     let mut random = fencepost_search::Random::from_seed(seed);
     let mut next = || {
         let high = (random.number() >> 32) as u32;
@@ -89,10 +89,16 @@ impl Lockstep {
                 .next()
                 .map(|choice| in_order(&self.world, state, *choice))
         })
+        .0
     }
 
     /// Takes these actions one after the other, and leaves out those that are not enabled where they come.
     pub fn follow(&self, actions: &[Action]) -> Walk {
+        self.follow_with_production(actions).0
+    }
+
+    /// Also returns the final production state, unless the initial states differ.
+    pub(super) fn follow_with_production(&self, actions: &[Action]) -> (Walk, Option<Production>) {
         let mut actions = actions.iter();
         let mut candidates = Vec::new();
         self.go(usize::MAX, |state| {
@@ -113,7 +119,11 @@ impl Lockstep {
 
     /// Takes at each step the first of the actions that is enabled and compared. Stops where for so many times in turn
     /// there was none.
-    fn go(&self, patience: usize, mut choose: impl FnMut(&State) -> Option<Vec<Action>>) -> Walk {
+    fn go(
+        &self,
+        patience: usize,
+        mut choose: impl FnMut(&State) -> Option<Vec<Action>>,
+    ) -> (Walk, Option<Production>) {
         let mut tally = Tally::default();
         let mut walk = Walk {
             actions: Vec::new(),
@@ -130,7 +140,7 @@ impl Lockstep {
             Ok((_, after)) => after.production,
             Err(mismatch) => {
                 walk.mismatch = Some(mismatch);
-                return walk;
+                return (walk, None);
             }
         };
         let mut stays = 0;
@@ -145,11 +155,11 @@ impl Lockstep {
         }
         walk.crashes = tally.crash_points.iter().map(|(_, count)| count).sum();
         walk.exclusions = tally.exclusions;
-        walk
+        (walk, Some(production))
     }
 
     /// One step, and every request that waits after it; false where the action is passed over.
-    fn stride(
+    pub(super) fn stride(
         &self,
         walk: &mut Walk,
         production: &mut Production,

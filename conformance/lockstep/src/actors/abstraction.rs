@@ -68,7 +68,8 @@ impl Broker {
         pending: &i::Pending,
         blocking: bool,
     ) -> Result<Pending, Difference> {
-        let missing = || Difference::Missing(format!("ticket for the append of id {}", id.0));
+        let missing =
+            || Difference::Missing(format!("pending append for transactional ID {}", id.0));
         let stage = match &pending.stage {
             i::Stage::Appending | i::Stage::AppendingCompletion => {
                 let ticket = self.ticket(id).ok_or_else(missing)?;
@@ -120,7 +121,7 @@ fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
         i::AppendTicket::Tombstones { .. } => return Ok(Then::Expire),
         i::AppendTicket::Transition { then, .. } => then,
     };
-    let unmapped = |token| Difference::from(Unmapped::new("who waits", token));
+    let unmapped = |token| Difference::from(Unmapped::new("pending request", token));
     match then {
         i::Then::AnswerInitProducerId(to, _, answer) => match CoordinatorToken::unpack(*to)? {
             CoordinatorToken::Producer(RequestKind::InitProducerId, correlation) => {

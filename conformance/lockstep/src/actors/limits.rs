@@ -8,7 +8,7 @@ use fencepost_spec::world::Action;
 /// A request of which two copies are outstanding already.
 pub const THIRD_COPY: Excluded = Excluded {
     what: "third copy of a request",
-    reason: "the harness's tokens tell two copies apart",
+    reason: "the harness's correlation IDs distinguish only two copies",
 };
 
 /// What keeps the harness from taking the step on production, if anything does.
@@ -40,13 +40,13 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
 }
 
 const WAITING_ANSWER: Excluded = Excluded {
-    what: "lost answer to a marker that is not replicated",
-    reason: "the model forgets that it waits, the cores keep it until the high watermark passes",
+    what: "lost response to an unreplicated marker",
+    reason: "the model drops the pending response; production holds it until the high watermark passes the marker",
 };
 
 const SWEEP: Excluded = Excluded {
-    what: "sweep where several are due",
-    reason: "the model takes one of them, the cores (as Kafka) all at once",
+    what: "timer with several entries due",
+    reason: "the model expires one per step; production, like Kafka, expires all at once",
 };
 
 fn others_are_due(

@@ -45,7 +45,7 @@ pub enum Difference {
         effect: String,
     },
     /// The record of an append does not come back as the same bytes.
-    #[error("the record of an append is not the one that its meaning is written as: {0}")]
+    #[error("an appended record does not round-trip: {0}")]
     Record(String),
     /// A third copy of a request: the harness's tokens tell two apart.
     #[error("a third copy of a request is outstanding")]

@@ -76,7 +76,11 @@ pub fn read_step(
                 production: format!("{:?}", Some(records(&kept)?)),
             }
         }
-        (_, _) => return Err(Difference::Missing("fetch at this stage".to_owned())),
+        (_, _) => {
+            return Err(Difference::Missing(
+                "Fetch response in this state".to_owned(),
+            ));
+        }
     };
     Ok(Some(read))
 }

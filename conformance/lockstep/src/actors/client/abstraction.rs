@@ -64,7 +64,7 @@ impl Running {
             State::AbortingTransaction => Phase::Ending(TransactionResult::Abort),
             // The application goes on or closes at once.
             State::Ready | State::FatalError => {
-                return Err(Unmapped::new("state of a client", self.core.state()).into());
+                return Err(Unmapped::new("client state", self.core.state()).into());
             }
         })
     }

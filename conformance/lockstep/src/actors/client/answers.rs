@@ -87,7 +87,7 @@ impl Running {
             | Message::VerifyAnswer { .. }
             | Message::WriteTxnMarkersAnswer(_)
             | Message::AppendTxnRecordAnswer(_) => {
-                Err(Difference::Missing("answer to a producer".to_owned()))
+                Err(Difference::Missing("response to a producer".to_owned()))
             }
         }
     }

@@ -52,15 +52,15 @@ impl Gap {
     /// What is left out.
     pub fn what(self) -> &'static str {
         match self {
-            Self::TwoPhase => "client of a two-phase commit",
-            Self::Idempotent => "client without a transactional id",
-            Self::GivenUpOffsets => "client after a TxnOffsetCommit that it gave up",
-            Self::LateUpgrade => "client after an upgrade while its transaction ended",
-            Self::Lookup => "client's search for a coordinator",
-            Self::EarlyCopy => "client's copy of a batch out of its turn",
-            Self::AskedInError => "client's request again where it can only abort",
+            Self::TwoPhase => "two-phase commit client",
+            Self::Idempotent => "client without a transactional ID",
+            Self::GivenUpOffsets => "client after an abandoned TxnOffsetCommit",
+            Self::LateUpgrade => "client after an upgrade during EndTxn",
+            Self::Lookup => "client's FindCoordinator",
+            Self::EarlyCopy => "client's out-of-order batch retry",
+            Self::AskedInError => "client's retry after an abortable error",
             Self::GivenUpTogether => "client's batches in flight when another one fails",
-            Self::LastBump => "client's bump after its last transaction",
+            Self::LastBump => "client's epoch bump after its last transaction",
         }
     }
 
@@ -68,24 +68,24 @@ impl Gap {
     pub fn reason(self) -> &'static str {
         match self {
             Self::TwoPhase => "the transaction manager does not prepare (KIP-939)",
-            Self::Idempotent => "the transaction manager is of transactional producers only",
+            Self::Idempotent => "the transaction manager supports only transactional producers",
             Self::GivenUpOffsets => {
-                "the transaction manager, as Kafka's, asks until it is answered; the model's client gives up and aborts"
+                "production, like Kafka, retries until it gets a response; the model's client aborts"
             }
             Self::LateUpgrade => {
-                "production chooses the next version when a transaction begins to end, as Kafka; the model when it has ended"
+                "production, like Kafka, selects the next transaction version before EndTxn; the model does so after it"
             }
             Self::Lookup => {
-                "the model's client always knows whom to ask; the harness answers at once"
+                "the model has no coordinator lookup, so the harness responds immediately"
             }
             Self::EarlyCopy => {
-                "production sends a batch again once those before it are done; the model at any time, as a network may"
+                "production retries a batch after earlier ones complete; the model retries at any time"
             }
             Self::AskedInError => {
-                "production, as Kafka, drops it and aborts; the model's client asks until it is answered"
+                "production, like Kafka, drops the request and aborts; the model's client retries it"
             }
             Self::GivenUpTogether => {
-                "the model's client forgets them at once; production is told that they have expired"
+                "the model's client drops them immediately, so the harness expires them in production"
             }
             Self::LastBump => "the model's script ends with the transaction",
         }

@@ -196,7 +196,8 @@ impl Running {
         let number = queue
             .find(|it| it.id == sent.batch)
             .and_then(|it| it.number);
-        let number = number.ok_or_else(|| Difference::Missing("numbered batch".to_owned()))?;
+        let number =
+            number.ok_or_else(|| Difference::Missing("batch with a sequence".to_owned()))?;
         Ok((
             map::spec_identity(number.producer)?,
             map::spec_sequence(number.base_sequence),

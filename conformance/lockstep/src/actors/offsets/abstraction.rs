@@ -127,7 +127,7 @@ impl Offsets {
             let log = self.core.partition().log();
             let batch = log.batches_from(offset.record_offset).next();
             let producer = batch.and_then(fencepost::batch::RecordBatch::producer);
-            let producer = producer.ok_or_else(|| Unmapped::new("staged offset", offset))?;
+            let producer = producer.ok_or_else(|| Unmapped::new("pending offset", offset))?;
             Ok(Staged {
                 identity: Identity::new(
                     map::spec_producer_id(id)?,
@@ -152,7 +152,12 @@ impl Offsets {
         request: RequestId,
         parked: &ParkedCommit,
     ) -> Result<s::Parked, Difference> {
-        let unmapped = || Difference::from(Unmapped::new("parked commit", request));
+        let unmapped = || {
+            Difference::from(Unmapped::new(
+                "offset commit awaiting verification",
+                request,
+            ))
+        };
         let PartitionToken::TxnOffsetCommit { correlation, .. } = PartitionToken::unpack(request)
         else {
             return Err(unmapped());

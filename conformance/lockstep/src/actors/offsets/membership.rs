@@ -234,8 +234,8 @@ impl Offsets {
             .is_some_and(|group| group.members().contains_key(&member_id(member)));
         if is_member {
             return Ok(Some(Excluded {
-                what: "member that takes over another one's instance id",
-                reason: "a process has one instance id, and is no member before it joins with it",
+                what: "member that takes over another member's group.instance.id",
+                reason: "a consumer has one group.instance.id, fixed before it joins",
             }));
         }
         let taken = self.instances.get(usize::from(self.owner.0)).copied();
@@ -339,7 +339,7 @@ impl Offsets {
             GroupPhase::Stable => GroupState::Stable,
             GroupPhase::PreparingRebalance => GroupState::PreparingRebalance,
             GroupPhase::Empty | GroupPhase::CompletingRebalance => {
-                return Err(Unmapped::new("phase of the group", group.phase()).into());
+                return Err(Unmapped::new("group state", group.phase()).into());
             }
         };
         let number = group.generation().map_or(0, GenerationId::get);

@@ -24,7 +24,7 @@ impl Production {
             {
                 return Ok(Took::Excluded(Excluded {
                     what: "keep_prepared_txn under TV1",
-                    reason: "production answers UNSUPPORTED_VERSION, the model serves it",
+                    reason: "production returns UNSUPPORTED_VERSION; the model accepts it",
                 }));
             }
             Message::InitProducerId(m) => {

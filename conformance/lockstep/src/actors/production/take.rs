@@ -93,7 +93,7 @@ impl Production {
             Action::Evict(p, _) if is_offsets(frame, p) => {
                 return Ok(Took::Excluded(Excluded {
                     what: "producer expiry on the offsets partition",
-                    reason: "the tick of the group's core that expires producers would expire offsets and members too",
+                    reason: "the group coordinator's timer would also expire offsets and members",
                 }));
             }
             Action::Evict(p, _) => self.replica(p)?.expire(&mut out)?,
@@ -109,15 +109,10 @@ impl Production {
             Action::Compact(_) | Action::FollowerFetch(_) | Action::Promote(_) => {
                 return Ok(Took::Excluded(Excluded {
                     what: "compaction",
-                    reason: "the cleaner and the replica that was away are not in the cores",
+                    reason: "the log cleaner and followers are outside the state machines",
                 }));
             }
-            Action::OperatorMarker(_) => {
-                return Ok(Took::Excluded(Excluded {
-                    what: "operator's marker",
-                    reason: "a marker without a coordinator epoch cannot be asked of a partition",
-                }));
-            }
+            Action::OperatorMarker(p) => self.replica(p)?.abort_as_operator(frame, &mut out)?,
             Action::Stranger { message, broker } => {
                 return self.deliver(frame, &message, broker, out);
             }
@@ -127,13 +122,13 @@ impl Production {
             Action::FindNoLeader(_) => {
                 return Ok(Took::Excluded(Excluded {
                     what: "marker for a partition without a leader",
-                    reason: "Kafka 4.4.0 drops it; the implementation keeps it on purpose",
+                    reason: "Kafka 4.4.0 drops it; production deliberately retries it",
                 }));
             }
             Action::SkipTest(_) => {
                 return Ok(Took::Excluded(Excluded {
-                    what: "skipped completion test",
-                    reason: "no rules of Kafka's allow it",
+                    what: "skipped completion check",
+                    reason: "only a mutant enables it",
                 }));
             }
             Action::PrepareRebalance
@@ -143,14 +138,14 @@ impl Production {
                 if self.offsets.as_ref().is_some_and(|it| it.is_stopped()) =>
             {
                 return Ok(Took::Excluded(Excluded {
-                    what: "change of members while the group's broker is down",
-                    reason: "the model's members need nobody for it",
+                    what: "membership change while the group coordinator is down",
+                    reason: "the model rebalances without a coordinator",
                 }));
             }
             Action::CompleteRebalance(owner) if is_fenced(frame.before, owner) => {
                 return Ok(Took::Excluded(Excluded {
-                    what: "input given to a member that is fenced",
-                    reason: "a process that is fenced joins no more; with the instance id it would fence the other one",
+                    what: "input assigned to a fenced member",
+                    reason: "a fenced static member does not rejoin, which would fence its replacement",
                 }));
             }
             Action::PrepareRebalance => self.offsets_mut()?.prepare_rebalance()?,

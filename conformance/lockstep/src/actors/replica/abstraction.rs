@@ -94,7 +94,10 @@ pub(in crate::actors) fn abstract_leading_without_log(
             },
         })
     });
-    let waiting = core.waiting().map(|(reached, request, answer)| {
+    let waiting = core
+        .waiting()
+        .filter(|it| !super::operator::is_operator(it.1));
+    let waiting = waiting.map(|(reached, request, answer)| {
         let token = PartitionToken::unpack(request);
         Ok(s::Waiting {
             offset: map::spec_offset(ImplOffset::new(reached.get() - 1))?,
@@ -182,7 +185,7 @@ pub(super) fn abstract_parked(
         copy: _,
     } = PartitionToken::unpack(request)
     else {
-        return Err(Unmapped::new("parked request", request).into());
+        return Err(Unmapped::new("request awaiting verification", request).into());
     };
     let producer_id = map::producer_id(identity.producer_id);
     let record = abstract_batch(&parked.batch)?;

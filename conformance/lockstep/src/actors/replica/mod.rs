@@ -2,6 +2,7 @@
 
 mod abstraction;
 mod batch;
+mod operator;
 mod probes;
 
 pub(super) use abstraction::{abstract_leading, abstract_leading_without_log};
@@ -325,6 +326,7 @@ impl Replica {
                         ghost: Ghost::NONE,
                     }));
                 }
+                Effect::Reply { request, .. } if operator::is_operator(request) => {}
                 Effect::Reply { request, answer } => {
                     let token = PartitionToken::unpack(request);
                     out.push(partition_answer(self.index, token, &answer)?);

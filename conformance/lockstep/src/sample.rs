@@ -1,0 +1,165 @@
+//! Samples what default `conform` cannot afford to search: the remaining scenarios, and requests that no correct client sends.
+
+use crate::catalogue::DEFAULT;
+use crate::walk::{choices, without_strangers};
+use crate::{Divergence, Lockstep, Tally, Walk};
+use fencepost_spec::coordinator::Coordinator;
+use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named};
+use fencepost_spec::world::{Action, State, World};
+use stateright::Model;
+use std::collections::{HashSet, VecDeque};
+use std::hash::Hash;
+
+/// The seed of `conform`'s random walks.
+pub const WALK_SEED: u64 = 890;
+
+/// The number of random steps per run in default `conform`.
+pub const SAMPLED_STEPS: usize = 1_500;
+
+/// These reach production code that the catalogue does not.
+const EXTRA_WALKS: [&str; 5] = [
+    "P: id 0, 2 transactions, send p0, send p0, send p0, send p0;faults: resent-batch 2",
+    "P: id 0, 2 transactions, send p0;faults: id-expiry 2, failed-append 3, election 1",
+    "P: id 0, send p0, send p1;faults: lost-marker 3, election 1",
+    "P: id 0, 2 transactions, send p0;start: id 0 at 42/32765, next producer id 73;faults: given-up-produce 1, resent-request 6",
+    "like: late;rules: tv2-fixed",
+];
+
+/// These lead the coordinator through the rows of its decision tables.
+const DECISION_TABLES: [&str; 3] = [
+    "P: id 0, send p0;faults: stranger 1, given-up-produce 1, election 1;answers: at once;retriable: sent",
+    "P: id 0, send p0;start: id 0 at 42/32765, next producer id 73;faults: stranger 1, timer 1;answers: at once;retriable: sent",
+    "P: id 0, send p0;rules: tv2-fixed;faults: stranger 1, election 1;answers: at once;retriable: sent",
+];
+
+/// Takes about `steps` random steps in each run that is not in [`DEFAULT`], and compares the coordinator's decision tables.
+/// `runs_of` selects a scenario's runs. Returns the number of steps compared.
+///
+/// # Errors
+/// The first divergence, minimized.
+pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
+    runs_of: impl Fn(&'static Entry) -> I,
+    steps: usize,
+) -> Result<u64, Box<Divergence>> {
+    let parse = |text| named(text).expect("a valid scenario");
+    let mut total = 0;
+    for (entry, rules) in CATALOGUE
+        .iter()
+        .chain(EXTRA_WALKS.map(parse))
+        .flat_map(&runs_of)
+    {
+        if !DEFAULT
+            .iter()
+            .any(|it| (it.scenario, it.rules) == (entry.name, rules))
+        {
+            total += Sampler::new(entry, rules).random_walks(steps)?;
+        }
+    }
+    for (entry, rules) in DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of) {
+        total += Sampler::new(entry, rules).decision_tables()?;
+    }
+    Ok(total as u64)
+}
+
+struct Sampler {
+    entry: &'static Entry,
+    rules: RuleSet,
+    lockstep: Lockstep,
+}
+
+impl Sampler {
+    fn new(entry: &'static Entry, rules: RuleSet) -> Self {
+        let lockstep = Lockstep::new(World::new(entry.scenario(rules), entry.rules(rules)));
+        Self {
+            entry,
+            rules,
+            lockstep,
+        }
+    }
+
+    fn random_walks(&self, steps: usize) -> Result<usize, Box<Divergence>> {
+        let mut taken = 0;
+        for seed in (WALK_SEED..).take(steps) {
+            let mut choices = choices(seed);
+            choices.truncate(steps - taken);
+            taken += self.check(self.lockstep.walk(&choices))?;
+            if taken == steps {
+                break;
+            }
+        }
+        Ok(taken)
+    }
+
+    /// Searches the model alone, and sends every arbitrary request in the first state of each [`table_row`].
+    fn decision_tables(&self) -> Result<usize, Box<Divergence>> {
+        let world = &self.lockstep.world;
+        let mut queue = VecDeque::from([(world.initial(), Vec::new())]);
+        let (mut visited, mut rows) = (HashSet::new(), HashSet::new());
+        let mut taken = 0;
+        while let Some((state, path)) = queue.pop_front() {
+            // Broker 0 leads first, so it is also the one that is deposed.
+            if rows.insert(table_row(&state.coordinators[0])) {
+                taken += self.every_request(&state, &path)?;
+            }
+            let mut actions = Vec::new();
+            world.actions(&without_strangers(&state), &mut actions);
+            for action in actions {
+                if let Some(next) = world.take(&state, &action)
+                    && visited.insert(next.clone())
+                {
+                    queue.push_back((next, [&path[..], &[action]].concat()));
+                }
+            }
+        }
+        Ok(taken)
+    }
+
+    fn every_request(&self, state: &State, path: &[Action]) -> Result<usize, Box<Divergence>> {
+        let (walk, production) = self.lockstep.follow_with_production(path);
+        let prefix = self.check(walk.clone())?;
+        let Some(production) = production else {
+            return Ok(prefix);
+        };
+        let mut requests = Vec::new();
+        self.lockstep.world.actions(state, &mut requests);
+        requests.retain(|it| matches!(it, Action::Stranger { .. }));
+        let mut taken = prefix;
+        for request in requests {
+            let mut branch = walk.clone();
+            self.lockstep.stride(
+                &mut branch,
+                &mut production.clone(),
+                &request,
+                &mut Tally::default(),
+            );
+            taken += self.check(branch)? - prefix;
+        }
+        Ok(taken)
+    }
+
+    /// Returns the length of a walk that did not diverge.
+    fn check(&self, mut walk: Walk) -> Result<usize, Box<Divergence>> {
+        if walk.mismatch.is_some() {
+            walk = self.lockstep.shorten(walk);
+        }
+        match self.lockstep.divergence(&walk, self.entry, self.rules) {
+            Some(divergence) => Err(Box::new(divergence)),
+            None => Ok(walk.actions.len()),
+        }
+    }
+}
+
+/// The part of a coordinator's state that its guards and decision tables distinguish.
+fn table_row(coordinator: &Coordinator) -> impl Eq + Hash + use<> {
+    let slot = &coordinator.slots[0];
+    let metadata = slot.metadata.map(|it| {
+        let has_rotated = it.prev_producer_id != it.producer_id;
+        (
+            it.state,
+            it.producer_epoch.is_exhausted(),
+            it.last_producer_epoch.is_some(),
+            has_rotated,
+        )
+    });
+    (coordinator.role, slot.pending.is_some(), metadata)
+}
