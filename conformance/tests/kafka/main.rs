@@ -7,6 +7,7 @@ mod cases;
 mod cluster;
 mod configs;
 mod facts;
+mod findings;
 mod judge;
 #[path = "../shared/neighbour.rs"]
 mod neighbour;

@@ -2,6 +2,7 @@
 //!
 //! CONTRIBUTING.md describes the conventions. `FENCEPOST_UPDATE_DOCS=1` rewrites the generated blocks.
 
+mod charts;
 mod commands;
 mod example;
 mod generated;

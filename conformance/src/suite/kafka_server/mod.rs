@@ -142,7 +142,7 @@ impl KafkaServer {
     /// node's log otherwise.
     pub fn start(config: &KafkaConfig) -> Result<Self, StartError> {
         let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(None, config, &common, QUICK_START, "")
+        Self::start_with(None, config, &common, QUICK_START, "", &Ok)
     }
 
     /// As [`Self::start`], with one more listener on node 1 for each security protocol, named after it. Returns their addresses.
@@ -164,12 +164,25 @@ impl KafkaServer {
             common += &format!(",{protocol}:{protocol}");
             listeners += &format!(",{protocol}://{address}");
         }
-        let server = Self::start_with(None, config, &common, QUICK_START, &listeners)?;
+        let server = Self::start_with(None, config, &common, QUICK_START, &listeners, &Ok)?;
         let listens = || addresses.iter().all(|it| TcpStream::connect(it).is_ok());
         match wait_for(node::READY_WITHIN, listens) {
             true => Ok((server, addresses)),
             false => Err(StartError::Failed("a listener did not open".to_owned())),
         }
+    }
+
+    /// As [`Self::start`], but every listener, including the controller's, advertises the address that `proxy` returns for it.
+    /// Traffic between nodes then passes through the proxy, which [`Self::address`] bypasses.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_proxied(
+        config: &KafkaConfig,
+        proxy: impl Fn(SocketAddr) -> io::Result<SocketAddr>,
+    ) -> Result<Self, StartError> {
+        let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
+        Self::start_with(None, config, &common, QUICK_START, "", &proxy)
     }
 
     /// As [`Self::start`] with another release, such as `3.7.2`. Kafka 3 ignores the configured `transaction.version`.
@@ -178,7 +191,7 @@ impl KafkaServer {
     /// As [`Self::start`].
     pub fn start_release(release: &str, config: &KafkaConfig) -> Result<Self, StartError> {
         let common = fs::read_to_string(kafka_folder().join("server.properties"))?;
-        Self::start_with(Some(release), config, &common, QUICK_START, "")
+        Self::start_with(Some(release), config, &common, QUICK_START, "", &Ok)
     }
 
     /// One node as its users have it, to be measured: with the Java options of Kafka's own start scripts, and Kafka's default
@@ -192,7 +205,7 @@ impl KafkaServer {
             properties: properties.iter().map(owned).collect(),
             ..KafkaConfig::one_node(2)
         };
-        Self::start_with(None, &config, ONE_NODE, AS_RELEASED, "")
+        Self::start_with(None, &config, ONE_NODE, AS_RELEASED, "", &Ok)
     }
 
     fn start_with(
@@ -201,22 +214,25 @@ impl KafkaServer {
         common: &str,
         java_options: &'static [&'static str],
         more_listeners: &str,
+        advertise: &dyn Fn(SocketAddr) -> io::Result<SocketAddr>,
     ) -> Result<Self, StartError> {
         let classpath = classpath::resolve(release)?;
         let mut server = Self {
             nodes: Vec::new(),
             directory: fresh_directory()?,
         };
-        let controller = free_address()?;
+        let controller = Listener::new(advertise)?;
+        let voter = controller.advertised;
         let is_kafka_3 = release.is_some_and(|it| it.starts_with("3."));
         let common = &match is_kafka_3 {
-            true => format!("{common}\ncontroller.quorum.voters=1@{controller}"),
-            false => format!("{common}\ncontroller.quorum.bootstrap.servers={controller}"),
+            true => format!("{common}\ncontroller.quorum.voters=1@{voter}"),
+            false => format!("{common}\ncontroller.quorum.bootstrap.servers={voter}"),
         };
         for id in 1..=config.nodes.max(1) {
+            let broker = Listener::new(advertise)?;
             let node = Node {
                 id,
-                address: free_address()?,
+                address: broker.bound,
                 directory: server.directory.join(format!("node{id}")),
                 classpath: classpath.clone(),
                 java_options,
@@ -225,7 +241,7 @@ impl KafkaServer {
             fs::create_dir_all(&node.directory)?;
             fs::write(
                 node.properties(),
-                properties(config, common, &node, controller, more_listeners),
+                properties(config, common, &node, broker, controller, more_listeners),
             )?;
             node.format((!is_kafka_3).then_some(config.transaction_version))?;
             server.nodes.push(node);
@@ -349,37 +365,43 @@ fn free_address() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
+#[derive(Clone, Copy)]
+struct Listener {
+    bound: SocketAddr,
+    advertised: SocketAddr,
+}
+
+impl Listener {
+    fn new(advertise: &dyn Fn(SocketAddr) -> io::Result<SocketAddr>) -> io::Result<Self> {
+        let bound = free_address()?;
+        let advertised = advertise(bound)?;
+        Ok(Self { bound, advertised })
+    }
+}
+
 fn properties(
     config: &KafkaConfig,
     common: &str,
     node: &Node,
-    controller: SocketAddr,
+    broker: Listener,
+    controller: Listener,
     more_listeners: &str,
 ) -> String {
-    let address = node.address;
-    let controls = node.id == 1;
-    let (listeners, advertised) = if controls {
-        let advertised = format!("PLAINTEXT://{address}{more_listeners}");
-        (
-            format!("{advertised},CONTROLLER://{controller}"),
-            advertised,
-        )
-    } else {
-        (
-            format!("PLAINTEXT://{address}"),
-            format!("PLAINTEXT://{address}"),
-        )
-    };
+    let mut roles = "broker";
+    let mut listeners = format!("PLAINTEXT://{}", broker.bound);
+    let mut advertised = format!("PLAINTEXT://{}", broker.advertised);
+    if node.id == 1 {
+        roles = "broker,controller";
+        listeners += &format!("{more_listeners},CONTROLLER://{}", controller.bound);
+        advertised += more_listeners;
+        // Only if needed, because Kafka 3.7 rejects an advertised controller listener.
+        if controller.advertised != controller.bound {
+            advertised += &format!(",CONTROLLER://{}", controller.advertised);
+        }
+    }
     let mut lines = vec![
         common.to_owned(),
-        format!(
-            "process.roles={}",
-            if controls {
-                "broker,controller"
-            } else {
-                "broker"
-            }
-        ),
+        format!("process.roles={roles}"),
         format!("node.id={}", node.id),
         format!("listeners={listeners}"),
         format!("advertised.listeners={advertised}"),
