@@ -1,9 +1,8 @@
-//! Kafka's error codes: the ones that a transaction can meet, with the numbers of the wire protocol.
+//! The Kafka error codes that transactions and groups use.
 
 /// The error code of a response. Source: `org.apache.kafka.common.protocol.Errors`.
 ///
-/// Success is a value of its own ([`ErrorCode::None`]) because the wire has a slot for it in every response;
-/// decision code says success with its own types and never passes `None` as an error.
+/// [`ErrorCode::None`] exists for the wire format. Decision code reports success with its own types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i16)]
 pub enum ErrorCode {
@@ -65,7 +64,7 @@ pub enum ErrorCode {
     InvalidTimestamp = 32,
     /// The broker does not support this request version.
     UnsupportedVersion = 35,
-    /// The request contradicts itself.
+    /// The request is invalid.
     InvalidRequest = 42,
     /// The log's message format is too old.
     UnsupportedForMessageFormat = 43,
@@ -101,7 +100,7 @@ pub enum ErrorCode {
     MemberIdRequired = 79,
     /// Another member holds this static group instance ID.
     FencedInstanceId = 82,
-    /// A record breaks a rule of the log.
+    /// A record failed validation.
     InvalidRecord = 87,
     /// An open transaction has pending offsets.
     UnstableOffsetCommit = 88,
@@ -111,7 +110,7 @@ pub enum ErrorCode {
     TransactionalIdNotFound = 105,
     /// The member epoch (KIP-848) is not the current one.
     StaleMemberEpoch = 113,
-    /// The transaction cannot go on, but it can be aborted.
+    /// The transaction must be aborted, after which the producer can continue.
     TransactionAbortable = 120,
 }
 

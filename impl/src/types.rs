@@ -1,7 +1,7 @@
 //! The types that all state machines share: IDs, epochs, offsets, times, names.
 //!
-//! No value here has a sentinel. `-1` on the wire or in a record is read as `None` (`from_wire`) and written from
-//! `None` (`to_wire`) by the codecs and by nobody else.
+//! No value here has a sentinel. `-1` on the wire or in a record is read as `None` (`from_wire`) and written from `None`
+//! (`to_wire`) by the codecs only.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ macro_rules! text_id {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// Wraps the text as it is, the empty one included: which texts are valid is each request's own rule.
+            /// Wraps any string, even an empty one. Each request does its own validation.
             #[must_use]
             pub fn new(text: &str) -> Self {
                 Self(Arc::from(text))
@@ -80,20 +80,20 @@ macro_rules! count_from_zero {
             /// A value known to be valid.
             ///
             /// # Panics
-            /// If `raw` is negative: that is a mistake of the caller, who should have used [`Self::from_wire`].
+            /// If `raw` is negative. Use [`Self::from_wire`] for untrusted values.
             #[must_use]
             pub const fn new(raw: $raw) -> Self {
                 assert!(raw >= 0, "a negative number is read with from_wire");
                 Self(raw)
             }
 
-            /// Reads a field of the wire or of a record, where a negative number says "none".
+            /// Decodes a field; a negative value is `None`.
             #[must_use]
             pub const fn from_wire(raw: $raw) -> Option<Self> {
                 if raw >= 0 { Some(Self(raw)) } else { None }
             }
 
-            /// Writes a field of the wire or of a record: `-1` says "none".
+            /// Encodes a field; `None` is `-1`.
             #[must_use]
             pub fn to_wire(value: Option<Self>) -> $raw {
                 value.map_or(-1, Self::get)
@@ -222,12 +222,12 @@ pub struct ProducerIdAndEpoch {
     pub producer_epoch: ProducerEpoch,
 }
 
-/// A moment in milliseconds since the Unix epoch, as the caller's clock gives it. It may step back.
+/// A wall-clock time in milliseconds since the Unix epoch. It need not be monotonic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
 impl Timestamp {
-    /// A moment `millis` after (or, when negative, before) the Unix epoch.
+    /// A timestamp `millis` after (or, when negative, before) the Unix epoch.
     #[must_use]
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis)
@@ -239,13 +239,13 @@ impl Timestamp {
         self.0
     }
 
-    /// The moment `millis` later, kept inside the range of the type.
+    /// Adds `millis`, saturating.
     #[must_use]
     pub const fn plus_millis(self, millis: i64) -> Self {
         Self(self.0.saturating_add(millis))
     }
 
-    /// Milliseconds from `earlier` to this moment; negative when the clock stepped back.
+    /// Milliseconds from `earlier` to this timestamp; negative when the clock stepped back.
     #[must_use]
     pub const fn millis_since(self, earlier: Self) -> i64 {
         self.0.saturating_sub(earlier.0)

@@ -1,4 +1,4 @@
-//! The program `fencepost`, built once in the profile of whoever asks.
+//! Builds the `fencepost` binary once, in the caller's profile.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -19,7 +19,7 @@ pub fn root() -> PathBuf {
 /// Its path. The environment variable `FENCEPOST` selects another binary, such as an earlier release.
 ///
 /// # Panics
-/// Where it does not build.
+/// If it does not build.
 pub fn program() -> &'static Path {
     static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
     PROGRAM.get_or_init(|| {

@@ -1,4 +1,4 @@
-//! `fencepost serve` as a process that a test treats as it likes.
+//! `fencepost serve` as a child process of a test.
 
 use std::io;
 use std::net::SocketAddr;

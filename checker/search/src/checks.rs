@@ -1,4 +1,4 @@
-//! What a run judges.
+//! What a run checks.
 
 use stateright::{Expectation, Model, Property};
 use thiserror::Error;
@@ -6,7 +6,7 @@ use thiserror::Error;
 use crate::fingerprint::Fingerprint;
 use crate::model::SearchModel;
 
-/// Properties, and witnesses, a run can judge: one bit each.
+/// Properties, and witnesses, a run can check: one bit each.
 pub(crate) const MAX_NAMES: usize = 64;
 
 type Judge<M> = Box<dyn Fn(&M, &<M as Model>::State) -> u64 + Send + Sync>;
@@ -18,7 +18,7 @@ type Step<M> = Box<
 >;
 type Canonical<M> = Box<dyn Fn(&M, &<M as Model>::State) -> <M as Model>::State + Send + Sync>;
 
-/// More names were given than the 64 that one run can judge.
+/// More names were given than the 64 that one run can check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("{given} {what} were given, one run judges at most 64")]
 pub struct TooManyProperties {
@@ -28,10 +28,10 @@ pub struct TooManyProperties {
     pub what: &'static str,
 }
 
-/// What to judge in a run, passed beside the model.
+/// What to check in a run, passed beside the model.
 ///
-/// Each property is a bit, in the order of the names: bit 0 is the first. The judging functions return the bits of
-/// what is *violated* (or, for witnesses, *reached*). Bits above the last name are ignored.
+/// Each property is a bit, in the order of the names: bit 0 is the first. The checking functions return the bits of what is
+/// *violated* (or, for witnesses, *reached*). Bits above the last name are ignored.
 pub struct Checks<M: Model> {
     properties: Vec<String>,
     witnesses: Vec<String>,
@@ -44,7 +44,7 @@ pub struct Checks<M: Model> {
 }
 
 impl<M: Model> Checks<M> {
-    /// Judges nothing: the run only counts.
+    /// Checks nothing: the run only counts.
     pub fn none() -> Self {
         Self {
             properties: Vec::new(),
@@ -58,8 +58,8 @@ impl<M: Model> Checks<M> {
         }
     }
 
-    /// Judges these properties. `violated` gives the bits that a state violates, `terminal` the bits that a state
-    /// violates when it has no successor.
+    /// Checks these properties. `violated` gives the bits that a state violates, `terminal` the bits that a state violates when it
+    /// has no successor.
     ///
     /// # Errors
     /// [`TooManyProperties`] for more than 64 names.
@@ -90,18 +90,16 @@ impl<M: Model> Checks<M> {
         Ok(self)
     }
 
-    /// Also keeps the first hit of each way in which a property is broken: `way` gives a number to the action that
-    /// broke it. Of the steps into a state, the one that first reached it counts; a state whose predecessor violates
-    /// the property already is no new way.
+    /// Also keeps each property's first hit per kind of last action, which `way` numbers. Only the transition that first reached a
+    /// state counts, and only if its predecessor satisfies the property.
     #[must_use]
     pub fn ways(mut self, way: impl Fn(&M, &M::Action) -> u16 + Send + Sync + 'static) -> Self {
         self.ways = Some(Box::new(way));
         self
     }
 
-    /// Lets a breadth-first search take steps with this function instead of the model's `next_state`, which has to
-    /// make a state where this writes one over another. It must lead to the same state; false where `next_state` gives
-    /// none, and the written state may then be anything that can be written over.
+    /// Replaces `next_state` in breadth-first search with a function that overwrites an existing state. It must produce the same
+    /// successor, or return false if there is none; the target must then still be reusable.
     #[must_use]
     pub fn stepping(
         mut self,
@@ -111,8 +109,8 @@ impl<M: Model> Checks<M> {
         self
     }
 
-    /// Takes states with one canonical form for one state. `canonical` gives the representative of a state's orbit;
-    /// it must be the same for all states of the orbit. Traces still go through the states as the model made them.
+    /// Enables symmetry reduction. `canonical` must return the same representative for all states of an orbit. Traces still
+    /// contain the model's own states.
     #[must_use]
     pub fn symmetry(
         mut self,
@@ -161,13 +159,12 @@ impl<M: Model> Checks<M> {
         (self.reached)(model, state) & mask(&self.witnesses)
     }
 
-    /// Whether the ways in which properties are broken are told apart.
+    /// Whether hits are kept per kind of last action.
     pub(crate) fn tells_ways(&self) -> bool {
         self.ways.is_some()
     }
 
-    /// The number of the way that ends with the action at `position` of `state`; `None` when ways are not told
-    /// apart.
+    /// The kind of the action at `position` of `state`, if kinds are enabled.
     pub(crate) fn way(&self, model: &M, state: &M::State, position: u16) -> Option<u16> {
         let way = self.ways.as_ref()?;
         let mut actions = Vec::new();
@@ -200,8 +197,8 @@ impl<M: SearchModel> Checks<M> {
 }
 
 impl<M: Model + 'static> Checks<M> {
-    /// Judges the model's own properties: `always` as a property of every state, `sometimes` as a witness.
-    /// `eventually` is not a property of states and is left to the liveness search.
+    /// Checks the model's own properties: `always` as a property of every state, `sometimes` as a witness. `eventually` is not a
+    /// property of states and is left to the liveness search.
     ///
     /// # Errors
     /// [`TooManyProperties`] for more than 64 of either kind.

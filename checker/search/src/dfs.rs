@@ -11,7 +11,7 @@ use crate::outcome::{Outcome, Reason, collision_probability};
 use crate::path_hits::{Path, PathHits};
 use crate::visited::Visited;
 
-/// Visits every reachable state of `model`, depth first, on one thread (`options.threads` is not heeded).
+/// Visits every reachable state of `model`, depth first, on one thread (`options.threads` is ignored).
 ///
 /// Counts and digest are those of [`run_bfs`](crate::run_bfs), except that `depth` is the length of the longest path
 /// walked and `levels` is empty. Counterexamples are not the shortest: see [`minimise`](crate::minimise). With
@@ -54,7 +54,7 @@ struct Search<'a, M: SearchModel> {
     limits: Limits<'a>,
     seen: Seen,
     hits: PathHits,
-    /// The way to the last state of the stack.
+    /// The path to the last state of the stack.
     path: Path,
     stack: Vec<Frame<M>>,
     distinct: u64,
@@ -181,7 +181,7 @@ impl<M: SearchModel> Search<'_, M> {
         None
     }
 
-    /// Judges the state that the path leads to; true when it is now the last of the stack.
+    /// Checks the state that the path leads to; true when it is now the last of the stack.
     fn arrive(&mut self, state: M::State) -> bool {
         if !self.model.within_boundary(&state) {
             let counts = self.stack.last().is_none_or(|frame| frame.counts);

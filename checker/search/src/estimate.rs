@@ -1,17 +1,17 @@
-//! About how many states a model has, before anybody waits for them.
+//! Estimates the size of a state space before a search.
 //!
-//! A few states of each level are expanded in two halves. What both halves lead to says how many states the next level
-//! has, as fish that are caught twice say how many there are in a lake.
+//! A sample of each level is expanded in two halves. The overlap of their successors gives a capture-recapture estimate of the
+//! next level.
 
 use crate::fingerprint::Fingerprint;
 use crate::model::SearchModel;
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
-/// No level below this one is looked at: a model that goes round for ever has no last one.
+/// The depth limit, because a cyclic model may have no last level.
 const DEEPEST: usize = 1_000;
 
-/// About how many states there are.
+/// An estimated state count.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Estimate {
     /// The number.
@@ -75,7 +75,7 @@ pub fn estimate_within<M: SearchModel>(
             .into_iter()
             .map(|(mark, (state, _))| (mark, state))
             .collect();
-        // Fingerprints are as good as dice, and the same in every run.
+        // Sorting by fingerprint gives a reproducible random sample.
         states.sort_unstable_by_key(|(mark, _)| *mark);
         exact &= states.len() <= kept;
         level = states
@@ -87,7 +87,7 @@ pub fn estimate_within<M: SearchModel>(
     (Estimate { distinct, exact }, true)
 }
 
-/// How many there are, where each that was caught says in which halves.
+/// The capture-recapture estimate, from the halves in which each state appeared.
 fn caught(halves: impl Iterator<Item = u8>) -> f64 {
     let (mut one, mut other, mut both) = (0.0, 0.0, 0.0);
     for half in halves {

@@ -108,7 +108,7 @@ impl StateHasher {
     /// The fingerprint of all that was written.
     #[inline]
     pub fn fingerprint(&self) -> Fingerprint {
-        // How much of the last word is taken goes in, so that trailing zero bytes are told apart from none.
+        // Including the last word's fill distinguishes trailing zero bytes from none.
         let state = stir(stir(self.state, self.word), u64::from(self.filled));
         Fingerprint(if state == 0 { 1 } else { state })
     }

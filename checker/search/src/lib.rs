@@ -1,19 +1,15 @@
-//! A search engine over any [`stateright::Model`]; it knows nothing of what is modelled.
+//! A parallel explicit-state model checker for any [`stateright::Model`], independent of Kafka.
 //!
-//! * [`run_bfs`] visits every reachable state, level by level, on any number of threads. Counts, digest, traces and
-//!   even the numbering of the states are those of a sequential breadth-first search, whatever the thread count.
-//! * [`run_bfs_stored`] does the same with checkpoints, and with a frontier that spills to disk. [`run_bfs_within`]
-//!   spills the visited set too.
-//! * [`run_dfs`] needs less memory, [`run_simulation`] walks at random; [`minimise`] shortens what they find.
-//! * [`Checks`] says what to judge: properties on every state, on terminal states (those with no successor), and
-//!   witnesses of reachability.
-//! * [`Options`] bounds a run. A bound that is met makes the run [`Verdict::Incomplete`], never "holds".
-//! * [`run_liveness`] looks for fair runs on which something good never happens; a violation is a [`Lasso`].
-//! * [`Outcome`] holds the counts (as TLC counts them), the digest of the reachable set, and the first hit of each
-//!   property, which is its shortest counterexample.
+//! * [`run_bfs`] searches breadth first. Counts, digests, traces and state numbers do not depend on the thread count.
+//! * [`run_bfs_stored`] adds checkpoints and spills the frontier to disk. [`run_bfs_within`] spills the visited set too.
+//! * [`run_dfs`] needs less memory, and [`run_simulation`] takes random walks; [`minimise`] shortens their counterexamples.
+//! * [`Checks`] defines invariants, properties of terminal states and reachability witnesses.
+//! * [`Options`] sets limits. A run that reaches one is [`Verdict::Incomplete`] unless it found a violation.
+//! * [`run_liveness`] checks liveness under fairness; a counterexample is a [`Lasso`].
+//! * [`Outcome`] has the counts (as in TLC), a digest of the reachable states, and a counterexample per violated property.
 //!
-//! stateright's own search is not used: its counterexamples are not the shortest, it stops early, it judges no
-//! terminal states and it keeps whole paths in its frontier.
+//! stateright's own search is not used: its counterexamples are not the shortest, it stops early, it checks no terminal states and
+//! it keeps whole paths in its frontier.
 
 mod bench;
 mod bfs;

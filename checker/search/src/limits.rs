@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::options::{Options, Progress};
 use crate::outcome::Reason;
 
-/// Asking the system for the memory in use is slow: ask this seldom.
+/// The interval between memory queries, which are slow.
 const MEMORY_EVERY: Duration = Duration::from_millis(50);
 const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 
@@ -13,7 +13,7 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 pub(crate) struct Limits<'a> {
     options: &'a Options,
     started: Instant,
-    /// `None` until it was asked for the first time: a short run has a bound too.
+    /// `None` until the first query, so that short runs are limited too.
     memory_asked: Option<Instant>,
     progress_told: Instant,
 }
@@ -33,7 +33,7 @@ impl<'a> Limits<'a> {
         self.started.elapsed()
     }
 
-    /// The bound that `progress` meets, if any. Also tells the progress, when it is time to.
+    /// Returns any limit reached, and reports progress when due.
     pub(crate) fn check(&mut self, progress: &Progress, level_done: bool) -> Option<Reason> {
         let now = Instant::now();
         if let Some(tell) = &self.options.progress
@@ -70,7 +70,7 @@ impl<'a> Limits<'a> {
     }
 }
 
-/// Bytes of this process in memory, where the system says so (Linux).
+/// The resident set size, on Linux.
 #[must_use]
 pub fn resident_bytes() -> Option<u64> {
     // "VmRSS:     12345 kB"

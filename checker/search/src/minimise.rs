@@ -11,8 +11,8 @@ use crate::trace::Trace;
 
 /// A trace through fewer of the same actions, in the same order and from the same initial state, that is still bad.
 ///
-/// Every candidate is replayed on the model and judged anew by `is_bad`. The result is cut at its first bad state, and
-/// no single action can be left out of it. A trace that is not bad, or not one of the model, is given back as it is.
+/// Each candidate is replayed and checked with `is_bad`. The result ends at its first bad state, and no single action can be
+/// removed. An invalid or non-violating trace is returned unchanged.
 pub fn minimise<M>(
     model: &M,
     trace: &Trace<M::State, M::Action>,

@@ -1,4 +1,4 @@
-//! Seeing every state and every edge of a run.
+//! Callbacks for every state and transition of a run.
 
 use stateright::Model;
 
@@ -14,7 +14,7 @@ pub trait Observer<M: Model>: Send + Sized {
     /// An observer for another thread, that has seen nothing yet.
     fn fork(&self) -> Self;
 
-    /// Takes in what another thread's observer has seen.
+    /// Merges another thread's observer.
     fn join(&mut self, other: Self);
 
     /// A state was visited for the first time. It comes after the edge that led to it.

@@ -1,29 +1,29 @@
-//! How a run is done and bounded.
+//! Search options and limits.
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Called now and then while a run goes on.
+/// A periodic progress callback.
 pub type ProgressFn = Arc<dyn Fn(&Progress) + Send + Sync>;
 
-/// How a run is done and bounded. The default is one thread, no bound and no stop before the end.
+/// Search options. The default is a complete search on one thread.
 #[derive(Clone)]
 pub struct Options {
     /// Threads; 0 counts as 1. The result is the same for any number.
     pub threads: usize,
-    /// The fewest states of a level that are worth a thread; 0 counts as 1.
+    /// The minimum number of a level's states per thread; 0 counts as 1.
     pub share: usize,
     /// Stop when at least this many distinct states were visited.
     pub max_states: Option<u64>,
-    /// Stop when the process holds at least this many bytes (where the system does not say, when the search does).
+    /// Stop at this resident set size in bytes or, if that is unavailable, the search's own estimate.
     pub max_memory: Option<u64>,
     /// Stop after this time.
     pub time_limit: Option<Duration>,
     /// Do not expand states at this level or deeper; the initial states are level 1.
     pub max_depth: Option<u32>,
-    /// Stop at the end of the level in which each of these properties (bits, as in `Checks`) has a hit. The level is
-    /// finished so that each hit is the shortest. 0 stops never.
+    /// Stop at the end of the level in which each of these properties (bits, as in `Checks`) has a hit. The level is finished so
+    /// that each hit is the shortest. 0 disables this.
     pub stop_when: u64,
     /// Stop at the end of the level in which any property has its first hit.
     pub stop_at_first: bool,
@@ -63,7 +63,7 @@ impl fmt::Debug for Options {
     }
 }
 
-/// How far a run is.
+/// A progress report.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Progress {
     /// The level being expanded; the initial states are level 1.

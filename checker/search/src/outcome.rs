@@ -24,23 +24,22 @@ pub struct Outcome<S, A> {
     /// How many of them violate a property for having no successor: deadlocks, where the properties of terminal
     /// states say which ends are expected.
     pub deadlocks: u64,
-    /// Successors outside the model's boundary: generated, but neither visited nor judged.
+    /// Successors outside the model's boundary: generated, but neither visited nor checked.
     pub outside_boundary: u64,
     /// Wall time.
     pub seconds: f64,
-    /// The most states that waited at once.
+    /// The peak size of the frontier.
     pub peak_frontier: u64,
     /// Bytes that the visited set and the links hold in memory, for each visited state; the frontier's states are not in it.
     pub bytes_per_state: f64,
-    /// The chance that two of the visited states were taken for one, so that one was missed.
+    /// The probability that a fingerprint collision hid a state.
     pub collision_probability: f64,
-    /// Why the run did not see everything; `None` when it did.
+    /// Why the search was incomplete, if it was.
     pub incomplete: Option<Reason>,
     /// The first hit of each violated property, by bit: its shortest counterexample.
     pub violations: Vec<Hit<S, A>>,
-    /// The first hit of each way in which a property is broken, by bit and way; empty unless
-    /// [`Checks::ways`](crate::Checks::ways) tells them apart. Ways into states without a successor are looked for
-    /// among the first 4,096 of those that violate something.
+    /// The first hit per property and kind of last action, if [`Checks::ways`](crate::Checks::ways) is set. Only the first 4,096
+    /// violating terminal states are classified.
     pub ways: Vec<Hit<S, A>>,
     /// The first hit of each witness reached, by bit: its shortest witness.
     pub witnesses: Vec<Hit<S, A>>,
@@ -80,9 +79,9 @@ pub struct Hit<S, A> {
     pub bit: u32,
     /// Its name.
     pub name: String,
-    /// Whether it was hit as such or for having no successor.
+    /// Whether the hit depends on the state being terminal.
     pub place: HitPlace,
-    /// A shortest way there.
+    /// A shortest path there.
     pub trace: Trace<S, A>,
 }
 
@@ -102,7 +101,7 @@ pub enum Verdict {
     Holds,
     /// Some property is violated; the run may or may not have seen everything.
     Violated,
-    /// No property was seen violated, but not everything was seen.
+    /// No violation was found, but the search was incomplete.
     Incomplete(Reason),
 }
 
@@ -116,7 +115,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Why a run did not see everything.
+/// Why a run was incomplete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
     /// `Options::max_states` was reached.
@@ -139,7 +138,7 @@ pub enum Reason {
     TooManyClasses,
     /// Only random walks were taken.
     Sampled,
-    /// The model gave other actions or other successors when a trace was replayed, so nothing it says is sure.
+    /// The model is nondeterministic: a replay gave other actions or successors, so the results are unreliable.
     NotReproducible,
 }
 
@@ -161,8 +160,7 @@ impl fmt::Display for Reason {
     }
 }
 
-/// The chance that any two of `states` were taken for one: of n(n-1)/2 pairs, each agrees with a chance of 1 in 2^104 in all
-/// bits that the visited set keeps.
+/// The birthday bound: each of n(n-1)/2 pairs collides with probability 2^-104.
 pub(crate) fn collision_probability(states: u64) -> f64 {
     let states = states as f64;
     states * (states - 1.0).max(0.0) / 2.0 / f64::from(KEPT_BITS).exp2()

@@ -37,7 +37,7 @@ struct PathHit {
     path: Path,
 }
 
-/// A way through a model: the position of the initial state, then the positions of the actions.
+/// A path through a model: the position of the initial state, then the positions of the actions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Path {
     pub(crate) initial: usize,
@@ -61,7 +61,7 @@ impl PathHits {
             .fold(0, |bits, (bit, hit)| bits | u64::from(hit.is_some()) << bit)
     }
 
-    /// Judges a state that `path` leads to, from `before`.
+    /// Checks a state that `path` leads to, from `before`.
     pub(crate) fn judge<M: SearchModel>(
         &mut self,
         model: &M,
@@ -84,7 +84,7 @@ impl PathHits {
         );
     }
 
-    /// Judges a state without a successor that `path` leads to, from `before`. True when it violates something.
+    /// Checks a state without a successor that `path` leads to, from `before`. True when it violates something.
     pub(crate) fn judge_terminal<M: SearchModel>(
         &mut self,
         model: &M,

@@ -3,7 +3,7 @@
 use stateright::Model;
 use thiserror::Error;
 
-/// A way through a model. Only actions are kept during a search; the states are derived by replay on the model.
+/// A path through a model. Only actions are kept during a search; the states are derived by replay on the model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trace<S, A> {
     /// The actions, in order.

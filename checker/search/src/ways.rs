@@ -1,4 +1,4 @@
-//! The first hit of each way in which a property is broken.
+//! The first violation of each property per *way*: the kind of its last action.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,13 @@ use crate::outcome::HitPlace;
 /// States without a successor whose ways are looked for.
 const MOST_TERMINAL: usize = 4096;
 
-/// What a worker has seen of the ways in which properties are broken.
+/// One worker's hits.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Ways {
     /// The lowest-numbered hit of each bit and way.
     first: BTreeMap<(u32, u16), u64>,
-    /// The lowest-numbered states that violate bits for having no successor, in order. Their ways are found in the
-    /// end: while a state is expanded, its predecessor is no longer at hand.
+    /// The lowest-numbered terminal violations, in order. They are classified at the end, because their predecessors are
+    /// unavailable during expansion.
     terminal: Vec<(u64, u64)>,
 }
 

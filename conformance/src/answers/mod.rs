@@ -41,7 +41,7 @@ pub const CLUSTERS: [Cluster; 5] = [
 /// The first line of each file.
 pub const HEAD: &str = "area\tstate before\trequest\tpromised\tanswered\tstate after";
 
-/// Stands in `before` where the line above has left off.
+/// In `before`, continues from the previous line.
 const GOES_ON: &str = "…";
 
 /// A cluster configuration and its responses.
@@ -91,13 +91,13 @@ pub struct Answer {
 /// How a response compares with the documented one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// It is the one that was promised.
+    /// It matches the documentation.
     AsPromised,
-    /// It is another one.
+    /// It differs from the documentation.
     Differs,
-    /// Nothing was promised.
+    /// It is undocumented.
     Settled,
-    /// Kafka does not serve the request yet.
+    /// Kafka does not support the request yet.
     NotServed,
 }
 

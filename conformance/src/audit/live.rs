@@ -1,35 +1,34 @@
-//! A partition's log as its leader serves it.
+//! Reads a partition's log from its leader.
 
 use fencepost::batch::{BatchError, RecordBatch};
 
 use crate::suite::wire::{Connection, ErrorCode, IsolationLevel, TopicPartition, WireError};
 
 const MAX_BYTES: usize = 8 * 1024 * 1024;
-/// ListOffsets takes it for the first offset that the log still has.
+/// The ListOffsets timestamp for the log start offset.
 const EARLIEST: i64 = -2;
 
 /// Why a log cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LiveError {
-    /// The broker does not answer, or not in the protocol.
+    /// The response is missing or malformed.
     #[error(transparent)]
     Wire(#[from] WireError),
-    /// It refuses.
+    /// The broker returned an error.
     #[error("{0}")]
     Refused(ErrorCode),
-    /// It serves something else than batches.
+    /// A batch is corrupt.
     #[error("at offset {offset}: {error}")]
     Damaged {
-        /// Where.
+        /// Its offset.
         offset: i64,
-        /// What is wrong.
+        /// The reason.
         error: BatchError,
     },
 }
 
-/// Reads what the partition holds now, batch by batch: all of it, or what was written at this time (milliseconds since 1970) and
-/// later. Gives the offset up to which it has read.
+/// Reads the partition's current batches, optionally from a timestamp in milliseconds. Returns the offset reached.
 ///
 /// # Errors
 /// [`LiveError`].
@@ -59,13 +58,13 @@ pub fn read_live(
                     take(&batch).map_err(damaged)?;
                     (next, log) = (batch.next_offset().get(), rest);
                 }
-                // An answer may end inside a batch.
+                // A response may end inside a batch.
                 Err(BatchError::Truncated { .. }) if next > before => break,
                 Err(error) => return Err(damaged(error)),
             }
         }
         if next == before {
-            // What was between is gone by compaction.
+            // Compaction removed the remaining offsets.
             break;
         }
     }

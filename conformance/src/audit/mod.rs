@@ -1,8 +1,7 @@
-//! What the log of a partition shows of its transactions, whoever wrote it, without asking a coordinator.
+//! Audits the transactions in any broker's partition log, without the coordinator.
 //!
-//! A log tells only where a transaction ends if there is a marker. That one is missing shows where the producer goes on at a
-//! later epoch while the partition still has its earlier transaction open: every transaction has an epoch of its own at
-//! `transaction.version` 2 (KIP-890), and before that every session of a producer has.
+//! A marker is missing if a producer continues at a later epoch while its earlier transaction is still open. Each transaction has
+//! its own epoch under TV2 (KIP-890), and each producer session under TV1.
 
 mod live;
 mod segments;
@@ -18,47 +17,47 @@ use fencepost::types::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, T
 pub use live::{LiveError, read_live};
 pub use segments::{SegmentError, read_partition};
 
-/// A producer has so many batches under way at most, so a batch that comes again is one of the last.
+/// A producer's in-flight limit, and so the window in which duplicates can occur.
 const UNDER_WAY: usize = 5;
 
 /// Batches of one producer at one epoch, in offsets of the partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Written {
-    /// Whose they are.
+    /// The producer ID.
     pub producer_id: ProducerId,
-    /// At which epoch.
+    /// The producer epoch.
     pub producer_epoch: ProducerEpoch,
-    /// Where the first record is.
+    /// The first record's offset.
     pub first_offset: Offset,
-    /// Where the last one is.
+    /// The last record's offset.
     pub last_offset: Offset,
-    /// The latest time that the records of the last batch have.
+    /// The last batch's maximum timestamp.
     pub written_at: Timestamp,
 }
 
 /// A marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// Where it is.
+    /// Its offset.
     pub offset: Offset,
-    /// What it says.
+    /// Commit or abort.
     pub result: TransactionResult,
 }
 
-/// What must not be in a log.
+/// An anomaly in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Flaw {
-    /// The transaction has no marker of its own (KAFKA-20734): the next one of its producer decides it too, if there is one.
+    /// The transaction has no marker (KAFKA-20734), so it takes the outcome of its producer's next one, if any.
     Unmarked(Option<Decision>),
-    /// The producer had a later epoch already, or its transaction was over: who is fenced writes nothing (KIP-98, KIP-890).
+    /// A fenced write: the producer already had a later epoch, or its transaction had ended (KIP-98, KIP-890).
     Late,
     /// The same batch is in the log twice, first at this offset (KIP-98).
     Repeated(Offset),
 }
 
 impl Flaw {
-    /// A word for it.
+    /// Its short name.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -68,7 +67,7 @@ impl Flaw {
         }
     }
 
-    /// What should have been, and what comes of it.
+    /// The violated rule and its consequence.
     #[must_use]
     pub const fn rule(&self) -> &'static str {
         match self {
@@ -107,13 +106,13 @@ impl fmt::Display for Flaw {
     }
 }
 
-/// A flaw, and whose records have it.
+/// An anomaly and the affected records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Finding {
     /// The records.
     pub written: Written,
-    /// What is wrong with them.
+    /// The anomaly.
     pub flaw: Flaw,
 }
 
@@ -128,9 +127,9 @@ pub struct LogAudit {
 #[derive(Clone, Debug)]
 struct Producer {
     epoch: ProducerEpoch,
-    /// What has no marker yet, in the order of the log: at most one transaction, if nothing is wrong.
+    /// Transactions without a marker, in log order. A correct log has at most one.
     open: Vec<Written>,
-    /// Its last batches at this epoch: their sequences, and where they are.
+    /// The sequence ranges and offsets of its last batches at this epoch.
     last: VecDeque<([Sequence; 2], Offset)>,
 }
 
@@ -138,7 +137,7 @@ impl LogAudit {
     /// The next batch.
     ///
     /// # Errors
-    /// Where it is a marker that cannot be read.
+    /// If a marker is malformed.
     pub fn take(&mut self, batch: &RecordBatch) -> Result<(), BatchError> {
         let Some(by) = batch.producer() else {
             return Ok(());
@@ -164,7 +163,7 @@ impl LogAudit {
             };
             producer.reaches(by.producer_epoch);
             self.ended += producer.open.len() as u64;
-            // It is the last one's.
+            // The marker belongs to the last transaction.
             producer.open.pop();
             let others = producer.open.drain(..);
             self.found.extend(others.map(|written| Finding {
@@ -187,7 +186,7 @@ impl LogAudit {
         self.producers.values().filter_map(last)
     }
 
-    /// What is wrong, in the order of the log.
+    /// The findings, in log order.
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
         let mut found = self.found.clone();
@@ -212,7 +211,7 @@ impl Producer {
         }
     }
 
-    /// Sequences begin anew with an epoch.
+    /// Sequences restart in each epoch.
     fn reaches(&mut self, epoch: ProducerEpoch) {
         if epoch > self.epoch {
             self.epoch = epoch;

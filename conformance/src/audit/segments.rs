@@ -1,4 +1,4 @@
-//! A partition's log as files: the `.log` segments of a folder, as Apache Kafka and `fencepost serve` keep them.
+//! Reads the `.log` segments of a Kafka or Fencepost partition directory.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};
@@ -11,37 +11,37 @@ use super::LogAudit;
 
 /// Bytes up to the end of a batch's length.
 const HEAD: usize = 12;
-/// Where a length is damaged, no more than this is read for it: the largest batch that a length can announce.
+/// The largest valid batch length, which bounds the read after a corrupt one.
 const LARGEST: u64 = i32::MAX as u64;
 
-/// Why a folder cannot be read.
+/// Why a directory cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SegmentError {
-    /// The system refuses.
+    /// An I/O error.
     #[error("{}: {error}", path.display())]
     Io {
-        /// Which file or folder.
+        /// The file or directory.
         path: PathBuf,
-        /// Why.
+        /// The reason.
         error: io::Error,
     },
     /// It has no segments.
     #[error("{}: no .log files; expected a partition directory, such as /var/lib/kafka/orders-0", .0.display())]
     NoSegments(PathBuf),
-    /// A segment holds something else than batches.
+    /// A batch is corrupt.
     #[error("{}, byte {at}: not a record batch: {error}", path.display())]
     Damaged {
-        /// Which segment.
+        /// The segment.
         path: PathBuf,
-        /// Where the batch begins.
+        /// The batch's byte position.
         at: u64,
-        /// What is wrong with it.
+        /// The reason.
         error: BatchError,
     },
 }
 
-/// Reads all segments of a partition's folder, in order.
+/// Reads all segments of a partition's directory, in order.
 ///
 /// # Errors
 /// [`SegmentError`].
@@ -60,14 +60,14 @@ pub fn read_partition(folder: &Path, audit: &mut LogAudit) -> Result<(), Segment
     if segments.is_empty() {
         return Err(SegmentError::NoSegments(folder.to_owned()));
     }
-    // Their names are their first offsets, with as many digits each.
+    // The names are zero-padded base offsets.
     segments.sort();
     let last = segments.len() - 1;
     let mut segments = segments.iter().enumerate();
     segments.try_for_each(|(index, path)| segment(path, index == last, audit))
 }
 
-/// Only the last segment may end in a batch that is being written, or in the zeros that it was made with.
+/// Only the last segment may end in a partial batch or preallocated zeros.
 fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), SegmentError> {
     let refused = |error| SegmentError::Io {
         path: path.to_owned(),
@@ -88,7 +88,7 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
         let end = at + batch.len() as u64;
         let taken = RecordBatch::parse(Bytes::from(batch)).and_then(|batch| audit.take(&batch));
         match taken {
-            // Formats of before transactions.
+            // These formats predate transactions.
             Ok(()) | Err(BatchError::Magic(0 | 1)) => at = end,
             Err(BatchError::Truncated { .. }) if is_last => return Ok(()),
             Err(BatchError::Length(0)) if is_last => return Ok(()),
@@ -97,7 +97,7 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
     }
 }
 
-/// As much as there is of it: nothing at the end of the file.
+/// Reads a possibly partial batch, or nothing at the end of the file.
 fn next_batch(file: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut batch = Vec::new();
     file.take(HEAD as u64).read_to_end(&mut batch)?;

@@ -114,7 +114,7 @@ fn a_fenced_producer_shows() {
 fn a_batch_that_is_there_twice_shows() {
     let log = Log::default().data(1, 0, 0).data(1, 0, 1).data(1, 0, 0);
     assert_eq!(log.found(), [(2, Flaw::Repeated(Offset::new(0)))]);
-    // Sequences begin anew with each epoch.
+    // Sequences restart in each epoch.
     let log = Log::default().data(1, 0, 0).marker(1, 1, Commit);
     assert_eq!(log.data(1, 1, 0).found(), []);
 }

@@ -1,4 +1,4 @@
-//! Answers, in the model's terms.
+//! Responses, in the model's terms.
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
@@ -7,20 +7,20 @@ use fencepost_spec::world::State;
 
 use super::OUR_ROUND;
 
-/// An answer in the model's terms.
+/// A response in the model's terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ModelAnswer {
-    /// The verdict.
+    /// The error code.
     pub error: ErrorCode,
-    /// InitProducerId and EndTxn v5: the identity to go on with.
+    /// InitProducerId and EndTxn v5: the new producer ID and epoch.
     pub identity: Option<Identity>,
-    /// KIP-939: the identity of the transaction that goes on.
+    /// KIP-939: the ongoing transaction's producer ID and epoch.
     pub ongoing: Option<Identity>,
-    /// Produce: where the batch is.
+    /// Produce: the batch's offset.
     pub offset: Option<u8>,
 }
 
-/// Takes the answer to `request` out of the network, if it is there.
+/// Takes the response to `request` out of the network, if it is there.
 pub fn take_answer(state: &mut State, request: &Message) -> Option<ModelAnswer> {
     let at = state.network.iter().position(|m| answers(m, request))?;
     let answer = state.network.remove(at);

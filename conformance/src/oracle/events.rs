@@ -1,4 +1,4 @@
-//! What happens to a broker, or what a case does to it, besides the requests: restarts, time, topics and members that go.
+//! Events other than requests: restarts, elapsed time, topic deletion and membership changes.
 
 use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::fault::Fault;
@@ -8,19 +8,19 @@ use fencepost_spec::world::{Action, State};
 
 use super::{DATA_PARTITIONS, Oracle};
 
-/// How much time passes at once: more than a transaction may take, than a producer is remembered, than an id is kept.
+/// A clock step that exceeds the transaction timeout, the producer expiration or the transactional ID expiration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Elapsed {
-    /// A minute and some.
+    /// Just over a minute.
     Minute,
-    /// A day and some.
+    /// Just over a day.
     Day,
-    /// A week and some.
+    /// Just over a week.
     Week,
 }
 
 impl Oracle {
-    /// The broker starts again: the coordinator loads its log, the partitions their producer state.
+    /// The broker restarts: the coordinator loads its log, the partitions their producer state.
     pub fn restart(&mut self) {
         let partitions = self
             .states
@@ -47,7 +47,7 @@ impl Oracle {
         self.states = restarted.collect();
     }
 
-    /// Every id is at this epoch, in the log and in memory, as if so many sessions had come and gone.
+    /// Sets every ID to this epoch, in the log and in memory.
     pub fn raise_epochs(&mut self, epoch: i16) {
         let epoch = ProducerEpoch(epoch);
         for state in &mut self.states {
@@ -62,7 +62,7 @@ impl Oracle {
         self.restart();
     }
 
-    /// The sweep aborts what `id` has open.
+    /// Times out the open transaction of `id`.
     pub fn time_out(&mut self, id: TransactionalId) {
         let action = Action::Timeout(BrokerId(0), id);
         self.states = self
@@ -76,7 +76,7 @@ impl Oracle {
             .collect();
     }
 
-    /// So much time passes: whatever has a time limit meets it, in each state.
+    /// Fires every timeout that is due after this time, in each state.
     pub fn pass(&mut self, elapsed: Elapsed) {
         let world = &self.world;
         let passed = self.reachable().into_iter().map(|state| {
@@ -127,7 +127,7 @@ impl Oracle {
         }
     }
 
-    /// The group's generation, as its member was told.
+    /// Sets the generation that the member received.
     pub fn set_generation(&mut self, generation: u8) {
         for state in &mut self.states {
             if let Some(group) = state.group.as_mut() {
@@ -137,7 +137,7 @@ impl Oracle {
     }
 }
 
-/// What ends by itself in `state`: transactions after a minute, producers after a day, ids and offsets after a week.
+/// What expires in `state`: transactions after a minute, producers after a day, IDs and offsets after a week.
 fn overdue(state: &State, elapsed: Elapsed) -> Vec<(Fault, Action)> {
     let mut due = Vec::new();
     let slots = (0..).zip(&state.coordinators[0].slots);

@@ -1,9 +1,7 @@
-//! The model as an oracle: every state that the broker may be in, as far as its answers tell.
+//! The model as an oracle: tracks every state that is consistent with the broker's responses.
 //!
-//! A request is put to the spec's actors in each of those states, and everything that a broker does
-//! by itself (append, replicate, send and write markers, apply offsets) is tried in every order.
-//! What comes out is the set of allowed answers; the broker's own answer then leaves the states that
-//! could have given it. No answer is written down here: the rules are the spec's.
+//! Each request is applied to all those states, with the broker's internal steps (append, replicate, write markers, apply offsets)
+//! in every order. That gives the allowed responses, and the actual response narrows the set. All rules come from the model.
 
 mod answer;
 mod events;
@@ -26,27 +24,27 @@ use fencepost_spec::world::{Action, State, World};
 pub const DATA_PARTITIONS: u8 = 2;
 /// The offsets partition of a case.
 pub const OFFSETS: PartitionIndex = PartitionIndex(DATA_PARTITIONS);
-/// Transactional ids of a case.
+/// Transactional IDs of a case.
 const IDS: usize = 2;
 /// A request of the case itself, never of the model's own coordinator.
 pub const OUR_ROUND: u8 = u8::MAX;
-/// More states than any case comes near: past it the oracle gives up rather than the machine.
+/// Bounds memory use. No case comes close.
 const MAX_STATES: usize = 20_000;
 
-/// An answer that the model allows, and the state that it leaves.
+/// A response that the model allows, and the state that it leaves.
 #[derive(Clone, Debug)]
 pub struct Allowed {
-    /// The answer.
+    /// The response.
     pub answer: ModelAnswer,
     /// The decision-table cell behind it.
     pub cell: Option<Cell>,
     after: State,
 }
 
-/// What a broker cannot do although it is its turn.
+/// Internal steps that are blocked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Held {
-    /// Everything goes on.
+    /// None.
     Nothing,
     /// No record of the transaction-state log is replicated.
     Log,
@@ -94,23 +92,23 @@ impl Oracle {
         }
     }
 
-    /// The producer id that the broker knows `id` by, if it has been seen or named.
+    /// The broker's producer ID for `id`, if known.
     pub fn real(&self, id: ProducerId) -> Option<i64> {
         self.bound.get(&id).copied()
     }
 
-    /// The model's name of a broker's producer id.
+    /// The model's name of a broker's producer ID.
     pub fn named(&self, real: i64) -> Option<ProducerId> {
         let found = self.bound.iter().find(|(_, bound)| **bound == real)?;
         Some(*found.0)
     }
 
-    /// Names a producer id that no coordinator has given.
+    /// Maps a producer ID that no coordinator assigned.
     pub fn name(&mut self, id: ProducerId, real: i64) {
         self.bound.insert(id, real);
     }
 
-    /// Whether the broker's producer id may be the model's: bound to it, or both are new.
+    /// Whether the broker's producer ID can match the model's: they are mapped, or both are new.
     pub fn agrees(&self, id: ProducerId, real: i64) -> bool {
         match self.bound.get(&id) {
             Some(bound) => *bound == real,
@@ -118,7 +116,7 @@ impl Oracle {
         }
     }
 
-    /// Every answer that the model allows to `request`, with the state after it.
+    /// Every response that the model allows to `request`, with the state after it.
     pub fn ask(&self, request: &Message) -> Vec<Allowed> {
         let mut allowed: Vec<Allowed> = Vec::new();
         let mut seen = HashSet::new();
@@ -143,7 +141,7 @@ impl Oracle {
         allowed
     }
 
-    /// Every answer to `request` of a broker that does not coordinate; it changes nothing.
+    /// The allowed responses from a broker that is not the coordinator. No state changes.
     pub fn ask_elsewhere(&self, request: &Message) -> Vec<Allowed> {
         let mut follower = self.clone();
         for state in &mut follower.states {
@@ -156,7 +154,7 @@ impl Oracle {
         allowed
     }
 
-    /// The broker has taken `request` and owes the answer, which nobody waits for.
+    /// Delivers `request` without awaiting its response.
     pub fn leave_unanswered(&mut self, request: &Message) {
         let mut seen = HashSet::new();
         self.states = self
@@ -167,12 +165,12 @@ impl Oracle {
             .collect();
     }
 
-    /// What the broker cannot do from here on.
+    /// Blocks these internal steps.
     pub fn hold(&mut self, held: Held) {
         self.held = held;
     }
 
-    /// Whether the broker has nothing left to do by itself, whichever state it is in.
+    /// Whether no possible state has an internal step left.
     pub fn is_settled(&self) -> bool {
         self.states
             .iter()
@@ -198,7 +196,7 @@ impl Oracle {
         asked.collect()
     }
 
-    /// Keeps the states that could have given an answer.
+    /// Keeps the states that could have given a response.
     pub fn observe<'a>(&mut self, matching: impl Iterator<Item = &'a Allowed>) {
         let mut seen = HashSet::new();
         self.states = matching
@@ -207,7 +205,7 @@ impl Oracle {
             .collect();
     }
 
-    /// Every state that the broker may have come to by itself.
+    /// Every state reachable by internal steps.
     pub fn reachable(&self) -> Vec<State> {
         let mut seen: HashSet<State> = HashSet::new();
         let mut open = self.states.clone();
@@ -220,7 +218,7 @@ impl Oracle {
         seen.into_iter().collect()
     }
 
-    /// Keeps only the states for which `fits` holds; false, and no change, where there is none.
+    /// Keeps the states that satisfy `fits`. If none does, returns false and changes nothing.
     pub fn keep(&mut self, fits: impl Fn(&State) -> bool) -> bool {
         let kept: Vec<State> = self.reachable().into_iter().filter(fits).collect();
         if kept.is_empty() {
@@ -230,7 +228,7 @@ impl Oracle {
         true
     }
 
-    /// Keeps the states in which the broker has nothing left to do by itself.
+    /// Keeps the states with no internal step left.
     pub fn settle(&mut self) {
         self.states = self
             .reachable()
@@ -239,7 +237,7 @@ impl Oracle {
             .collect();
     }
 
-    /// The steps that a broker takes by itself in `state`.
+    /// The internal steps enabled in `state`.
     fn background(&self, state: &State) -> Vec<(State, Option<Cell>)> {
         let mut actions = vec![Action::Materialise];
         if self.held != Held::Log {
@@ -272,7 +270,7 @@ impl Oracle {
     }
 }
 
-/// Whether the coordinator is asked.
+/// Whether the request goes to the coordinator.
 pub fn is_to_coordinator(request: &Message) -> bool {
     matches!(
         request,

@@ -1,9 +1,8 @@
-//! A marker between the look at a transaction and the append.
+//! The race between a marker and a write to an open transaction.
 //!
-//! Where a batch or an offset arrives while its transaction is open, Kafka asks nobody, and appends
-//! under another lock. A marker that comes between finds the write unverified in a transaction that
-//! is not open any more: INVALID_TXN_STATE. In the model look and append are one step
-//! (docs/DEVIATIONS.md), so that the refusal is added here, just where it can happen.
+//! Kafka skips verification if the transaction is open, then appends under another lock. A marker in between leaves the write
+//! unverified, giving INVALID_TXN_STATE. The model checks and appends in one step (docs/DEVIATIONS.md), so this module adds that
+//! error.
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
@@ -13,8 +12,7 @@ use fencepost_spec::world::State;
 use super::{Allowed, ModelAnswer, OFFSETS, Oracle};
 
 impl Oracle {
-    /// The refusals of a write that a marker of its own epoch overtakes, one for each state after
-    /// the marker; a marker of a later epoch is an error that the model has.
+    /// The errors for a write overtaken by a marker of its own epoch, one per resulting state. The model covers later epochs.
     pub(super) fn overtaken(&self, request: &Message) -> Vec<Allowed> {
         let Some((partition, identity)) = written(request) else {
             return Vec::new();
@@ -45,7 +43,7 @@ impl Oracle {
     }
 }
 
-/// The partition that a transactional write goes to, and who writes.
+/// The partition and producer of a transactional write.
 fn written(request: &Message) -> Option<(PartitionIndex, Identity)> {
     match request {
         Message::Produce(m) => m.transactional.then_some((m.partition, m.identity)),
@@ -63,7 +61,7 @@ mod tests {
 
     const ID: TransactionalId = TransactionalId(0);
 
-    /// Takes the first answer without an error.
+    /// Takes the first response without an error.
     fn succeed(oracle: &mut Oracle, request: &Message) -> ModelAnswer {
         let mut allowed = oracle.ask(request);
         allowed.retain(|it| it.answer.error == ErrorCode::None);

@@ -1,26 +1,26 @@
-//! The answers of a recorded run.
+//! The responses of a recorded run.
 
 use serde::{Deserialize, Serialize};
 
 use super::asked::{Pair, Place};
 
-/// An answer.
+/// A response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Answered {
     /// InitProducerId, EndTxn.
     Identity {
-        /// Refusal, 0 for none.
+        /// Error code, 0 for none.
         error: i16,
-        /// What the client goes on with.
+        /// The new producer ID and epoch.
         producer: Pair,
-        /// KIP-939: the transaction that goes on.
+        /// KIP-939: the ongoing transaction's producer ID and epoch.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         ongoing: Option<Pair>,
     },
     /// AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit: the first error.
     Plain {
-        /// Refusal, 0 for none.
+        /// Error code, 0 for none.
         error: i16,
     },
     /// AddPartitionsToTxn of a broker, OffsetCommit, WriteTxnMarkers.
@@ -45,29 +45,29 @@ pub enum Answered {
     },
 }
 
-/// What became of a batch.
+/// The result for a batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Written {
-    /// Where.
+    /// The partition.
     pub at: Place,
-    /// Refusal, 0 for none.
+    /// Error code, 0 for none.
     pub error: i16,
     /// Offset of its first record, -1 for none.
     pub offset: i64,
 }
 
-/// A partition of a Fetch's answer.
+/// A partition of a Fetch's response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fetched {
-    /// Which.
+    /// The partition.
     pub at: Place,
-    /// Refusal, 0 for none.
+    /// Error code, 0 for none.
     pub error: i16,
     /// High watermark.
     pub high_watermark: i64,
     /// Last stable offset, -1 for none.
     pub last_stable_offset: i64,
-    /// Aborted transactions: producer id and first offset.
+    /// Aborted transactions: producer ID and first offset.
     pub aborted: Vec<(i64, i64)>,
     /// The batches.
     pub batches: Vec<Stored>,
@@ -80,7 +80,7 @@ pub struct Stored {
     pub offset: i64,
     /// Offset of its last record.
     pub last: i64,
-    /// Who.
+    /// Producer ID and epoch.
     pub producer: Pair,
     /// First sequence, -1 for none.
     pub sequence: i32,
@@ -90,14 +90,14 @@ pub struct Stored {
     pub marker: Option<bool>,
 }
 
-/// What was answered for one partition.
+/// The result for one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// Whose: a transactional id, a producer id, a group.
+    /// The transactional ID, producer ID or group.
     pub of: String,
-    /// Which.
+    /// The partition.
     pub at: Place,
-    /// Refusal, 0 for none.
+    /// Error code, 0 for none.
     pub error: i16,
 }
 
@@ -106,8 +106,8 @@ pub struct Verdict {
 pub struct OffsetsOf {
     /// The group.
     pub group: String,
-    /// Refusal of the whole, 0 for none.
+    /// The group-level error code, 0 for none.
     pub error: i16,
-    /// For each partition the offset, -1 for none, and its refusal.
+    /// Each partition's offset (-1 for none) and error code.
     pub offsets: Vec<(Place, i64, i16)>,
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Producer id and epoch, -1 for none.
+/// Producer ID and epoch, -1 for none.
 pub type Pair = (i64, i16);
 /// Topic and partition.
 pub type Place = (String, i32);
@@ -13,9 +13,9 @@ pub type Place = (String, i32);
 pub enum Asked {
     /// InitProducerId.
     InitProducerId {
-        /// Transactional id, none for an idempotent producer.
+        /// Transactional ID, none for an idempotent producer.
         id: Option<String>,
-        /// KIP-360: the identity that the client believes to hold.
+        /// KIP-360: the expected producer ID and epoch.
         expected: Option<Pair>,
         /// KIP-939: enable2Pc.
         #[serde(default)]
@@ -26,9 +26,9 @@ pub enum Asked {
     },
     /// AddPartitionsToTxn as clients send it.
     AddPartitions {
-        /// Transactional id.
+        /// Transactional ID.
         id: String,
-        /// Who.
+        /// Producer ID and epoch.
         producer: Pair,
         /// The partitions.
         partitions: Vec<Place>,
@@ -40,18 +40,18 @@ pub enum Asked {
     },
     /// AddOffsetsToTxn.
     AddOffsets {
-        /// Transactional id.
+        /// Transactional ID.
         id: String,
-        /// Who.
+        /// Producer ID and epoch.
         producer: Pair,
     },
     /// EndTxn.
     EndTxn {
         /// From 5 on TV2's table applies.
         version: i16,
-        /// Transactional id.
+        /// Transactional ID.
         id: String,
-        /// Who.
+        /// Producer ID and epoch.
         producer: Pair,
         /// Commit or abort.
         commit: bool,
@@ -60,7 +60,7 @@ pub enum Asked {
     Produce {
         /// From 12 on the leader adds its partition to the transaction.
         version: i16,
-        /// Transactional id.
+        /// Transactional ID.
         id: Option<String>,
         /// A batch for each partition.
         batches: Vec<Sent>,
@@ -69,14 +69,14 @@ pub enum Asked {
     TxnOffsetCommit {
         /// From 5 on the group coordinator adds its partition to the transaction.
         version: i16,
-        /// Transactional id.
+        /// Transactional ID.
         id: String,
-        /// Who.
+        /// Producer ID and epoch.
         producer: Pair,
         /// The group.
         #[serde(default)]
         group: String,
-        /// What is to be staged.
+        /// The offsets to commit.
         #[serde(default)]
         offsets: Vec<(Place, i64)>,
     },
@@ -84,12 +84,12 @@ pub enum Asked {
     OffsetCommit {
         /// The group.
         group: String,
-        /// What is to be committed.
+        /// The offsets to commit.
         offsets: Vec<(Place, i64)>,
     },
     /// OffsetFetch.
     OffsetFetch {
-        /// Partitions with an undecided offset are to be refused (KIP-447).
+        /// Whether a pending transactional offset is an error (KIP-447).
         require_stable: bool,
         /// The groups, each with its partitions; none for all.
         groups: Vec<(String, Option<Vec<Place>>)>,
@@ -123,12 +123,12 @@ pub enum Asked {
     },
 }
 
-/// A batch on its way.
+/// A batch in a Produce request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sent {
-    /// Where to.
+    /// The partition.
     pub at: Place,
-    /// Who.
+    /// Producer ID and epoch.
     pub producer: Pair,
     /// First sequence, -1 for none.
     pub sequence: i32,
@@ -141,20 +141,20 @@ pub struct Sent {
 /// A transaction of an AddPartitionsToTxn that a broker sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addition {
-    /// Transactional id.
+    /// Transactional ID.
     pub id: String,
-    /// Who.
+    /// Producer ID and epoch.
     pub producer: Pair,
-    /// Only ask whether the partitions are in it.
+    /// Verify the partitions without adding them.
     pub verify_only: bool,
     /// The partitions.
     pub partitions: Vec<Place>,
 }
 
-/// A marker on its way.
+/// A marker in a WriteTxnMarkers request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarkerAsked {
-    /// Producer id and the marker's epoch.
+    /// Producer ID and the marker's epoch.
     pub producer: Pair,
     /// Commit or abort.
     pub commit: bool,
@@ -162,6 +162,6 @@ pub struct MarkerAsked {
     pub coordinator_epoch: i32,
     /// The transaction's version (KIP-1228), 0 where the request does not say.
     pub version: i8,
-    /// Where to.
+    /// The partitions.
     pub partitions: Vec<Place>,
 }

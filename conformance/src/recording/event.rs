@@ -5,31 +5,30 @@ use serde::{Deserialize, Serialize};
 pub use super::answered::*;
 pub use super::asked::*;
 
-/// Something that passed a proxy, or that a core did.
+/// A message seen by the proxy, or an internal broker event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 pub enum Event {
     /// A request, before the broker has it.
     Asked {
-        /// Which exchange.
+        /// Correlates a request with its outcome.
         exchange: u64,
-        /// What was asked.
+        /// The request.
         request: Asked,
     },
-    /// Its answer, before the client has it.
+    /// Its response, before the client has it.
     Answered {
-        /// Which exchange.
+        /// Correlates a request with its outcome.
         exchange: u64,
-        /// What was answered.
+        /// The response.
         answer: Answered,
     },
-    /// The connection ended without an answer, or none is owed.
+    /// The connection closed before the response, or none is due.
     Lost {
-        /// Which exchange.
+        /// Correlates a request with its outcome.
         exchange: u64,
     },
-    /// The cores themselves write here, from an empty broker on: whatever is of these kinds is
-    /// written down, and nothing of them happens unseen.
+    /// Starts a recording made inside an empty broker. It includes every internal event of these kinds.
     Shows {
         /// The kinds.
         inside: Vec<Inside>,
@@ -43,14 +42,14 @@ pub enum Event {
     },
     /// A partition has appended data or a marker to its log.
     Appended {
-        /// Which.
+        /// The partition.
         at: Place,
         /// The batch.
         batch: Stored,
     },
 }
 
-/// What a core does by itself.
+/// A kind of internal broker event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Inside {
@@ -60,16 +59,16 @@ pub enum Inside {
     Partitions,
 }
 
-/// The value of a transactional id's record, as far as it says what the id has come to.
+/// The validated fields of a transaction log record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Logged {
     /// The state.
     pub state: LoggedState,
-    /// Producer id and epoch.
+    /// Producer ID and epoch.
     pub producer: Pair,
-    /// The producer id that the client used for the last decision.
+    /// The producer ID that the client used for the last decision.
     pub previous: i64,
-    /// The identity after completion, where it is another one.
+    /// The producer ID and epoch after completion, if they change.
     pub next: Option<Pair>,
     /// The partitions.
     pub partitions: Vec<Place>,

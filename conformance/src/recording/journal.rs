@@ -1,5 +1,4 @@
-//! What the cores do, written down as the events of a recorded run: requests as they reach a core, answers, and what no
-//! proxy sees: records of the transaction log, and what partitions append.
+//! Records events inside the broker: requests and responses, and the log appends that a proxy cannot see.
 
 use std::io::{self, Write};
 
@@ -20,7 +19,7 @@ use crate::suite::wire::read_batch_headers;
 const LENGTH: usize = 4;
 
 impl Loopback {
-    /// As [`Self::start`], and writes what the cores do to `log`, an event a line, for [`Validator`](super::Validator).
+    /// As [`Self::start`], and writes the broker's events to `log`, one per line, for [`Validator`](super::Validator).
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -34,7 +33,7 @@ pub trait Events: Send {
     /// Takes the next one.
     fn take(&mut self, event: Event);
 
-    /// Time to let go of what is kept back.
+    /// Flushes buffered events.
     fn flush(&mut self) {}
 }
 
@@ -56,7 +55,7 @@ struct Lines(Box<dyn Write + Send>);
 impl Events for Lines {
     fn take(&mut self, event: Event) {
         if let Ok(line) = serde_json::to_string(&event) {
-            // A log that cannot be written must not stop the broker; it ends short.
+            // A write error must not stop the broker; it truncates the recording.
             let _ = writeln!(self.0, "{line}");
         }
     }
@@ -80,7 +79,7 @@ impl Journal {
 }
 
 impl Watch for Journal {
-    /// A request that a core will see; the number of the exchange, where the model knows it.
+    /// Records a request. Returns its exchange number if the model covers it.
     fn asked(&mut self, head: &Head, frame: Bytes) -> Option<u64> {
         let request = decode::asked(head.api_key, head.version, frame)?;
         self.exchanges += 1;
@@ -89,7 +88,7 @@ impl Watch for Journal {
         Some(exchange)
     }
 
-    /// The answer to it, or that there is none.
+    /// Records its response, or the lack of one.
     fn answered(&mut self, exchange: Option<u64>, head: &Head, reply: &Reply) {
         let Some(exchange) = exchange else { return };
         let answer = match reply {

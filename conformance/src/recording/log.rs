@@ -1,10 +1,10 @@
-//! One partition's log, as producers and readers were told of it.
+//! One partition's log, reconstructed from Produce and Fetch responses.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::event::{Fetched, Pair, Stored};
 
-/// Batches that are remembered, before and after the place up to which the log is known.
+/// The number of batches retained on each side of `known_to`.
 const REMEMBERED: usize = 5_000;
 
 /// What is known of a log.
@@ -17,7 +17,7 @@ pub struct Log {
     open: HashMap<i64, i64>,
     /// Decided transactions below `known_to`.
     decided: VecDeque<Decided>,
-    /// Where each sequence stands.
+    /// The offset of each sequence.
     sequences: HashMap<(Pair, i32), i64>,
     last_stable_offset: i64,
 }
@@ -31,12 +31,12 @@ struct Decided {
 }
 
 impl Log {
-    /// The last stable offset that every later answer must reach.
+    /// The last stable offset that every later response must reach.
     pub const fn stable_floor(&self) -> i64 {
         self.last_stable_offset
     }
 
-    /// A batch is at its place; the deciding markers that become known, in order.
+    /// Adds a batch. Returns the newly known deciding markers, in order.
     pub fn insert(&mut self, batch: &Stored) -> Result<Vec<Stored>, String> {
         if let Some(known) = self.batches.get(&batch.offset) {
             return if known == batch {
@@ -120,8 +120,8 @@ impl Log {
         }
     }
 
-    /// Judges a partition of a Fetch's answer; the deciding markers that become known, in order.
-    /// `floor` is the last stable offset that was told before the request.
+    /// Checks one partition of a Fetch response, and returns the newly known deciding markers. `floor` is the last stable offset
+    /// returned before the request.
     pub fn fetched(
         &mut self,
         committed: bool,
@@ -165,7 +165,7 @@ impl Log {
         Ok(markers)
     }
 
-    /// Nothing that is known to be there is left out between two returned batches.
+    /// No known batch is missing between two returned ones.
     fn without_gaps(&self, answer: &Fetched) -> Result<(), String> {
         for pair in answer.batches.windows(2) {
             if pair[1].offset != pair[0].last + 1 {

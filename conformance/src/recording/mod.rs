@@ -1,11 +1,9 @@
-//! The other direction: what clients and a broker said to each other, written down by a [`Proxy`],
-//! is judged by the model: "this run is a behaviour of the model", or the first event that is not.
+//! Trace validation: a [`Proxy`] records client traffic, and the model either accepts it or names the first event that it cannot
+//! produce.
 //!
-//! Only what passed the proxy is seen. Everything a broker does by itself (append, replicate, write
-//! markers, time out, load) may have happened at any moment between two events; clients that went
-//! past the proxy are not allowed for. Our own cores write the same events and also what they do by
-//! themselves ([`Event::Logged`], [`Event::Appended`]); of what they write down nothing happens
-//! unseen.
+//! A broker's internal steps (append, replicate, write markers, time out, load) may occur between any two events, but every client
+//! must use the proxy. Recordings made inside our broker also contain [`Event::Logged`] and [`Event::Appended`], so those steps
+//! cannot occur unobserved.
 
 mod answered;
 mod asked;

@@ -1,4 +1,4 @@
-//! What groups were told to commit, and what they may be answered.
+//! The offsets submitted for each group, which bound what OffsetFetch may return.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -10,13 +10,13 @@ const REMEMBERED: usize = 1_000;
 /// A group's offset of one partition.
 #[derive(Debug, Default)]
 struct Committed {
-    /// What stood there before anything of this run, once known.
+    /// The offset before the recording, once known.
     before: Option<i64>,
-    /// Whatever was to be committed, whether it came to that or not.
+    /// Every submitted offset, committed or not.
     values: VecDeque<i64>,
-    /// The transactional ids that staged offsets.
+    /// The transactional IDs that submitted offsets.
     stagers: Vec<String>,
-    /// One of them was given up: nobody knows what it has committed there.
+    /// Validation of one of them was abandoned, so its commits are unknown.
     is_lost: bool,
     /// An offset was committed outside of any transaction.
     plainly: bool,
@@ -26,7 +26,7 @@ struct Committed {
 #[derive(Debug, Default)]
 pub struct Groups {
     offsets: HashMap<String, HashMap<Place, Committed>>,
-    /// Groups whose offsets somebody deleted.
+    /// Groups whose offsets may have been deleted.
     unsure: Vec<String>,
     /// Nothing was committed before the run.
     from_empty: bool,
@@ -38,7 +38,7 @@ impl Groups {
         self.from_empty = true;
     }
 
-    /// Offsets are to be committed: in a transaction of an id, or plainly.
+    /// Records a transactional or plain commit request.
     pub fn commit(&mut self, group: &str, by: Option<&str>, offsets: &[(Place, i64)]) {
         for (place, offset) in offsets {
             let committed = self.at(group, place);
@@ -52,7 +52,7 @@ impl Groups {
             committed.values.push_back(*offset);
             if committed.values.len() > REMEMBERED {
                 committed.values.pop_front();
-                // What is forgotten here cannot be told from what was there before.
+                // An evicted offset is indistinguishable from one that predates the recording.
                 committed.before = None;
             }
         }
@@ -66,7 +66,7 @@ impl Groups {
         }
     }
 
-    /// The ids that staged offsets of any of these partitions; of any partition for none.
+    /// The IDs that submitted offsets for these partitions; `None` means all.
     pub fn stagers(&self, group: &str, places: Option<&[Place]>) -> Vec<String> {
         let mut found: Vec<String> = Vec::new();
         for (place, committed) in self.offsets.get(group).into_iter().flatten() {
@@ -79,14 +79,14 @@ impl Groups {
         found
     }
 
-    /// Whether one id alone ever committed offsets there.
+    /// Whether one ID alone ever committed offsets there.
     pub fn is_alone(&self, group: &str, place: &Place) -> bool {
         let committed = self.offsets.get(group).and_then(|it| it.get(place));
         let sure = !self.unsure.iter().any(|it| it == group);
         sure && committed.is_some_and(|it| it.stagers.len() == 1 && !it.plainly)
     }
 
-    /// Nobody knows any more which of an id's transactions were committed.
+    /// Marks the outcomes of an ID's transactions as unknown.
     pub fn lose(&mut self, id: &str) {
         let all = self.offsets.values_mut().flat_map(HashMap::values_mut);
         for committed in all.filter(|it| it.stagers.iter().any(|it| it == id)) {
@@ -94,13 +94,13 @@ impl Groups {
         }
     }
 
-    /// What stands there where none of the transactions that are judged has committed, if that is known.
+    /// The offset if no validated transaction has committed, when known.
     pub fn before(&self, group: &str, place: &Place) -> Option<i64> {
         let committed = self.offsets.get(group)?.get(place)?;
         committed.before.filter(|_| !committed.is_lost)
     }
 
-    /// A group was given an offset: it must be one that somebody committed.
+    /// Checks that a fetched offset was committed.
     pub fn given(&mut self, group: &str, place: &Place, offset: i64) -> Result<(), String> {
         if self.unsure.iter().any(|it| it == group) {
             return Ok(());

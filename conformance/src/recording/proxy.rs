@@ -56,7 +56,7 @@ impl std::fmt::Debug for Shared {
     }
 }
 
-/// A request whose answer is still to come.
+/// A request whose response is still to come.
 enum Pending {
     Request {
         key: i16,
@@ -80,7 +80,7 @@ impl Proxy {
     /// Listens on `listen` for clients of `bootstrap`, and writes events to `out`.
     ///
     /// # Errors
-    /// Where the address cannot be bound.
+    /// If the address cannot be bound.
     pub fn start(
         listen: SocketAddr,
         bootstrap: SocketAddr,
@@ -92,7 +92,7 @@ impl Proxy {
     /// The same on an address that is bound already.
     ///
     /// # Errors
-    /// Where the listener has no address, or cannot be asked without waiting.
+    /// If the listener has no address or cannot be made non-blocking.
     pub fn on(
         listener: TcpListener,
         bootstrap: SocketAddr,
@@ -162,7 +162,7 @@ impl Proxy {
     /// Writes out what is buffered.
     ///
     /// # Errors
-    /// Where the recording cannot be written.
+    /// If the recording cannot be written.
     pub fn flush(&self) -> io::Result<()> {
         lock(&self.shared.out).flush()
     }
@@ -171,7 +171,7 @@ impl Proxy {
 impl Drop for Proxy {
     fn drop(&mut self) {
         self.shared.stopped.store(true, Ordering::Relaxed);
-        // Nobody is left to tell where the last lines cannot be written.
+        // `drop` cannot report an error.
         let _ = self.flush();
     }
 }
@@ -185,7 +185,7 @@ fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Shared {
-    /// A listener for clients of one broker; the one that is there already, if there is one.
+    /// Finds or creates the listener for one broker.
     fn listen(self: &Arc<Self>, broker: Address) -> io::Result<SocketAddr> {
         // Held while it binds, so that two clients do not get a listener each.
         let mut listeners = lock(&self.listeners);
@@ -202,7 +202,7 @@ impl Shared {
         Ok(address)
     }
 
-    /// Passes whoever connects on to a broker.
+    /// Forwards each accepted connection to a broker.
     fn serve_all(
         self: &Arc<Self>,
         listener: TcpListener,
@@ -373,8 +373,7 @@ impl Shared {
             return;
         };
         if let Ok(line) = serde_json::to_string(&event) {
-            // A recording that cannot be written must not stop the traffic; it ends short, and
-            // flush says so.
+            // A write error must not stop the traffic; `flush` reports it.
             let _ = writeln!(lock(&self.out), "{line}");
         }
     }

@@ -121,7 +121,7 @@ fn edit<R: Decodable + Encodable + HeaderVersion>(
 fn cap_versions(version: i16, frame: &Bytes) -> Option<Bytes> {
     let mut bytes = BytesMut::from(&frame[..]);
     let flexible = version >= 3;
-    // Correlation id and error code, then the array.
+    // Correlation ID and error code, then the array.
     let (count, mut at) = if flexible {
         // The length of a compact array, plus 1: up to two bytes, for no broker has 16,383 APIs.
         let first = usize::from(*bytes.get(6)?);

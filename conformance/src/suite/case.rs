@@ -5,7 +5,7 @@ use std::panic::RefUnwindSafe;
 use super::judge::Configuration;
 use super::stage::{Outcome, Stage};
 
-/// How strongly the rule binds a broker.
+/// The requirement level, as in RFC 2119.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Requirement {
     /// Required by a KIP, or relied on by clients.
@@ -17,7 +17,7 @@ pub enum Requirement {
 }
 
 impl Requirement {
-    /// The word in the reports.
+    /// Its name in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -56,7 +56,7 @@ impl Level {
         Self::Slow,
     ];
 
-    /// The word on the command line.
+    /// Its command-line name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -69,7 +69,7 @@ impl Level {
         }
     }
 
-    /// The level of that word.
+    /// Parses a command-line name.
     #[must_use]
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|level| level.name() == word)
@@ -98,7 +98,7 @@ pub enum Need {
     TransactionVersion(i16),
     /// A second broker, which does not coordinate.
     SecondBroker,
-    /// A broker that we started in this configuration, and may halt or restart.
+    /// A broker that we started in this configuration, and may pause or restart.
     Judge(Configuration),
 }
 
@@ -128,7 +128,7 @@ pub trait Script: std::fmt::Debug + Sync + RefUnwindSafe {
 /// The steps of a case.
 #[derive(Clone, Copy, Debug)]
 pub enum Body {
-    /// Written by hand.
+    /// A Rust function.
     Written(fn(&mut Stage) -> Outcome),
     /// A random walk, and its seed.
     Seeded(fn(&mut Stage, u64) -> Outcome, u64),
@@ -137,7 +137,7 @@ pub enum Body {
 }
 
 impl Body {
-    /// Plays the steps.
+    /// Runs the steps.
     pub(super) fn play(self, stage: &mut Stage) -> Outcome {
         match self {
             Self::Written(steps) => steps(stage),
@@ -154,7 +154,7 @@ pub struct Case {
     pub id: &'static str,
     /// A short name, words joined by dashes.
     pub name: &'static str,
-    /// How strongly it binds.
+    /// The requirement level, as in RFC 2119.
     pub requirement: Requirement,
     /// Which part of the suite.
     pub level: Level,

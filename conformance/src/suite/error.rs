@@ -5,7 +5,7 @@ use super::wire::{Endpoint, WireError};
 /// Why there is no report.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SuiteError {
-    /// No broker answers (exit code 3).
+    /// No broker responds (exit code 3).
     #[error("no broker: {0}")]
     NoBroker(String),
     /// No case matches (exit code 2).

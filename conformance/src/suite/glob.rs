@@ -1,4 +1,4 @@
-//! Patterns for case ids: `*` is any run of characters, `?` any one.
+//! Patterns for case IDs: `*` is any run of characters, `?` any one.
 
 /// Whether `pattern` matches the whole of `text`. A pattern without a slash names an area.
 pub fn matches(pattern: &str, text: &str) -> bool {

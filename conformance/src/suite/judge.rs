@@ -1,5 +1,5 @@
-//! A broker that we start ourselves, which a case may halt, kill and restart: Apache Kafka, the judge, or our own, the
-//! judged: as a process, or inside this one.
+//! A broker that the suite starts, so that cases can pause, kill and restart it: Apache Kafka, or Fencepost as a child process or
+//! in process.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,16 +14,16 @@ use crate::suite::loopback::{Loopback, LoopbackConfig, Order};
 use crate::suite::serve::Serve;
 use crate::suite::wire::{Connection, ErrorCode, TopicSpec, WireError};
 
-/// How the judge is set up.
+/// The cluster's topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Configuration {
     /// One node.
     OneNode,
-    /// Two brokers, the internal topics on the first: a partition that the second one leads holds
-    /// a transaction in Prepare* while that broker is halted.
+    /// Two brokers, the internal topics on the first: a partition that the second one leads holds a transaction in Prepare* while
+    /// that broker is paused.
     TwoBrokers,
-    /// Two brokers that both have every partition of `__transaction_state`: while the second one
-    /// is halted no transition is replicated, so each stays pending.
+    /// Two brokers that both have every partition of `__transaction_state`: while the second one is paused no transition is
+    /// replicated, so each stays pending.
     ReplicatedLog,
 }
 
@@ -31,7 +31,7 @@ impl Configuration {
     /// Every configuration.
     pub const ALL: [Self; 3] = [Self::OneNode, Self::TwoBrokers, Self::ReplicatedLog];
 
-    /// The word on the command line.
+    /// Its command-line name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -41,7 +41,7 @@ impl Configuration {
         }
     }
 
-    /// The configuration of that word.
+    /// Parses a command-line name.
     #[must_use]
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.name() == word)
@@ -56,7 +56,7 @@ impl Configuration {
     }
 }
 
-/// A running broker of ours; its processes end with the last copy of this value.
+/// A broker that the suite started. Its processes stop when the last clone is dropped.
 #[derive(Clone, Debug)]
 pub struct Judge {
     configuration: Configuration,
@@ -64,7 +64,7 @@ pub struct Judge {
     started: Started,
 }
 
-/// By which arguments of `fencepost conform`.
+/// The `fencepost conform` option that starts it.
 #[derive(Clone, Copy, Debug)]
 enum Started {
     Kafka,
@@ -80,8 +80,7 @@ enum Server {
     Serve(Arc<Mutex<Serve>>),
 }
 
-/// What `fencepost serve` needs beside its defaults, so that every case can be asked and none waits for members that
-/// do not come.
+/// Settings for `fencepost serve` that enable every case and avoid rebalance delays.
 const SERVED: [&str; 9] = [
     "--orders",
     "--set",
@@ -94,12 +93,12 @@ const SERVED: [&str; 9] = [
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 ];
 
-/// The broker that cases halt.
+/// The broker that cases pause.
 const HALTED: usize = 2;
-/// Within this time every thread of a halted process has stopped.
+/// Within this time every thread of a paused process has stopped.
 const STOPPED: Duration = Duration::from_millis(30);
 
-/// Places the groups' partition on the first broker, which is never halted.
+/// Places the groups' partition on the first broker, which is never paused.
 fn keep_groups_on_first(bootstrap: SocketAddr) -> Result<(), WireError> {
     let mut wire = Connection::open(bootstrap, Duration::from_secs(10))?;
     let topic = TopicSpec {
@@ -134,7 +133,7 @@ impl Judge {
         })
     }
 
-    /// Our own cores. There is one broker: what would be held with the second one is held inside it.
+    /// An in-process broker, which simulates the effects of pausing a second one.
     #[must_use]
     pub fn of_our_own(configuration: Configuration, loopback: Loopback) -> Self {
         Self {
@@ -144,7 +143,7 @@ impl Judge {
         }
     }
 
-    /// Starts a broker's program, which takes what `fencepost serve` takes, as a process that cases may kill.
+    /// Starts a killable process that accepts the arguments of `fencepost serve`.
     ///
     /// # Errors
     /// As [`Serve::start`].
@@ -160,10 +159,10 @@ impl Judge {
         })
     }
 
-    /// What that process does not do when it is told: its node inside this one, in memory.
+    /// An in-process broker, for the faults that a child process does not support.
     ///
     /// # Errors
-    /// Where no port can be had.
+    /// If no port can be bound.
     pub(super) fn beside_serve(
         configuration: Configuration,
         transaction_version: i16,
@@ -186,13 +185,13 @@ impl Judge {
         self.configuration
     }
 
-    /// Whether it is our own broker inside this process, which does whatever an [`Order`] says.
+    /// Whether it is the in-process broker, which accepts every [`Order`].
     #[must_use]
     pub const fn takes_orders(&self) -> bool {
         matches!(self.server, Server::Loopback(_))
     }
 
-    /// The arguments of `fencepost conform` that start such a broker again, and ask it this case.
+    /// The `fencepost conform` arguments that rerun this case on such a broker.
     #[must_use]
     pub fn arguments(&self, transaction_version: i16, case: &str) -> String {
         let started = match self.started {
@@ -213,10 +212,10 @@ impl Judge {
         }
     }
 
-    /// Halts the second broker (SIGSTOP), or what it would hold up.
+    /// Pauses the second broker (SIGSTOP), or simulates that.
     ///
     /// # Errors
-    /// Where the signal cannot be sent.
+    /// If the signal cannot be sent.
     pub fn halt(&self) -> io::Result<()> {
         match (&self.server, self.configuration) {
             (Server::Kafka(server), _) => {
@@ -234,10 +233,10 @@ impl Judge {
         }
     }
 
-    /// Lets the second broker go on (SIGCONT).
+    /// Resumes the second broker (SIGCONT).
     ///
     /// # Errors
-    /// Where the signal cannot be sent.
+    /// If the signal cannot be sent.
     pub fn let_go(&self) -> io::Result<()> {
         match &self.server {
             Server::Kafka(server) => locked(server).resume(HALTED),
@@ -246,7 +245,7 @@ impl Judge {
         }
     }
 
-    /// Ends the first broker (SIGKILL, or SIGTERM where `gently`) and starts it again on its data.
+    /// Stops the first broker with SIGKILL, or SIGTERM if `gently`, and restarts it on its data.
     ///
     /// # Errors
     /// As [`KafkaServer::restart`].
@@ -275,10 +274,10 @@ impl Judge {
         }
     }
 
-    /// Lets the only broker coordinate transactions, or not; false where it cannot be told to.
+    /// Enables or disables the only broker's transaction coordinator. Returns false if unsupported.
     ///
     /// # Errors
-    /// Where it has ended.
+    /// If it has ended.
     pub fn coordinate(&self, does: bool) -> io::Result<bool> {
         match &self.server {
             Server::Kafka(_) => return Ok(false),
@@ -291,10 +290,10 @@ impl Judge {
         Ok(true)
     }
 
-    /// How many requests have arrived and are not answered; none for another process, which does not say.
+    /// The number of pending requests; `None` for another process.
     ///
     /// # Errors
-    /// Where the broker's thread has ended.
+    /// If the broker's thread has ended.
     pub fn unanswered(&self) -> io::Result<Option<usize>> {
         match &self.server {
             Server::Kafka(_) | Server::Serve(_) => Ok(None),
@@ -302,10 +301,10 @@ impl Judge {
         }
     }
 
-    /// Does what only our own broker inside this process can have done to it; false for another process.
+    /// Applies an order to the in-process broker. Returns false for another process.
     ///
     /// # Errors
-    /// Where its thread has ended.
+    /// If its thread has ended.
     pub fn operate(&self, order: Order) -> io::Result<bool> {
         match &self.server {
             Server::Kafka(_) | Server::Serve(_) => Ok(false),

@@ -1,20 +1,20 @@
-//! A user's file of failures that are known: `ID  # reason`, one a line.
+//! The known-failures file: one `ID  # reason` per line.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Case ids with their reasons.
+/// Case IDs with their reasons.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KnownFailures {
     reasons: BTreeMap<String, String>,
 }
 
-/// A line that is no `ID  # reason`.
+/// A malformed line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnreadableLine {
     /// From 1.
     pub line: usize,
-    /// What stands there.
+    /// Its text.
     pub text: String,
 }
 
@@ -30,7 +30,7 @@ impl KnownFailures {
     /// Reads the file's text. Empty lines and lines that begin with `#` are comments.
     ///
     /// # Errors
-    /// [`UnreadableLine`] where the first word is not the id of a case.
+    /// [`UnreadableLine`] where the first word is not the ID of a case.
     pub fn parse(text: &str) -> Result<Self, UnreadableLine> {
         let mut reasons = BTreeMap::new();
         let cases = super::all();

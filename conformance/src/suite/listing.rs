@@ -1,4 +1,4 @@
-//! What there is: the rows of `conform --list`.
+//! The rows of `conform --list`.
 
 use serde::Serialize;
 
@@ -12,11 +12,11 @@ pub struct CaseRow {
     pub id: String,
     /// A short name.
     pub name: String,
-    /// The level's word on the command line.
+    /// The level's command-line name.
     pub level: String,
     /// MUST, SHOULD or MAY.
     pub requirement: String,
-    /// Requests with versions, and cluster levels, that it takes.
+    /// The required API versions and feature levels.
     pub needs: Vec<String>,
     /// Where the rule comes from.
     pub source: String,
@@ -44,13 +44,13 @@ pub struct UndrivenRow {
     pub requests: Vec<String>,
     /// The states.
     pub states: Vec<String>,
-    /// The answers.
+    /// The responses.
     pub answers: Vec<String>,
-    /// Why.
+    /// The reason.
     pub reason: String,
 }
 
-/// Every case whose id matches one of `globs`, or every case where there are none.
+/// Every case whose ID matches one of `globs`, or every case where there are none.
 #[must_use]
 pub fn list(globs: &[String]) -> Listing {
     let cases = super::all()
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
     use crate::suite::{Level, all};
 
-    /// The areas that ids may have.
+    /// The areas that IDs may have.
     const AREAS: [&str; 14] = [
         "init", "seq", "parts", "offsets", "end", "markers", "fence", "visible", "lso", "tv2",
         "epoch", "admin", "2pc", "tour",

@@ -1,6 +1,6 @@
 //! Our own broker on a TCP port, in memory, for tests: [`fencepost_broker`] with a log that starts empty.
 //!
-//! Whoever started it may do to it what no client can: hold its log, move its clock, fail a write, restart it.
+//! Tests can block its log, advance its clock, fail a write and restart it.
 
 use std::io;
 use std::net::SocketAddr;
@@ -23,14 +23,13 @@ pub struct LoopbackConfig {
     pub listen: SocketAddr,
     /// The cluster's finalized `transaction.version`.
     pub transaction_version: TransactionVersion,
-    /// Whether a transaction's first batch waits for the coordinator's word:
-    /// `transaction.partition.verification.enable`.
+    /// Whether a transaction's first batch is verified: `transaction.partition.verification.enable`.
     pub verification: bool,
     /// The transaction coordinator's settings, with two-phase commit enabled.
     pub coordinator: Config,
-    /// How many producer ids a block has.
+    /// How many producer IDs a block has.
     pub producer_id_block: i32,
-    /// A fault that a test puts in.
+    /// An injected fault.
     pub tamper: Tamper,
 }
 
@@ -76,12 +75,12 @@ impl Loopback {
     /// Listens, and serves until it is dropped.
     ///
     /// # Errors
-    /// Where the address cannot be listened on, or no thread can be had.
+    /// If the address cannot be bound or a thread cannot start.
     pub fn start(config: LoopbackConfig) -> io::Result<Self> {
         Self::begin(config, Box::new(Unwatched))
     }
 
-    /// The same, and shows `watch` what the cores do.
+    /// The same, reporting internal events to `watch`.
     pub(crate) fn begin(config: LoopbackConfig, watch: Box<dyn Watch>) -> io::Result<Self> {
         let mut server = ServerConfig::new(config.listen);
         server.max_request_bytes = MAX_FRAME;
@@ -98,26 +97,26 @@ impl Loopback {
         self.server.address()
     }
 
-    /// How many requests have arrived and are not answered.
+    /// The number of pending requests.
     ///
     /// # Errors
-    /// Where the broker's thread has ended.
+    /// If the broker's thread has ended.
     pub fn unanswered(&self) -> io::Result<usize> {
         self.server.unanswered()
     }
 
-    /// Lets the broker coordinate transactions, or not.
+    /// Enables or disables the transaction coordinator.
     ///
     /// # Errors
-    /// Where the broker's thread has ended.
+    /// If the broker's thread has ended.
     pub fn coordinate(&self, does: bool) -> io::Result<()> {
         self.server.coordinator()(does)
     }
 
-    /// Does to the broker what a client cannot, and waits until it is done.
+    /// Applies an order and waits for it to complete.
     ///
     /// # Errors
-    /// Where the broker's thread has ended.
+    /// If the broker's thread has ended.
     pub fn operate(&self, order: Order) -> io::Result<()> {
         self.server.operate(order)
     }

@@ -1,7 +1,6 @@
-//! Our own cores, asked from outside: what `conform --profile mutation` runs beside lockstep.
+//! Wire-level tests of our state machines, which `conform --profile mutation` runs beside lockstep.
 //!
-//! Lockstep says what the model can say. What it cannot (versions of requests, forms of answers, names, sizes, members) is
-//! what the cases are about, and behind a port every request passes through all the cores.
+//! They cover what the model omits: request versions, response formats, names, sizes and group membership.
 
 use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -20,24 +19,24 @@ use super::table::ours;
 use super::walk::Walks;
 use crate::suite::loopback::{Loopback, LoopbackConfig, Tamper};
 
-/// One broker, and what is asked of it.
+/// One broker configuration and its cases.
 #[derive(Clone, Debug)]
 pub struct OwnRun {
     /// The cluster's transaction version.
     pub transaction_version: TransactionVersion,
-    /// What may be done to the broker.
+    /// The topology to simulate.
     pub configuration: Configuration,
     /// Cases of this level.
     pub level: Level,
-    /// Patterns of their ids; empty for the whole level.
+    /// Patterns of their IDs; empty for the whole level.
     pub globs: &'static [&'static str],
-    /// Whether what only our own broker can be asked is asked instead.
+    /// Whether to run the Fencepost-specific cases instead.
     pub ours: bool,
     /// Exchanges of random walks, which restart the broker now and then.
     pub walked: usize,
 }
 
-/// Bytes of a batch of tombstones that is full with one of the cases' ids, or with several.
+/// Tombstone batch sizes that fit one of the cases' IDs, or several.
 const FOR_ONE: usize = 100;
 const FOR_SEVERAL: usize = 300;
 /// The seed of the first walk.
@@ -54,7 +53,7 @@ const fn whole(transaction_version: TransactionVersion, level: Level) -> OwnRun 
     }
 }
 
-/// `conform --profile mutation`: every case that takes no held broker and no wait, and walks.
+/// `conform --profile mutation`: every case that needs no paused broker and no wait, and walks.
 pub const MUTATION: [OwnRun; 13] = [
     OwnRun {
         ours: true,
@@ -102,13 +101,13 @@ pub struct OwnReport {
     pub passed: usize,
     /// Cases that need what our broker does not have.
     pub skipped: usize,
-    /// Requests and looks that were judged.
+    /// The number of responses checked.
     pub exchanges: usize,
     /// Cases that did not pass.
     pub bad: Vec<CaseResult>,
 }
 
-/// For what only our own broker is asked, limits are small, so that they are met.
+/// The Fencepost-specific cases use small limits, so that they reach them.
 fn config(asked: &OwnRun) -> LoopbackConfig {
     let plain = LoopbackConfig::new(asked.transaction_version);
     if !asked.ours {
@@ -128,8 +127,8 @@ fn config(asked: &OwnRun) -> LoopbackConfig {
     }
 }
 
-/// Asks any broker that we started what our own is asked: it skips what takes our clock, our disk or our log. What our
-/// cores are held to is what Apache Kafka answers, as far as it can be asked.
+/// Runs the Fencepost-specific cases on another broker, to check their expectations against Kafka. Skips those that need control
+/// of the clock, disk or log.
 ///
 /// # Errors
 /// As [`run`](super::run).
@@ -142,10 +141,10 @@ pub fn judge_as_our_own(judge: &Judge) -> Result<Report, SuiteError> {
     run_cases(judge.bootstrap(), ours::all(), &options, 1, |_| {})
 }
 
-/// Asks, two brokers at a time, up to the first case that does not pass.
+/// Tests two brokers at a time, stopping at the first failure.
 ///
 /// # Errors
-/// As [`run`](super::run), and where no port can be had.
+/// As [`run`](super::run), and where no port can be bound.
 pub fn judge_our_own(runs: &[OwnRun]) -> Result<OwnReport, SuiteError> {
     let next = AtomicUsize::new(0);
     let ask = || {
@@ -182,10 +181,10 @@ fn has_bad(report: &Report) -> bool {
     report.cases.iter().any(|case| case.verdict.is_bad())
 }
 
-/// Asks one broker, with a fault where a test puts one in, up to the first case that does not pass.
+/// Tests one broker, optionally with an injected fault, stopping at the first failure.
 ///
 /// # Errors
-/// As [`run`](super::run), and where no port can be had.
+/// As [`run`](super::run), and where no port can be bound.
 pub fn ask_our_own(asked: &OwnRun, tamper: Tamper) -> Result<Report, SuiteError> {
     let loopback = Loopback::start(LoopbackConfig {
         tamper,

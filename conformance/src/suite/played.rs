@@ -1,4 +1,4 @@
-//! Plays one case on a thread of its own, and waits for it no longer than it may take.
+//! Runs one case on its own thread, with a time limit.
 
 use std::sync::mpsc;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::case::{Case, Level};
 use super::stage::{Exchange, Setting, Stage, Stop};
 
-/// What playing a case gave.
+/// The result of running a case.
 pub(super) struct Played {
     pub(super) stop: Option<Stop>,
     pub(super) exchanges: Vec<Exchange>,
@@ -14,7 +14,7 @@ pub(super) struct Played {
 }
 
 impl Played {
-    /// Not a single exchange.
+    /// A case that did not run.
     pub(super) fn not(stop: Stop) -> Self {
         Self {
             stop: Some(stop),
@@ -23,7 +23,7 @@ impl Played {
         }
     }
 
-    /// Nobody knows what became of it.
+    /// A case whose outcome is unknown.
     fn out_of_sight(setting: &Setting, case: &Case, why: String) -> Self {
         Self {
             left: vec![format!(
@@ -35,13 +35,12 @@ impl Played {
     }
 }
 
-/// Plays a case on a thread of its own. A case that outlives its time is left to its socket's
-/// timeout; its verdict is given without it.
+/// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
 pub(super) fn played(case: Case, setting: &Setting, time: Duration) -> Played {
     let patience = match case.level {
-        // 32,766 epochs one after the other, each of them flushed.
+        // 32,766 sequential epoch bumps, each with an fsync.
         Level::Slow => 20,
-        // A broker that is killed inside the case starts again: half a minute where others work too.
+        // A restart can take half a minute on a loaded machine.
         Level::Fault if setting.judge.is_some() => 4,
         Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => 1,
     };
@@ -60,7 +59,7 @@ pub(super) fn played(case: Case, setting: &Setting, time: Duration) -> Played {
             let outcome = stage.open().and_then(|()| case.body.play(&mut stage));
             let stop = stage.ended(outcome);
             let left = stage.clear();
-            // The receiver is gone where the case took too long: then nobody asks any more.
+            // The receiver is gone if the case timed out.
             let _ = sender.send(Played {
                 stop,
                 exchanges: stage.into_exchanges(),

@@ -19,7 +19,7 @@ use crate::suite::wire::{
 /// A level on this broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LevelRow {
-    /// The level's word on the command line.
+    /// The level's command-line name.
     pub level: String,
     /// Cases of the level, without those of other levels.
     pub cases: usize,
@@ -29,7 +29,7 @@ pub struct LevelRow {
     pub missing: Vec<String>,
 }
 
-/// What a broker says of itself.
+/// The broker's capabilities.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Probe {
     /// Version of these fields.
@@ -44,20 +44,20 @@ pub struct Probe {
     pub levels: Vec<LevelRow>,
 }
 
-/// That, and what goes with it.
+/// A probe with its notes and side effects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Probed {
-    /// What the broker says of itself.
+    /// The broker's capabilities.
     #[serde(flatten)]
     pub probe: Probe,
-    /// What the levels do not say of the broker.
+    /// Further observations.
     pub notes: Vec<String>,
-    /// What probing has created, and no request deletes.
+    /// Created resources that cannot be deleted.
     pub left: Vec<String>,
 }
 
-/// What a run finds out only once a case needs it.
+/// Capabilities that ApiVersions does not show.
 struct Found {
     answer: ApiVersionsAnswer,
     brokers: usize,
@@ -65,7 +65,7 @@ struct Found {
     no_two_phase: Option<&'static str>,
 }
 
-/// Asks a broker what it speaks; `timeout` holds for the connect and for each read and write.
+/// Queries a broker's capabilities. `timeout` applies to connecting and to each read and write.
 ///
 /// # Errors
 /// [`SuiteError`] where there is no broker, or it does not answer ApiVersions.
@@ -88,7 +88,7 @@ pub fn probed(bootstrap: SocketAddr, timeout: Duration) -> Result<Probed, SuiteE
 pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, SuiteError> {
     let answer = api_versions(bootstrap, timeout)?;
     let mut route = Route::new(bootstrap.clone(), timeout, Instant::now() + timeout);
-    // Where it does not say so, a run would see one broker as well.
+    // If Metadata fails, assume one broker, as a run would.
     let brokers = route.any().and_then(Connection::brokers);
     let mut left = Vec::new();
     let no_two_phase = match lacks_request(&answer, 22, 6) {
@@ -121,7 +121,7 @@ pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, Suite
     })
 }
 
-/// Whether two-phase commit is allowed is said to nobody who does not ask for it, with an id that stays.
+/// Only InitProducerId reveals whether two-phase commit is enabled, and it leaves a transactional ID behind.
 fn asked_for_two_phase(
     route: &mut Route,
     left: &mut Vec<String>,
@@ -179,7 +179,7 @@ impl Found {
     }
 }
 
-/// What is missing, after the reason why a case is skipped.
+/// Extracts the missing prerequisite from a skip reason.
 fn needed(why: &str) -> String {
     match why.strip_prefix("the broker lacks ") {
         Some(what) => what.to_owned(),
@@ -187,7 +187,7 @@ fn needed(why: &str) -> String {
     }
 }
 
-/// Requests without which clients have no transactions, or none with offsets.
+/// The APIs that transactional clients need.
 const OF_TRANSACTIONS: [(i16, &str); 6] = [
     (10, "FindCoordinator"),
     (22, "InitProducerId"),
@@ -197,7 +197,7 @@ const OF_TRANSACTIONS: [(i16, &str); 6] = [
     (28, "TxnOffsetCommit"),
 ];
 
-/// What a broker lacks so that its clients cannot have transactions. Cases that need it are skipped, and say nothing.
+/// The transactional APIs that a broker lacks. Cases that need them are skipped, which would otherwise hide the gap.
 ///
 /// # Errors
 /// As [`probe`].

@@ -1,7 +1,6 @@
-//! The suite on a broker's program, which it starts itself: cases kill the process and start it again on its data.
+//! Runs the suite on a broker process that cases can kill and restart.
 //!
-//! What takes a log or markers that are held no process does when it is told: the broker's own node is asked that inside
-//! this one, in memory.
+//! Cases that block the log or markers run on an in-process node instead.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,7 +12,7 @@ use super::result::{CaseResult, Report};
 use super::runner::{Options, chosen, run_cases};
 use super::walk::Walks;
 
-/// Starts `program`, which takes what `fencepost serve` takes, and runs the chosen cases, so many at the same time.
+/// Starts `program`, which accepts the arguments of `fencepost serve`, and runs the selected cases concurrently.
 ///
 /// # Errors
 /// [`SuiteError`] where no case matches, or the program does not start.
@@ -25,7 +24,7 @@ pub fn judge_program(
     mut progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
     let mut groups: BTreeMap<Configuration, Vec<Case>> = BTreeMap::new();
-    // The process comes first, and is asked even where only its walks are wanted.
+    // The process comes first, and runs the walks even if it has no case.
     groups.insert(Configuration::OneNode, Vec::new());
     for case in chosen(options)? {
         groups.entry(asked_in(&case)).or_default().push(case);
@@ -58,7 +57,7 @@ pub fn judge_program(
     whole.ok_or_else(|| SuiteError::NoCase(options.globs.join(" ")))
 }
 
-/// The configuration in which somebody can do to the broker what the case needs.
+/// The configuration that supports the case's faults.
 fn asked_in(case: &Case) -> Configuration {
     let needed = case.needs.iter().find_map(|need| match need {
         Need::Judge(configuration) => Some(*configuration),

@@ -24,7 +24,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// The word in the reports.
+    /// Its name in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -37,7 +37,7 @@ impl Verdict {
         }
     }
 
-    /// Whether the broker, or the list of known failures, is to be looked at.
+    /// Whether the verdict fails the run.
     #[must_use]
     pub const fn is_bad(self) -> bool {
         match self {
@@ -54,7 +54,7 @@ pub struct CaseResult {
     pub id: String,
     /// A short name.
     pub name: String,
-    /// The level's word on the command line.
+    /// The level's command-line name.
     pub level: String,
     /// MUST, SHOULD or MAY.
     pub requirement: String,

@@ -1,5 +1,4 @@
-//! Who to ask: the coordinator of an id or a group, the leader of a partition, over connections
-//! that are opened when first needed.
+//! Routes requests to coordinators and partition leaders, connecting on demand.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -8,7 +7,7 @@ use crate::suite::wire::{
     Connection, CoordinatorKey, Endpoint, ErrorCode, TopicPartition, WireError,
 };
 
-/// How long an answer that was held back is waited for.
+/// The timeout for a response that was blocked.
 const LATE: Duration = Duration::from_secs(20);
 
 /// GROUP_AUTHORIZATION_FAILED and TRANSACTIONAL_ID_AUTHORIZATION_FAILED, which waiting does not fix.
@@ -23,13 +22,13 @@ pub struct Route {
     bootstrap: Endpoint,
     timeout: Duration,
     deadline: Instant,
-    /// Ask a broker that does not coordinate.
+    /// Send to a broker that is not the coordinator.
     pub elsewhere: bool,
     open: BTreeMap<Address, Connection>,
     coordinators: BTreeMap<String, Address>,
     leaders: BTreeMap<TopicPartition, Address>,
     asked_a_group: bool,
-    /// Who was asked last.
+    /// The destination of the last request.
     last: Option<Address>,
 }
 
@@ -49,12 +48,12 @@ impl Route {
         }
     }
 
-    /// Another end of all waiting, for what comes after the case.
+    /// Sets a new deadline, for cleanup.
     pub const fn wait_until(&mut self, deadline: Instant) {
         self.deadline = deadline;
     }
 
-    /// Whether any group's coordinator was asked for.
+    /// Whether a group coordinator was looked up.
     pub const fn has_asked_a_group(&self) -> bool {
         self.asked_a_group
     }
@@ -73,7 +72,7 @@ impl Route {
         self.timeout
     }
 
-    /// Waits for the answers that are still to come.
+    /// Waits for the responses that are still to come.
     pub fn take_late_answers(&mut self) -> Result<(), WireError> {
         for connection in self.open.values_mut() {
             if connection.is_owed_an_answer() {
@@ -90,18 +89,18 @@ impl Route {
         Some(asked.unwrap_or_else(|| format!("a connection to {host}:{port}")))
     }
 
-    /// The broker that was named to the suite.
+    /// The bootstrap broker.
     pub fn any(&mut self) -> Result<&mut Connection, WireError> {
         self.at(self.bootstrap.address())
     }
 
-    /// Waits a little; false once the case's time is over.
+    /// Sleeps briefly. Returns false after the deadline.
     pub fn pause(&self, pause: Duration) -> bool {
         std::thread::sleep(pause);
         Instant::now() < self.deadline
     }
 
-    /// The coordinator of a transactional id or a group.
+    /// The coordinator of a transactional ID or a group.
     pub fn coordinator(&mut self, key: CoordinatorKey<'_>) -> Result<&mut Connection, WireError> {
         let name = match key {
             CoordinatorKey::Group(id) => {
@@ -199,8 +198,7 @@ impl Route {
         }
     }
 
-    /// Forgets who was asked and closes every connection: an answer that came too late must not be
-    /// taken for the next one.
+    /// Clears the routes and closes all connections, so that a late response cannot be mistaken for the next one.
     pub fn forget(&mut self) {
         self.open.clear();
         self.last = None;
@@ -209,7 +207,7 @@ impl Route {
     }
 }
 
-/// The error of a wait that ended without what it waited for.
+/// The error for a wait that timed out.
 pub fn waited(what: &str) -> WireError {
     WireError::Io(std::io::Error::new(
         std::io::ErrorKind::TimedOut,

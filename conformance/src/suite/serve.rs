@@ -1,8 +1,7 @@
-//! A broker's program as a process: started on a free port with a data directory of its own, killed or stopped, and
-//! started again on what its disk has.
+//! A broker process on a free port with its own data directory, which can be killed, stopped and restarted.
 //!
-//! The program takes what `fencepost serve` takes, and its first line is `ready HOST:PORT`. Started with `--orders`, it does
-//! what it is told by lines on its stdin, and answers each with `done`.
+//! The program accepts the arguments of `fencepost serve`, and first prints `ready HOST:PORT`. With `--orders` it acknowledges
+//! each line on stdin with `done`.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::SocketAddr;
@@ -11,12 +10,12 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use tempfile::TempDir;
 
-/// A running broker; it ends, and its data goes, as this value is dropped.
+/// A running broker. Dropping it stops the process and deletes its data.
 #[derive(Debug)]
 pub struct Serve {
     program: PathBuf,
     arguments: Vec<String>,
-    /// What was added at a later start.
+    /// Arguments added at a restart.
     changes: Vec<String>,
     data: TempDir,
     process: Child,
@@ -24,7 +23,7 @@ pub struct Serve {
     address: SocketAddr,
 }
 
-/// The ends of a process's lines.
+/// The process's stdin and stdout.
 #[derive(Debug)]
 struct Talk {
     to: ChildStdin,
@@ -43,7 +42,7 @@ impl Serve {
     /// Starts `program`, with these arguments beside the data directory.
     ///
     /// # Errors
-    /// Where it does not start, or does not say that it is ready.
+    /// If it does not start, or does not say that it is ready.
     pub fn start(program: &Path, arguments: &[&str]) -> io::Result<Self> {
         Self::start_in(program, arguments, tempfile::tempdir()?)
     }
@@ -87,7 +86,7 @@ impl Serve {
     /// Gives it an order, and waits until it is carried out.
     ///
     /// # Errors
-    /// Where it does not know the order, takes none, or has ended.
+    /// If it rejects the order, accepts no orders, or has exited.
     pub fn order(&mut self, order: &str) -> io::Result<()> {
         self.still_runs()?;
         writeln!(self.talk.to, "{order}")?;
@@ -118,17 +117,17 @@ impl Serve {
     /// Ends it with SIGKILL.
     ///
     /// # Errors
-    /// Where it has ended by itself.
+    /// If it has already exited.
     pub fn kill(&mut self) -> io::Result<()> {
         self.still_runs()?;
         self.process.kill()?;
         self.process.wait().map(drop)
     }
 
-    /// Ends it with SIGTERM, and waits until it has.
+    /// Sends SIGTERM and waits for it to exit.
     ///
     /// # Errors
-    /// Where it has ended by itself, or does not end in good order.
+    /// If it has already exited, or does not shut down cleanly.
     pub fn stop(&mut self) -> io::Result<()> {
         self.still_runs()?;
         self.signal("-TERM")?;
@@ -139,25 +138,25 @@ impl Serve {
         }
     }
 
-    /// Stops it where it is, with SIGSTOP: its connections stay open, and nobody is answered.
+    /// Pauses it with SIGSTOP. Its connections stay open.
     ///
     /// # Errors
-    /// Where it has ended by itself.
+    /// If it has already exited.
     pub fn pause(&mut self) -> io::Result<()> {
         self.still_runs()?;
         self.signal("-STOP")
     }
 
-    /// Lets it go on where it was paused.
+    /// Resumes it.
     ///
     /// # Errors
-    /// Where it has ended by itself.
+    /// If it has already exited.
     pub fn resume(&mut self) -> io::Result<()> {
         self.signal("-CONT")?;
         self.still_runs()
     }
 
-    /// Starts it again on its data and its address.
+    /// Restarts it on the same data and address.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -169,7 +168,7 @@ impl Serve {
         Ok(())
     }
 
-    /// The same, with these arguments beside the first ones, from now on.
+    /// The same, adding these arguments to this and later starts.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -205,7 +204,7 @@ impl Drop for Serve {
     }
 }
 
-/// The process, and what its first line says.
+/// Returns the process and the address in its first line.
 fn spawn(
     program: &Path,
     arguments: &[String],
@@ -231,7 +230,7 @@ fn spawn(
     match address.and_then(|it| it.parse().ok()) {
         Some(address) => Ok((process, talk, address)),
         None => {
-            // Nobody would end it later.
+            // The process would otherwise leak.
             let _ = process.kill();
             let _ = process.wait();
             Err(io::Error::other(format!(

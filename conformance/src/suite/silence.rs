@@ -1,16 +1,16 @@
-//! When a broker that does not answer is given up: each case would wait for it as long as the one before.
+//! Abandons a run on an unresponsive broker, rather than timing out in every case.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use super::stage::Stop;
 
-/// So many cases in a row are enough, for each of those that run at the same time.
+/// The limit of consecutive timeouts, per concurrent case.
 const ENOUGH: usize = 3;
 
 /// Why the rest is skipped.
 pub(super) const GIVEN_UP: &str = "abandoned: too many consecutive cases got no response";
 
-/// Cases in a row that ended for want of an answer.
+/// Counts consecutive cases without a response.
 #[derive(Debug)]
 pub(super) struct Silence {
     in_a_row: AtomicUsize,
@@ -25,19 +25,19 @@ impl Silence {
         }
     }
 
-    /// Whether no further case is played.
+    /// Whether the run is abandoned.
     pub(super) fn is_over(&self) -> bool {
         self.in_a_row.load(Relaxed) >= self.enough
     }
 
-    /// How a case ended; one that was not played says nothing.
+    /// Records a case's outcome, unless it did not run.
     pub(super) fn heard(&self, stop: Option<&Stop>) {
         let is_silent = match stop {
             Some(Stop::Skip(_)) => return,
             Some(Stop::Unread(unread)) => unread.is_silence(),
             Some(Stop::Wrong(_) | Stop::Unclear(_)) | None => false,
         };
-        // A run that was given up stays so, whatever a case that was under way then hears.
+        // A late response does not revive an abandoned run.
         let _ = self.in_a_row.fetch_update(Relaxed, Relaxed, |cases| {
             (cases < self.enough).then_some(if is_silent { cases + 1 } else { 0 })
         });

@@ -1,4 +1,4 @@
-//! Cases at the same time: each has names of its own, so that they do not meet on the broker.
+//! Runs cases concurrently. Unique resource names isolate them.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -7,8 +7,8 @@ use super::case::{Case, Need};
 use super::result::{CaseResult, Verdict};
 use super::walk::{self, Walks};
 
-/// Whether nothing may happen on the broker beside the case: because it may be halted or killed, or because the case speaks as
-/// a client that does not know TRANSACTION_ABORTABLE. Kafka then confuses which of two clients knows it (docs/DEVIATIONS.md).
+/// Whether the case must run alone: it pauses or kills the broker, or acts as a client without TRANSACTION_ABORTABLE, which
+/// affects Kafka's responses to other clients (docs/DEVIATIONS.md).
 fn is_alone(case: &Case) -> bool {
     case.needs.iter().any(|need| match need {
         Need::Judge(_) => true,
@@ -17,7 +17,7 @@ fn is_alone(case: &Case) -> bool {
     })
 }
 
-/// How a run goes: so many cases at the same time, and perhaps up to the first bad one.
+/// The concurrency, and whether to stop at the first failure.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pace {
     pub(super) at_once: usize,
@@ -30,7 +30,7 @@ impl Pace {
     }
 }
 
-/// Plays the cases; their results, in the order of the cases.
+/// Runs the cases, and returns their results in case order.
 pub(super) fn cases(
     cases: Vec<Case>,
     pace: Pace,
@@ -58,7 +58,7 @@ pub(super) fn cases(
     results.into_iter().map(|(_, result)| result).collect()
 }
 
-/// Plays walk after walk, until enough steps are taken or one is skipped for want of time.
+/// Runs walks until the step count or the time limit is reached.
 pub(super) fn walks(
     walks: &Walks,
     to_the_first: bool,
@@ -81,7 +81,7 @@ pub(super) fn walks(
     at_the_same_time(walks.parallel, play_next, progress)
 }
 
-/// What so many threads find, each until it finds nothing more, in the order in which it comes.
+/// Collects results from worker threads, in completion order.
 fn at_the_same_time<T: Send>(
     threads: usize,
     find: impl Fn() -> Option<T> + Sync,

@@ -1,6 +1,5 @@
-//! A trace of the model, driven over the wire: its requests in its order. What a broker does by
-//! itself comes when it comes, and the model allows every order of it; what no client can cause makes
-//! a trace not drivable.
+//! Replays a trace's requests over the wire. The broker's internal steps may occur in any order. A trace with a step that no
+//! client can cause cannot be replayed.
 
 use std::net::SocketAddr;
 
@@ -64,10 +63,10 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
     Ok(commands)
 }
 
-/// A request and the id that it is about.
+/// A request and the ID that it is about.
 type Asked = (Option<TransactionalId>, Command);
 
-/// What a client sends for an action; nothing for what happens by itself or inside a client.
+/// The request for an action; `None` for internal steps of a broker or client.
 fn command(action: &Action) -> Result<Option<Asked>, &'static str> {
     match action {
         Action::Deliver { message, .. } => request(message),
@@ -188,10 +187,10 @@ const NEEDS: &[Need] = &[
 ];
 const NEEDS_TV2: &[Need] = &[Need::TransactionVersion(2)];
 
-/// Drives the requests of `file` and judges each answer by the right rules.
+/// Sends the requests of `file`, and checks each response against the unmutated rules.
 ///
 /// # Errors
-/// [`SuiteError`] where no broker answers.
+/// [`SuiteError`] if no broker responds.
 pub fn replay(
     bootstrap: SocketAddr,
     file: &TraceFile,
@@ -214,7 +213,7 @@ pub fn replay_on(
     progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
     let tv2 = file.world().rules.transaction_version == TransactionVersion::Tv2;
-    // One short text and one plan for each trace of a process.
+    // Leaks one short string and one plan per trace.
     let case = Case {
         id: "trace/01",
         name: file.scenario.name,
@@ -229,7 +228,7 @@ pub fn replay_on(
 }
 
 impl Script for Vec<Command> {
-    /// Plays the requests, then compares everything that can be read.
+    /// Runs the requests, then compares everything that can be read.
     fn play(&self, stage: &mut Stage) -> Outcome {
         stage.put(Manner::Once);
         for command in self {

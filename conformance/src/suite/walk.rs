@@ -1,5 +1,5 @@
-//! Random walks: requests chosen by a seed, from every identity near the stored one, often before
-//! the broker has finished what came before. The model's set of answers judges each of them.
+//! Seeded random request sequences, checked against the model. They use epochs near the stored one, and often race with the
+//! broker's internal steps.
 
 use fencepost_spec::types::*;
 use fencepost_storage::Random;
@@ -10,13 +10,13 @@ use super::tour::{Command, Place};
 
 /// Requests of a walk, reads not counted: as many as the model's small offsets hold.
 const LENGTH: usize = 60;
-/// Requests between two looks at everything.
+/// Requests between full state comparisons.
 const LOOK_EVERY: usize = 12;
 
 /// Requests between two restarts, on average, of a broker that restarts at once.
 const RESTART_EVERY: u64 = 12;
 
-/// How much is walked.
+/// The options of random walks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Walks {
     /// Exchanges with the broker, at least; 0 for no walk.
@@ -73,7 +73,7 @@ const NEEDS: &[Need] = &[
 /// The walk of a seed.
 pub fn case(seed: u64) -> Case {
     Case {
-        // One short text for each walk of a run.
+        // Leaks one short string per walk.
         id: Box::leak(format!("walk/{seed}").into_boxed_str()),
         name: "random-walk",
         requirement: Requirement::Should,
@@ -85,7 +85,7 @@ pub fn case(seed: u64) -> Case {
     }
 }
 
-/// The walk that an id names.
+/// The walk that an ID names.
 pub fn named(id: &str) -> Option<Case> {
     let seed = id.strip_prefix("walk/")?.parse().ok()?;
     Some(case(seed))
@@ -119,7 +119,7 @@ fn play(stage: &mut Stage, seed: u64) -> Outcome {
         stage.drive(command)?;
         stage.put(Manner::Insisting);
         if step % LOOK_EVERY == 0 {
-            // Several answers make up a look, so nothing may move between them.
+            // A comparison takes several requests, so the state must not change between them.
             stage.settle_if_busy()?;
             stage.describe()?;
             stage.read()?;
@@ -129,8 +129,8 @@ fn play(stage: &mut Stage, seed: u64) -> Outcome {
     stage.compare_all()
 }
 
-/// A client sends one version of Produce; the model tells the questions of two apart, Kafka does
-/// not (docs/DEVIATIONS.md).
+/// A client sends one version of Produce; the model keeps separate verification state per version, and Kafka does not
+/// (docs/DEVIATIONS.md).
 fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> Command {
     use TransactionVersion::{Tv1, Tv2};
     let who = identity(stage, random);
@@ -158,7 +158,7 @@ fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> C
         34..60 => Command::End(version, result, who),
         60..90 => Command::Produce(produces, at, sequence(stage, at, random)),
         90..92 if produces == Tv1 => {
-            // A plain batch of a later epoch would hold its own coordinator's markers for good.
+            // A plain batch of a later epoch would fence its own coordinator's markers permanently.
             let who = stage.stored();
             let at = Place { who, ..at };
             Command::ProducePlain(at, sequence(stage, at, random))
@@ -168,7 +168,7 @@ fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> C
     }
 }
 
-/// The stored identity most of the time, else one beside it or a stranger's.
+/// Usually the stored producer ID and epoch, otherwise a neighbouring epoch or an unassigned ID.
 fn identity(stage: &Stage, random: &mut Random) -> Identity {
     let me = stage.stored();
     let at = |by| {

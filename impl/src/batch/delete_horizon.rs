@@ -17,7 +17,7 @@ impl RecordBatch {
         is_set.then_some(self.header().base_timestamp)
     }
 
-    /// The same batch with this horizon. Its records keep their times.
+    /// Returns the batch with this horizon. Record timestamps are preserved.
     ///
     /// # Errors
     /// [`BatchError::Compressed`], or the error of a malformed record.

@@ -4,13 +4,13 @@ use thiserror::Error;
 
 use crate::error_code::ErrorCode;
 
-/// Why bytes are not a record batch, or a batch does not hold the records it announces.
+/// An error in a batch's header or records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum BatchError {
     /// Fewer bytes than the header, or than the header announces.
     #[error("{available} bytes where {needed} are needed")]
     Truncated {
-        /// Bytes that the batch needs, from its first one.
+        /// The size that the batch requires.
         needed: u64,
         /// The bytes available.
         available: u64,

@@ -7,11 +7,11 @@ use crate::types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Tim
 
 /// Bytes from the base offset to the record count.
 pub const HEADER_LEN: usize = 61;
-/// Bytes in front of those that the length field counts.
+/// The size of the base offset and length fields, which the length excludes.
 pub(super) const LOG_OVERHEAD: usize = 12;
 /// The position of the leader epoch.
 pub(super) const LEADER_EPOCH_AT: usize = 12;
-/// Where the bytes begin that the checksum covers: the attributes.
+/// The checksum covers everything from the attributes on.
 pub(super) const CRC_COVERS_FROM: usize = 21;
 /// The position of the checksum.
 pub(super) const CRC_AT: usize = 17;
@@ -28,7 +28,7 @@ pub(super) const RECORD_COUNT_AT: usize = 57;
 /// Whether the base timestamp is a delete horizon, in the low byte of the attributes.
 pub(super) const DELETE_HORIZON_BIT: u8 = 0b100_0000;
 pub(super) const COMPRESSION_MASK: i16 = 0b0111;
-/// Whether the log has set the records' time, in the low byte of the attributes.
+/// The LogAppendTime flag, in the low byte of the attributes.
 pub(super) const LOG_APPEND_TIME_BIT: u8 = 0b1000;
 const TRANSACTIONAL_BIT: i16 = 0b1_0000;
 const CONTROL_BIT: i16 = 0b10_0000;
@@ -36,7 +36,7 @@ const CONTROL_BIT: i16 = 0b10_0000;
 /// How the records of a batch are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Compression {
-    /// Not at all.
+    /// Uncompressed.
     None,
     /// gzip.
     Gzip,
@@ -103,8 +103,7 @@ pub struct Header {
 }
 
 impl Header {
-    /// Reads the header of a batch that is whole: `batch` is cut to the announced length, which is at least
-    /// [`HEADER_LEN`].
+    /// Reads the header. `batch` has exactly its declared length, which is at least [`HEADER_LEN`].
     ///
     /// # Errors
     /// An invalid header or checksum.
@@ -162,7 +161,7 @@ fn producer(id: i64, epoch: i16, sequence: i32) -> Result<Option<BatchProducer>,
     }))
 }
 
-/// The base offset, when the offset after the last record exists too.
+/// The base offset, if the batch's offset range is valid.
 fn checked_base(base: i64, last_offset_delta: i32) -> Result<Offset, BatchError> {
     let base = Offset::from_wire(base).ok_or(BatchError::OffsetRange)?;
     base.plus(i64::from(last_offset_delta))

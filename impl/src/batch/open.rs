@@ -42,7 +42,7 @@ impl Codecs for DecodeOnly<'_> {
     }
 }
 
-/// The records of a batch as they are without compression.
+/// The decompressed records of a batch.
 #[derive(Clone, Debug)]
 pub struct OpenedRecords<'a> {
     batch: &'a RecordBatch,
@@ -61,7 +61,7 @@ impl RecordBatch {
     /// The records, whether they are compressed or not.
     ///
     /// # Errors
-    /// [`BatchError::Compressed`] where `decompress` cannot undo the compression.
+    /// [`BatchError::Compressed`] if `decompress` fails.
     pub fn open(&self, decompress: Decompress<'_>) -> Result<OpenedRecords<'_>, BatchError> {
         let compression = self.header().compression;
         let stored = self.bytes().slice(HEADER_LEN..);

@@ -121,7 +121,7 @@ impl RecordBatch {
         Ok(self.records_in(&self.bytes[HEADER_LEN..]))
     }
 
-    /// The records in these bytes, which are this batch's without compression.
+    /// Iterates over this batch's decompressed bytes.
     pub(super) fn records_in<'a>(&'a self, plain: &'a [u8]) -> Records<'a> {
         let append_time = self.has_append_time().then_some(self.header.max_timestamp);
         Records::new(&self.header, plain, append_time)
@@ -133,8 +133,7 @@ impl RecordBatch {
         self.bytes[CRC_COVERS_FROM + 1] & LOG_APPEND_TIME_BIT != 0
     }
 
-    /// The same batch with this time as its latest one; as the append's, it is that of every record. The checksum
-    /// covers it.
+    /// Sets the maximum timestamp and updates the checksum. Under LogAppendTime it applies to every record.
     #[must_use]
     pub fn with_max_timestamp(self, max_timestamp: Timestamp, is_append_time: bool) -> Self {
         let has_append_time = self.has_append_time();
@@ -216,7 +215,7 @@ impl RecordBatch {
     }
 }
 
-/// No copy where this is the only holder of the bytes.
+/// Copies the bytes only if they are shared.
 fn into_mut(bytes: Bytes) -> BytesMut {
     bytes
         .try_into_mut()

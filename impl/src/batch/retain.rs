@@ -1,4 +1,4 @@
-//! Takes records out of a batch, for compaction.
+//! Removes records from a batch, for compaction.
 
 use super::error::BatchError;
 use super::open::{DecodeOnly, no_codecs};

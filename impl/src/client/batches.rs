@@ -1,30 +1,30 @@
-//! The batches of one partition in flight: sequences, retries, what is in flight.
+//! One partition's incomplete batches, with their sequence numbers and retries.
 
 use super::request::BatchId;
 use crate::types::{ProducerIdAndEpoch, Sequence};
 
-/// How many batches of a partition may be in flight: as many as a broker remembers.
+/// The in-flight limit per partition, which equals the broker's deduplication window.
 pub const MAX_IN_FLIGHT: usize = 5;
 
-/// The number that a batch was sent under.
+/// The producer ID, epoch and sequence assigned to a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Numbered {
     /// The producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The sequence of the first record.
     pub base_sequence: Sequence,
-    /// Whether it has been sent and not been answered.
+    /// Whether it awaits a response.
     pub in_flight: bool,
 }
 
-/// A batch that is not done.
+/// An incomplete batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Batch {
-    /// Which.
+    /// The batch ID.
     pub id: BatchId,
-    /// How many records; at least 1.
+    /// The record count; at least 1.
     pub count: i32,
-    /// Its number, once it has been sent: it keeps it.
+    /// Assigned at the first send, and unchanged by retries.
     pub number: Option<Numbered>,
 }
 
@@ -36,12 +36,12 @@ pub struct Batches {
     next_sequence: Option<Sequence>,
     /// The sequence of the last record that was acknowledged at this epoch.
     last_acked: Option<Sequence>,
-    /// Whether a batch with a number was given up: what comes after it will never be in order.
+    /// Whether a sent batch has failed, leaving a sequence gap before all later ones.
     has_gap: bool,
 }
 
 impl Batches {
-    /// The batches that are not done.
+    /// The incomplete batches.
     #[must_use]
     pub fn queue(&self) -> &[Batch] {
         &self.queue
@@ -61,8 +61,7 @@ impl Batches {
         });
     }
 
-    /// The next batch to send, numbered. A batch that is sent again goes alone and in its turn: until it is done, what
-    /// comes after it waits.
+    /// The next batch to send, with its sequence. Retries go one at a time and in order, and block later batches.
     pub(super) fn next_to_send(&mut self, producer: ProducerIdAndEpoch) -> Option<Batch> {
         let next_sequence = self.next_sequence();
         let in_flight = |batch: &Batch| batch.number.is_some_and(|number| number.in_flight);
@@ -100,7 +99,7 @@ impl Batches {
         found.is_some_and(|batch| batch.number.is_some_and(|number| number.in_flight))
     }
 
-    /// Whether the broker rejects this batch only because it still misses one before it.
+    /// Whether the broker rejects this batch only because an earlier one is missing.
     pub(super) fn waits_for_earlier(&self, id: BatchId) -> bool {
         let expected = self.last_acked.map_or(Sequence::ZERO, |last| last.plus(1));
         let found = self.queue.iter().find(|batch| batch.id == id);
@@ -138,7 +137,7 @@ impl Batches {
         }
     }
 
-    /// Puts parts in the place of a batch that was too large. Together they have its records and its sequences.
+    /// Replaces an oversized batch with parts that have the same records and sequences.
     pub(super) fn split(&mut self, id: BatchId, parts: &[(BatchId, i32)]) -> bool {
         let Some(at) = self.queue.iter().position(|batch| batch.id == id) else {
             return false;
@@ -168,7 +167,7 @@ impl Batches {
         true
     }
 
-    /// The batch failed, or nobody waits for it any more.
+    /// Removes a failed or expired batch.
     pub(super) fn give_up(&mut self, id: BatchId) {
         let given_up = self.remove(id);
         self.has_gap |= given_up.is_some_and(|batch| batch.number.is_some());
@@ -193,7 +192,7 @@ impl Batches {
         std::mem::take(&mut self.queue)
     }
 
-    /// Goes on after the last acknowledged record: for a producer that keeps its epoch although a batch was rejected.
+    /// Resumes after the last acknowledged sequence, for a producer that keeps its epoch after a rejected batch.
     pub(super) fn rewind(&mut self) {
         self.next_sequence = self.last_acked.map(|last| last.plus(1));
         self.has_gap = false;

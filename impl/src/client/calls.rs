@@ -29,7 +29,7 @@ impl TransactionManager {
         called.err().map(Effect::Refused).into_iter().collect()
     }
 
-    /// A call with a late response may be made again while it has none: it waits for the same response (KAFKA-13412).
+    /// Repeating a pending call waits for the same result (KAFKA-13412).
     fn is_under_way(&self, operation: Operation) -> Result<bool, CallError> {
         match self.operation {
             Some(pending) if pending == operation => Ok(true),
@@ -47,7 +47,7 @@ impl TransactionManager {
         self.error().map_or(Ok(()), Err)
     }
 
-    /// Applies a call, or rejects it and stays.
+    /// Applies a call, or rejects it without changing state.
     fn enter(&mut self, next: State) -> Result<(), CallError> {
         if !self.state.may_become(next) {
             return Err(CallError::State(self.state));
@@ -160,8 +160,8 @@ impl TransactionManager {
             self.new_partitions.clear();
         }
         let end = self.end_request(producer, result);
-        // The next transaction uses what the cluster has finalized by now. Turning to TV2 needs a new epoch, or the first
-        // implicit registration could be booked on the transaction that is being completed (KAFKA-18227).
+        // The next transaction uses the cluster's finalized version. Upgrading to TV2 needs an epoch bump, or the first implicitly
+        // added partition could join the transaction that is completing (KAFKA-18227).
         if self.features.supports_epoch_bump() && !self.version.supports_epoch_bump() {
             // An abort that follows a failed commit comes here a second time.
             self.bumps_to_upgrade |= !self.epoch_bump_required;

@@ -44,8 +44,8 @@ impl ReadCommittedFilter {
         self.aborted.iter()
     }
 
-    /// Looks at the next batch. Transactions are told apart by producer and place: from its first offset on, an aborted
-    /// transaction hides its producer's transactional batches, until that producer's abort marker.
+    /// Classifies the next batch. An aborted transaction hides its producer's transactional batches from its first offset to the
+    /// producer's abort marker.
     ///
     /// # Errors
     /// A control batch whose record is malformed.
@@ -80,17 +80,17 @@ impl ReadCommittedFilter {
     }
 }
 
-/// What a consumer takes from a fetch.
+/// The filtered result of a fetch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Consumed {
     /// The batches whose records go to the application; those before the requested position are still in them.
     pub batches: Vec<RecordBatch>,
-    /// Where to go on: past what was skipped as well, or a fetch with nothing to deliver would be asked forever
+    /// The next fetch offset. It passes skipped batches too, or a fetch with nothing to deliver would repeat forever
     /// (KAFKA-12980).
     pub position: Offset,
 }
 
-/// Filters the batches of a fetch that was asked for at `position`.
+/// Filters the batches fetched from `position`.
 ///
 /// # Errors
 /// A control batch whose record is malformed.

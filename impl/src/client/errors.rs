@@ -34,14 +34,14 @@ impl Api {
     ];
 }
 
-/// What to do about a response.
+/// How the producer handles a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Class {
-    /// It is what was asked for.
+    /// The request succeeded.
     Success,
-    /// Send the same request again, there.
+    /// Retry on the same broker.
     Retry,
-    /// Find the coordinator, then send the same request again.
+    /// Find the coordinator, then retry.
     FindAndRetry,
     /// The transaction can only be aborted.
     Abortable,
@@ -49,17 +49,17 @@ pub enum Class {
     AbortableWithBump,
     /// A sequence is not the one that the broker expects: wait for the batches before it, or else abort.
     OutOfOrder,
-    /// Nothing more is possible.
+    /// The producer must be closed.
     Fatal,
 }
 
-/// What an error says, whoever hears it. Errors that no row below tells apart share a meaning.
+/// A category of error codes that every table below treats alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Meaning {
     Nothing,
-    /// It passes by itself: every request is sent again.
+    /// Retriable.
     Passes,
-    /// It passes, but the coordinator may be another one.
+    /// Retriable, but the coordinator may have moved.
     Moved,
     TimedOut,
     ProducerFenced,
@@ -138,8 +138,8 @@ const fn meaning(code: ErrorCode) -> Meaning {
     }
 }
 
-/// What a response means to the producer. Source: the Java producer of Kafka 4.4; KAFKA-18019 for
-/// INVALID_PRODUCER_ID_MAPPING, which is fatal because a forgotten ID must not let a zombie back in.
+/// Classifies a response as Kafka 4.4's Java producer does. INVALID_PRODUCER_ID_MAPPING is fatal, because an expired ID must not
+/// readmit a zombie (KAFKA-18019).
 #[must_use]
 pub const fn classify(api: Api, code: ErrorCode) -> Class {
     let meaning = meaning(code);
@@ -198,7 +198,7 @@ const fn init_producer_id(meaning: Meaning) -> Class {
     }
 }
 
-/// For one partition of the request. What nobody expects spoils the transaction, not the producer.
+/// For one partition of the request. An unexpected error is abortable, not fatal.
 const fn add_partitions_to_txn(meaning: Meaning) -> Class {
     match meaning {
         Meaning::Nothing => Class::Success,
@@ -269,7 +269,7 @@ const fn txn_offset_commit(meaning: Meaning) -> Class {
     }
 }
 
-/// An abort that can only be aborted is the exception: [`Class::Abortable`] is fatal to it.
+/// For an abort, the caller treats [`Class::Abortable`] as fatal.
 const fn end_txn(meaning: Meaning) -> Class {
     match meaning {
         Meaning::Nothing => Class::Success,
@@ -294,8 +294,8 @@ const fn end_txn(meaning: Meaning) -> Class {
     }
 }
 
-/// An old epoch is abortable here only: since 2.7 a partition says so to a producer that may still go on. A batch that
-/// was appended before is appended.
+/// A stale epoch is abortable only here: since Kafka 2.7, partitions also report it to producers that can recover. A duplicate
+/// batch is a success.
 const fn produce(meaning: Meaning) -> Class {
     match meaning {
         Meaning::Nothing | Meaning::AlreadyThere => Class::Success,

@@ -18,16 +18,16 @@ pub enum Call {
     BeginTransaction,
     /// Send a batch of records in the transaction.
     Send {
-        /// Where to.
+        /// The partition.
         partition: TopicPartition,
-        /// The application's name for the batch; it gets one [`Effect::BatchFinished`].
+        /// The application's ID for the batch; it gets one [`Effect::BatchFinished`].
         batch: BatchId,
-        /// How many records; at least 1.
+        /// The record count; at least 1.
         count: i32,
     },
     /// Commit a group's offsets with the transaction.
     SendOffsetsToTransaction {
-        /// For which member of which group.
+        /// The consumer's group metadata.
         member: ConsumerGroupMetadata,
         /// The offsets.
         offsets: BTreeMap<TopicPartition, OffsetAndMetadata>,
@@ -49,18 +49,18 @@ pub enum Input {
     Disconnected,
     /// The response for an in-flight batch. Stale responses are ignored.
     BatchAnswered {
-        /// Where it was sent.
+        /// The partition.
         partition: TopicPartition,
-        /// Which.
+        /// The batch ID.
         batch: BatchId,
         /// The response.
         code: ErrorCode,
     },
     /// A batch reached its delivery timeout.
     BatchExpired {
-        /// Where it was sent.
+        /// The partition.
         partition: TopicPartition,
-        /// Which.
+        /// The batch ID.
         batch: BatchId,
     },
     /// The cluster has finalized this `transaction.version`.
@@ -76,27 +76,27 @@ pub enum Effect {
     Send {
         /// The request.
         request: Request,
-        /// Where to; `None` is any broker.
+        /// The destination; `None` is any broker.
         to: Option<CoordinatorKey>,
-        /// After how long.
+        /// The delay before sending.
         backoff: Backoff,
     },
     /// Send a batch.
     Produce(ProduceBatch),
-    /// A batch is done.
+    /// A batch has completed.
     BatchFinished {
-        /// Where it was to go.
+        /// The partition.
         partition: TopicPartition,
-        /// Which.
+        /// The batch ID.
         batch: BatchId,
-        /// Whether it is in the log. An expired one may be.
+        /// The result. An expired batch may still be in the log.
         outcome: Result<(), Cause>,
     },
-    /// A call that took time is done.
+    /// An asynchronous call has completed.
     Finished {
-        /// Which.
+        /// The operation.
         operation: Operation,
-        /// How.
+        /// Its result.
         outcome: Result<(), CallError>,
     },
 }

@@ -1,4 +1,4 @@
-//! The batches of a transaction: when they go out, and what their responses lead to.
+//! Sends a transaction's batches and handles their responses.
 
 use thiserror::Error;
 
@@ -16,7 +16,7 @@ use crate::types::TopicPartition;
 pub struct NotSplit;
 
 impl TransactionManager {
-    /// Sends what may go: to registered partitions, until nothing more is possible.
+    /// Sends all ready batches to partitions that are in the transaction.
     pub(super) fn produce_next(&mut self, effects: &mut Vec<Effect>) {
         let Some(producer) = self.producer.filter(|_| self.state != State::FatalError) else {
             return;
@@ -40,8 +40,8 @@ impl TransactionManager {
         }
     }
 
-    /// Once the transaction can only be aborted, what was never sent is not sent any more; what was sent is sent again
-    /// until its fate is known. After a fatal error nothing is waited for.
+    /// After an abortable error, unsent batches fail and sent ones are retried until their outcome is known. After a fatal error,
+    /// all fail.
     pub(super) fn drop_unsent(&mut self, effects: &mut Vec<Effect>) {
         let (cause, all) = match self.state {
             State::AbortingTransaction => (Cause::Aborted, false),
@@ -92,7 +92,7 @@ impl TransactionManager {
                 effects.push(finished(partition, batch, Ok(())));
             }
             Class::Retry | Class::FindAndRetry => batches.retry(batch),
-            // Something before it is not there yet: it goes again once that is.
+            // Retry once the earlier batch is acknowledged.
             Class::OutOfOrder if batches.waits_for_earlier(batch) => batches.retry(batch),
             Class::OutOfOrder | Class::Abortable => {
                 self.batch_failed(partition, batch, cause, &mut effects);
@@ -109,11 +109,11 @@ impl TransactionManager {
         effects
     }
 
-    /// A batch that is in flight was answered with MESSAGE_TOO_LARGE: its records go again in these smaller batches,
-    /// each with how many it has, in order. Instead of [`super::Input::BatchAnswered`], which gives the batch up.
+    /// Resends an in-flight batch as these smaller ones, given in order with their record counts. After MESSAGE_TOO_LARGE, call
+    /// this instead of reporting [`super::Input::BatchAnswered`], which fails the batch.
     ///
     /// # Errors
-    /// The batch is not in flight, or the parts are not at least two that hold just its records: nothing is changed.
+    /// The batch is not in flight, there are fewer than two parts, or their counts do not add up. Nothing changes.
     pub fn split_batch(
         &mut self,
         partition: &TopicPartition,
@@ -127,8 +127,8 @@ impl TransactionManager {
         Ok(self.go_on(Vec::new()))
     }
 
-    /// A batch that is given up may be in the log or may yet get there. Its sequence must not be used again, so the
-    /// producer needs a new epoch, and where it can get none it is done.
+    /// An expired batch may be in the log or may still arrive, so its sequence cannot be reused. The producer needs an epoch bump,
+    /// and fails fatally if none is possible.
     pub(super) fn batch_expired(
         &mut self,
         partition: &TopicPartition,
@@ -157,7 +157,7 @@ impl TransactionManager {
         effects
     }
 
-    /// A failed batch spoils the transaction, whatever the application makes of it (KAFKA-9279).
+    /// A failed batch forces an abort, even if the application ignores the failure (KAFKA-9279).
     fn batch_failed(
         &mut self,
         partition: &TopicPartition,

@@ -29,7 +29,7 @@ pub struct ConsumerGroupMetadata {
     pub generation: Option<GenerationId>,
     /// The member's ID; empty if it has none.
     pub member_id: MemberId,
-    /// The member's static ID.
+    /// The member's instance ID.
     pub instance_id: Option<GroupInstanceId>,
 }
 
@@ -40,7 +40,7 @@ pub struct OffsetAndMetadata {
     pub offset: Offset,
     /// The leader epoch of the last record read.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// Whatever the application wants to keep with it.
+    /// Opaque client metadata.
     pub metadata: String,
 }
 
@@ -49,7 +49,7 @@ pub struct OffsetAndMetadata {
 pub enum Request {
     /// Find a coordinator.
     FindCoordinator(CoordinatorKey),
-    /// Get a producer ID, or a higher epoch for the one that is held. KIP-360.
+    /// Get a producer ID, or bump the epoch of the current one (KIP-360).
     InitProducerId {
         /// The current producer ID and epoch.
         expected: Option<ProducerIdAndEpoch>,
@@ -58,42 +58,42 @@ pub enum Request {
     AddPartitionsToTxn {
         /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
-        /// Which partitions.
+        /// The partitions to add.
         partitions: Vec<TopicPartition>,
     },
     /// TV1: register a group before its offsets are sent.
     AddOffsetsToTxn {
         /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
-        /// For which member of which group the offsets are, once this is answered.
+        /// The group metadata for the TxnOffsetCommit that follows.
         member: ConsumerGroupMetadata,
         /// The offsets.
         offsets: BTreeMap<TopicPartition, OffsetAndMetadata>,
     },
-    /// Stage offsets.
+    /// Commit offsets in the transaction.
     TxnOffsetCommit {
         /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
-        /// For which member of which group.
+        /// The consumer's group metadata.
         member: ConsumerGroupMetadata,
-        /// The offsets that have not been staged yet.
+        /// The offsets that are not acknowledged yet.
         offsets: BTreeMap<TopicPartition, OffsetAndMetadata>,
-        /// The protocol of the transaction: in TV2 version 5, which registers the group by itself.
+        /// TV2 uses request version 5, which adds the group implicitly.
         version: TransactionVersion,
     },
     /// End the transaction.
     EndTxn {
         /// The producer ID and epoch.
         producer: ProducerIdAndEpoch,
-        /// How.
+        /// Commit or abort.
         result: TransactionResult,
-        /// The protocol of the transaction: in TV2 version 5, whose response holds the next producer ID and epoch.
+        /// TV2 uses request version 5, which returns the next producer ID and epoch.
         version: TransactionVersion,
     },
 }
 
 impl Request {
-    /// Which request it is.
+    /// The request's API.
     #[must_use]
     pub fn api(&self) -> Api {
         match self {
@@ -106,7 +106,7 @@ impl Request {
         }
     }
 
-    /// Which coordinator it goes to; a coordinator is asked for at any broker.
+    /// The destination coordinator; FindCoordinator goes to any broker.
     #[must_use]
     pub fn coordinator(&self) -> Option<CoordinatorKey> {
         match self {
@@ -121,8 +121,8 @@ impl Request {
         }
     }
 
-    /// Smaller goes first. An EndTxn that overtook a registration would leave records behind (KAFKA-5251), and one that
-    /// a bump overtook would come with an old epoch: `expected` tells a bump from a first InitProducerId.
+    /// Lower values are sent first. EndTxn must follow AddPartitionsToTxn, or it would miss records (KAFKA-5251), and precede an
+    /// epoch bump, or its epoch would be stale. `expected` distinguishes a bump from a first InitProducerId.
     pub(super) fn priority(&self) -> u8 {
         match self {
             Self::FindCoordinator(_) => 0,
@@ -141,7 +141,7 @@ impl Request {
 pub enum Response {
     /// To FindCoordinator, AddOffsetsToTxn, and EndTxn below version 5; and any rejection of InitProducerId or EndTxn.
     Code(ErrorCode),
-    /// To InitProducerId and EndTxn version 5: the producer ID and epoch to go on with.
+    /// To InitProducerId and EndTxn version 5: the new producer ID and epoch.
     Identity(ProducerIdAndEpoch),
     /// To AddPartitionsToTxn and TxnOffsetCommit, by partition.
     Partitions(Vec<(TopicPartition, ErrorCode)>),
@@ -150,30 +150,30 @@ pub enum Response {
 /// How long to wait before a request is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Backoff {
-    /// Not at all.
+    /// No delay.
     None,
-    /// The first registration of a transaction met the one before it, which is about to be done: 20 milliseconds.
+    /// 20 ms, when the first AddPartitionsToTxn finds the previous transaction still completing.
     FirstAddPartitions,
     /// `retry.backoff.ms`.
     Retry,
 }
 
-/// The application's name for a batch of records.
+/// The application's ID for a batch of records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BatchId(pub u64);
 
-/// A batch to send: what is sent under a sequence never changes (KAFKA-13794).
+/// A batch to send. The records sent under a sequence never change (KAFKA-13794).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProduceBatch {
-    /// Where to.
+    /// The partition.
     pub partition: TopicPartition,
-    /// Which batch.
+    /// The batch ID.
     pub batch: BatchId,
     /// The producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The sequence of its first record.
     pub base_sequence: Sequence,
-    /// The protocol of the transaction: in TV2 Produce version 12 or later, which registers the partition by itself.
+    /// TV2 uses Produce version 12 or later, which adds the partition implicitly.
     pub version: TransactionVersion,
 }
 
@@ -183,7 +183,7 @@ pub enum Cause {
     /// A request failed with this error.
     #[error("{api:?} failed with {code:?}")]
     Answered {
-        /// Which request.
+        /// The request's API.
         api: Api,
         /// The response.
         code: ErrorCode,
@@ -194,7 +194,7 @@ pub enum Cause {
     /// The transaction was aborted before the batch was sent.
     #[error("the transaction was aborted")]
     Aborted,
-    /// A state followed another that it must not follow: a mistake in this code, not the application's.
+    /// An invalid internal state transition, which is a bug in this crate.
     #[error("the producer is in an unrecoverable state")]
     Poisoned,
 }
@@ -224,7 +224,7 @@ pub enum CallError {
     /// The transaction can only be aborted.
     #[error("the transaction must be aborted: {0}")]
     Abortable(Cause),
-    /// Nothing more is possible.
+    /// The producer must be closed.
     #[error("the producer must be closed: {0}")]
     Fatal(Cause),
 }

@@ -1,4 +1,4 @@
-//! What the coordinators' responses lead to.
+//! Handles coordinator responses.
 
 use super::errors::{Api, Class, classify};
 use super::input::Effect;
@@ -9,14 +9,14 @@ use crate::error_code::ErrorCode;
 use crate::types::{ProducerIdAndEpoch, TopicPartition, TransactionResult};
 
 impl TransactionManager {
-    /// The response to the request that is in flight; without one, it is late and says nothing.
+    /// Handles the in-flight request's response. Without such a request, the response is stale and ignored.
     pub(super) fn answered(&mut self, response: Response) -> Vec<Effect> {
         let mut effects = Vec::new();
         let Some(request) = self.in_flight.take() else {
             return effects;
         };
         if self.state == State::FatalError {
-            // Whatever the response says, the application was told that the producer is done.
+            // The application has already received a fatal error.
             return effects;
         }
         let api = request.api();
@@ -81,7 +81,7 @@ impl TransactionManager {
 
     fn initialized(&mut self, identity: ProducerIdAndEpoch, effects: &mut Vec<Effect>) {
         self.adopt(identity);
-        // A new epoch is as good as a new session: it may begin in either protocol.
+        // A new epoch may start in either protocol.
         self.version = self.features;
         self.next_version = self.features;
         self.transition(State::Ready);
@@ -119,7 +119,7 @@ impl TransactionManager {
         let api = request.api();
         let cause = Cause::Answered { api, code };
         let class = match (&request, class) {
-            // There is nothing left to do about a transaction that cannot even be aborted.
+            // An abortable error during an abort is fatal.
             (Request::EndTxn { result, .. }, Class::Abortable)
                 if *result == TransactionResult::Abort =>
             {
@@ -152,8 +152,8 @@ impl TransactionManager {
         }
     }
 
-    /// An error that can be aborted. The operation that it belongs to is over; one that it does not belong to, such as
-    /// the abort itself while a registration fails late, goes on.
+    /// Handles an abortable error. It fails only its own operation: an abort continues if an earlier AddPartitionsToTxn fails
+    /// late.
     fn give_up(&mut self, api: Api, cause: Cause, effects: &mut Vec<Effect>) {
         self.abortable(cause);
         let own = match api {
@@ -182,7 +182,7 @@ impl TransactionManager {
         }
     }
 
-    /// The first line that stops the request decides; without one it has failed if any line has, and else succeeded.
+    /// The first partition error that stops the request determines the result. Otherwise the request fails if any partition did.
     fn partitions_answered(
         &mut self,
         request: Request,
@@ -197,7 +197,7 @@ impl TransactionManager {
                 mut offsets,
                 version,
             } => {
-                // What is staged is not sent again.
+                // Acknowledged offsets are not resent.
                 for (partition, code) in lines {
                     if classify(api, *code) == Class::Success {
                         offsets.remove(partition);
@@ -235,13 +235,13 @@ impl TransactionManager {
         }
     }
 
-    /// Whether this producer bumps its epoch itself: in TV2 the end of the transaction does.
+    /// Whether the producer requests epoch bumps itself. In TV2, EndTxn bumps the epoch.
     pub(super) fn can_bump(&self) -> bool {
         self.coordinator_can_bump || self.version.supports_epoch_bump()
     }
 
-    /// Asks for a higher epoch after the transaction's end: a batch of this one may still be in flight, and must find the
-    /// epoch too old (KIP-360). An abort that has begun without it gets it too.
+    /// Schedules an epoch bump after the transaction, to fence batches still in flight (KIP-360). It also applies to an abort in
+    /// progress.
     pub(super) fn require_bump(&mut self) {
         self.bumps_to_upgrade = false;
         if !self.coordinator_can_bump
@@ -260,7 +260,7 @@ impl TransactionManager {
     }
 }
 
-/// Whether the producer has no right to what it asks for.
+/// Whether this is an authorization error.
 fn is_denied(cause: Cause) -> bool {
     match cause {
         Cause::Answered { code, .. } => {

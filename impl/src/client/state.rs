@@ -1,4 +1,4 @@
-//! The states of a transactional producer, and which may follow which.
+//! The states of a transactional producer, and their valid transitions.
 
 /// The producer's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -11,13 +11,13 @@ pub enum State {
     Ready,
     /// A transaction is open.
     InTransaction,
-    /// The application has asked for a commit.
+    /// The application has requested a commit.
     CommittingTransaction,
-    /// The application has asked for an abort.
+    /// The application has requested an abort.
     AbortingTransaction,
     /// The transaction cannot be committed any more, only aborted.
     AbortableError,
-    /// Nothing more is possible.
+    /// The producer must be closed.
     FatalError,
 }
 
@@ -34,13 +34,13 @@ impl State {
         Self::FatalError,
     ];
 
-    /// Whether `self` may be followed by `next`. A fatal error may follow anything, and nothing follows it but itself.
+    /// Whether the transition is valid. FatalError is reachable from any state, and final.
     #[must_use]
     pub const fn may_become(self, next: Self) -> bool {
         match next {
-            // InitProducerId was denied: the application may ask again once it has the right.
+            // InitProducerId was denied; the application may retry once it is authorized.
             Self::Uninitialized => matches!(self, Self::AbortableError),
-            // After an end with a bump: an abort in TV1, or either end when the session turns to TV2.
+            // An epoch bump follows a TV1 abort, or any EndTxn during the upgrade to TV2.
             Self::Initializing => matches!(
                 self,
                 Self::Uninitialized | Self::CommittingTransaction | Self::AbortingTransaction

@@ -18,7 +18,7 @@ pub struct ProducerConfig {
     pub coordinator_can_bump: bool,
 }
 
-/// A request that waits for its turn.
+/// A queued request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Queued {
     pub(super) request: Request,
@@ -30,8 +30,7 @@ pub(super) struct Queued {
 pub struct TransactionManager {
     pub(super) state: State,
     pub(super) coordinator_can_bump: bool,
-    /// What the cluster has finalized, what the current transaction uses, and what the next one will: a transaction ends in
-    /// the protocol that it began in.
+    /// The versions of the cluster, the current transaction and the next one. A transaction never changes its protocol.
     pub(super) features: TransactionVersion,
     pub(super) version: TransactionVersion,
     pub(super) next_version: TransactionVersion,
@@ -44,9 +43,9 @@ pub struct TransactionManager {
     pub(super) transaction_started: bool,
     /// Whether the epoch must be bumped after the transaction's end. KIP-360.
     pub(super) epoch_bump_required: bool,
-    /// Whether that is for turning to TV2 alone.
+    /// Whether the bump is only for the upgrade to TV2.
     pub(super) bumps_to_upgrade: bool,
-    /// TV1: partitions that must be registered, that are being registered, and that are.
+    /// TV1: the partitions to add, being added, and added.
     pub(super) new_partitions: BTreeSet<TopicPartition>,
     pub(super) pending_partitions: BTreeSet<TopicPartition>,
     pub(super) partitions_in_transaction: BTreeSet<TopicPartition>,
@@ -57,7 +56,7 @@ pub struct TransactionManager {
 }
 
 impl TransactionManager {
-    /// A producer that has done nothing yet.
+    /// An uninitialised producer.
     #[must_use]
     pub fn new(config: ProducerConfig) -> Self {
         Self {
@@ -82,7 +81,7 @@ impl TransactionManager {
         }
     }
 
-    /// Takes one input. A producer needs no clock: its timers are its owner's.
+    /// Applies one input and returns its effects. The caller owns all timers.
     pub fn step(&mut self, input: Input) -> Vec<Effect> {
         let effects = match input {
             Input::Call(call) => self.call(call),
@@ -105,7 +104,7 @@ impl TransactionManager {
         self.go_on(effects)
     }
 
-    /// Does what has become possible, or is of no use any more.
+    /// Sends what is ready, and drops what can no longer be sent.
     pub(super) fn go_on(&mut self, mut effects: Vec<Effect>) -> Vec<Effect> {
         self.drop_unsent(&mut effects);
         self.produce_next(&mut effects);
@@ -149,7 +148,7 @@ impl TransactionManager {
         self.in_flight.as_ref()
     }
 
-    /// The requests that wait for their turn, in their order.
+    /// The queued requests, in send order.
     pub fn queued(&self) -> impl Iterator<Item = &Request> {
         self.queue.iter().map(|queued| &queued.request)
     }
@@ -178,7 +177,7 @@ impl TransactionManager {
         self.epoch_bump_required
     }
 
-    /// Puts a request behind those that are as urgent.
+    /// Queues a request behind those of equal priority.
     pub(super) fn enqueue(&mut self, request: Request, backoff: Backoff) {
         let priority = request.priority();
         let at = self
@@ -187,7 +186,7 @@ impl TransactionManager {
         self.queue.insert(at, Queued { request, backoff });
     }
 
-    /// Applies an event that is not the application's. Where the table does not allow it, the producer is spoilt.
+    /// Applies an internal transition. An invalid one is a fatal error.
     pub(super) fn transition(&mut self, next: State) {
         if self.state.may_become(next) {
             self.state = next;
@@ -196,7 +195,7 @@ impl TransactionManager {
         }
     }
 
-    /// The transaction can only be aborted. While it is being aborted, that is no news.
+    /// Enters AbortableError, unless an abort is in progress.
     pub(super) fn abortable(&mut self, cause: Cause) {
         match self.state {
             State::AbortingTransaction | State::FatalError => {}
@@ -214,7 +213,7 @@ impl TransactionManager {
         }
     }
 
-    /// Nothing more is possible. The first reason stays.
+    /// Enters FatalError, keeping the first cause.
     pub(super) fn fatal(&mut self, cause: Cause) {
         if self.state != State::FatalError {
             self.state = State::FatalError;
@@ -243,7 +242,7 @@ impl TransactionManager {
         }
     }
 
-    /// The transaction is over, in the log or because there was none.
+    /// Resets the state after a transaction, including one that never started.
     pub(super) fn complete_transaction(&mut self) {
         let next = if self.epoch_bump_required {
             State::Initializing
@@ -275,7 +274,7 @@ impl TransactionManager {
         }
     }
 
-    /// Sends the most urgent request that may go, if none is in flight.
+    /// Sends the ready request with the highest priority, if none is in flight.
     fn send_next(&mut self, effects: &mut Vec<Effect>) {
         if self.error().is_some() {
             self.drop_queue(effects);
@@ -286,8 +285,7 @@ impl TransactionManager {
                 return;
             };
             if let Request::EndTxn { .. } = first.request {
-                // The decision waits for all batches (KAFKA-5251), and where the coordinator knows of nothing there is
-                // none to make (KAFKA-5260).
+                // EndTxn waits for all batches (KAFKA-5251), and is skipped if the transaction never started (KAFKA-5260).
                 if self.has_incomplete_batches() {
                     return;
                 }
@@ -314,7 +312,7 @@ impl TransactionManager {
         }
     }
 
-    /// In an error state nothing goes out but a search for a coordinator, which an abort will need.
+    /// In an error state only FindCoordinator is sent, because an abort will need it.
     fn drop_queue(&mut self, effects: &mut Vec<Effect>) {
         let Some(error) = self.error() else {
             return;
@@ -343,11 +341,10 @@ impl TransactionManager {
         self.enqueue(request, Backoff::None);
     }
 
-    /// The end of a transaction that the coordinator has never heard of.
+    /// Ends a transaction that never reached the coordinator.
     ///
-    /// Turning to TV2 waits for one that it has: the coordinator may have forgotten the ID, and then it would give a fresh
-    /// producer ID and epoch to whoever asks for a bump, a fenced instance too. An EndTxn before the bump finds that out
-    /// (KAFKA-18019).
+    /// The upgrade to TV2 waits for one that does. If the transactional ID has expired, an epoch bump would succeed even for a
+    /// fenced instance; an EndTxn before the bump detects the expiry (KAFKA-18019).
     fn end_untold(&mut self, effects: &mut Vec<Effect>) {
         if self.bumps_to_upgrade {
             self.next_version = self.version;

@@ -99,7 +99,7 @@ pub(super) fn verify_row(state: TransactionState, is_in: bool) -> Result<ErrorCo
     }
 }
 
-/// Partitions to add, for whom.
+/// A request to add partitions.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Addition<'a> {
     pub(super) id: &'a TransactionalId,
@@ -109,7 +109,7 @@ pub(super) struct Addition<'a> {
     pub(super) client: TransactionVersion,
 }
 
-/// The ID with the partitions added.
+/// The metadata with the partitions added.
 fn with_partitions(
     stored: &TransactionMetadata,
     added: &[TopicPartition],
@@ -137,7 +137,7 @@ impl AddPartitionsToTxnForm {
         }
     }
 
-    /// Whether an error is one of the request, not of its partitions: that nothing could be written at all.
+    /// Whether the error is top-level rather than per partition.
     fn is_told_as_a_whole(self, error: ErrorCode) -> bool {
         let not_judged =
             error == ErrorCode::UnsupportedVersion || error == ErrorCode::UnknownServerError;
@@ -278,7 +278,7 @@ fn refused_outside(
     let error = |partition: &TopicPartition, access| match access {
         PartitionAccess::Denied => ErrorCode::TopicAuthorizationFailed,
         PartitionAccess::Unknown => ErrorCode::UnknownTopicOrPartition,
-        // A name too long for a record is the name of no topic.
+        // No topic has a name too long for the log record.
         PartitionAccess::Allowed if i16::try_from(partition.topic.as_str().len()).is_err() => {
             ErrorCode::UnknownTopicOrPartition
         }

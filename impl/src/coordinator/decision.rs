@@ -20,7 +20,7 @@ pub(super) struct Asked<'a> {
 /// One precondition. In a list of guards, the first that fails determines the error.
 pub(super) type Guard = fn(&Asked<'_>) -> Result<(), ErrorCode>;
 
-/// An ID that Kafka can keep: not empty, and short enough for the key of a record.
+/// The ID is non-empty and fits in a record key.
 pub(super) fn valid_transactional_id(id: &TransactionalId) -> Result<(), ErrorCode> {
     let length = id.as_str().len();
     require(

@@ -13,7 +13,7 @@ use crate::types::{
 /// The effects of one step.
 pub type Effects = Vec<Effect>;
 
-/// One thing to do.
+/// An action for the caller to carry out.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Effect {
     /// Append records, as one batch, to a partition of the transaction log, with `acks=all`; then hand the ticket back
@@ -78,7 +78,7 @@ pub enum AppendTicket {
         partition: i32,
         /// The coordinator epoch.
         coordinator_epoch: CoordinatorEpoch,
-        /// The ID.
+        /// The transactional ID.
         transactional_id: TransactionalId,
         /// The continuation.
         then: Then,

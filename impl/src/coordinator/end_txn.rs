@@ -120,7 +120,7 @@ impl Coordinator {
         // A resumed prepared transaction (KIP-939) has issued an epoch that only TV2 can continue from.
         let raises = self.transaction_version.supports_epoch_bump() || stored.is_kept();
         let (from, next) = if raises {
-            // KAFKA-19367: the decision's own rise is the fence. KAFKA-20090: at the last epoch it needs a fresh ID.
+            // The abort's own bump fences the producer (KAFKA-19367). At the last epoch it needs a new producer ID (KAFKA-20090).
             let next_identity =
                 identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;
             let start = stored.start_timestamp;

@@ -1,4 +1,4 @@
-//! EndTxn up to version 4: the epoch stays, so a retry is known only by the state.
+//! EndTxn up to version 4: the epoch is not bumped, so only the state identifies a retry.
 //!
 //! Source: KIP-98.
 

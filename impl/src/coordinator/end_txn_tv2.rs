@@ -160,7 +160,7 @@ pub(super) fn prepared(
 ) -> TransactionMetadata {
     let (next_id, next_epoch) = next_identity;
     let rotated = next_id != stored.producer_id;
-    // A fence may have left an ID at 32767: Kafka 4.4 aborts there at the same epoch and has no commit.
+    // Fencing may have left the epoch at 32767. Kafka 4.4 then aborts without a bump and cannot commit.
     let at_the_end = stored
         .producer_epoch
         .filter(|_| state == TransactionState::PrepareAbort);
@@ -168,7 +168,7 @@ pub(super) fn prepared(
         // KIP-939: the values that a retry will carry.
         previous_producer_id: Some(stored.client_producer_id()),
         next_producer_id: (rotated || stored.is_kept()).then_some(next_id),
-        // Without a kept transaction a next producer ID begins at 0, and Kafka 4.4 does not log that.
+        // Except under KIP-939 the next producer ID starts at epoch 0, which Kafka 4.4 does not log.
         next_producer_epoch: next_epoch.filter(|_| stored.is_kept()),
         producer_epoch: raised(stored.producer_epoch).or(at_the_end),
         last_producer_epoch: stored.client_producer_epoch(),

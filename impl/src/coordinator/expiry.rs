@@ -14,7 +14,7 @@ use super::transaction_metadata::{Pending, Slot, Stage};
 use super::{Coordinator, txn_log};
 use crate::types::{Timestamp, TransactionalId};
 
-/// The bytes of a record beside its key, at most.
+/// The maximum size of a record without its key.
 const RECORD_OVERHEAD: usize = 32;
 
 impl Coordinator {

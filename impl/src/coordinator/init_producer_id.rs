@@ -110,7 +110,7 @@ fn kept_without_expected_identity(received: &Received<'_>) -> Result<(), ErrorCo
     require(!both, ErrorCode::InvalidRequest)
 }
 
-/// A kept transaction needs epochs that rise with each decision, and flexible records.
+/// `keep_prepared_txn` needs TV2's epoch bumps and flexible log records.
 fn kept_from_version_2(received: &Received<'_>) -> Result<(), ErrorCode> {
     let possible = !received.request.keep_prepared_txn || received.level.supports_epoch_bump();
     require(possible, ErrorCode::UnsupportedVersion)
@@ -177,7 +177,7 @@ pub(super) fn init_row(state: TransactionState, keep: bool) -> InitRow {
     }
 }
 
-/// The next producer ID and epoch of a producer with nothing open.
+/// The next producer ID and epoch of a producer without an open transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NextIdentity {
     /// A fresh producer ID at epoch 0.
@@ -252,7 +252,7 @@ impl Coordinator {
         }
     }
 
-    /// Without an ID: a fresh producer ID, of which nothing is kept.
+    /// An idempotent producer gets a new producer ID, and no state is stored.
     fn init_idempotent(
         &mut self,
         to: Correlation,
@@ -323,7 +323,7 @@ impl Coordinator {
         }
     }
 
-    /// A new ID is known from here on, in memory: also when its first record cannot be written.
+    /// A new transactional ID stays in memory even if its first append fails.
     fn create_if_unknown(
         &mut self,
         id: &TransactionalId,
@@ -349,7 +349,7 @@ impl Coordinator {
         effects: &mut Effects,
     ) -> Result<(), ErrorCode> {
         let expected = request.expected_producer_epoch;
-        // Only a producer that names its epoch can repeat its request.
+        // Only a request with an expected epoch can be recognised as a retry.
         let before = expected.and(stored.producer_epoch);
         let (identity, last) = match next_identity(&stored, expected) {
             NextIdentity::Rotated => (

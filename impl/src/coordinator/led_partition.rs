@@ -26,7 +26,7 @@ pub struct LedPartition {
     deadlines: OrdSet<(Timestamp, TransactionalId)>,
     /// Expirable IDs without a pending transition, by last update time.
     idle_since: OrdSet<(Timestamp, TransactionalId)>,
-    /// IDs whose completion waits for the next try.
+    /// IDs whose completion awaits a retry.
     to_retry: OrdSet<TransactionalId>,
     /// Markers of abandoned transactions that must still be retried.
     given_up: OrdMap<TransactionalId, PartitionSet>,
@@ -63,7 +63,7 @@ impl LedPartition {
         self.transactions.get(id)
     }
 
-    /// The open transactions whose deadline has passed: strictly, as Kafka compares.
+    /// The open transactions strictly past their deadline, as in Kafka.
     pub(super) fn timed_out(&self, now: Timestamp) -> Vec<TransactionalId> {
         let due = self
             .deadlines
@@ -81,7 +81,7 @@ impl LedPartition {
         due.map(|(_, id)| id.clone()).collect()
     }
 
-    /// The IDs whose completion waits for the next try; the list is empty afterwards.
+    /// Takes the IDs whose completion awaits a retry.
     pub(super) fn take_to_retry(&mut self) -> OrdSet<TransactionalId> {
         std::mem::take(&mut self.to_retry)
     }
@@ -167,7 +167,7 @@ impl LedPartition {
         }
     }
 
-    /// Begins a change: the ID waits for the append of its record.
+    /// Starts a transition, which stays pending until its append completes.
     ///
     /// # Errors
     /// If the transition cannot be encoded, nothing changes: [`ErrorCode::UnknownServerError`] for a producer without an
@@ -256,7 +256,7 @@ impl LedPartition {
     }
 }
 
-/// How a change is written: when, for whom, and in which version of the record.
+/// The timestamp, continuation and record version of an append.
 #[derive(Clone, Debug)]
 pub(super) struct Write {
     pub(super) now: Timestamp,

@@ -66,7 +66,7 @@ impl Coordinator {
         }
     }
 
-    /// The partition that is being loaded for this epoch; a load for another one is over.
+    /// The partition, if it is loading at this epoch.
     fn loading(
         &mut self,
         partition: i32,
@@ -137,8 +137,8 @@ impl Coordinator {
     }
 }
 
-/// An open transaction is left alone, its clock runs on; a decided one gets all its markers again, because which of
-/// them were written is not in the log.
+/// An open transaction keeps its timeout. A prepared one has all its markers resent, because the log does not record which were
+/// written.
 fn take_up(
     led: &mut LedPartition,
     id: &TransactionalId,

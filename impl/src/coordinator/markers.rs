@@ -1,4 +1,4 @@
-//! The end of a decided transaction: a marker to every partition, each until it is written, then the completion.
+//! Completes a prepared transaction: retries each partition's marker until it is written, then logs the completion.
 //!
 //! The coordinator sends WriteTxnMarkers to partition leaders. Source: KIP-98; KIP-1228 (marker epochs); KAFKA-10080 (only
 //! the pending transition's stage triggers completion).
@@ -73,7 +73,7 @@ pub(super) fn completed(prepared: &TransactionMetadata, now: Timestamp) -> Trans
     };
     TransactionMetadata {
         producer_id,
-        // KIP-939: the ID that the client used for its decision, which is not always the one of the transaction.
+        // KIP-939: the producer ID in the client's EndTxn, which may differ from the transaction's.
         previous_producer_id: prepared.previous_producer_id.or(Some(prepared.producer_id)),
         next_producer_id: None,
         producer_epoch,
@@ -93,7 +93,7 @@ fn result_of(prepared: TransactionState) -> TransactionResult {
 }
 
 impl LedPartition {
-    /// The marker that an ID's partitions are waited for with.
+    /// The marker that this transactional ID awaits.
     fn awaited_marker(&self, id: &TransactionalId) -> Option<MarkerTicket> {
         let pending = self.get(id).and_then(Slot::pending)?;
         match pending.stage {
@@ -218,7 +218,7 @@ impl Coordinator {
         }
     }
 
-    /// Sends queued markers again, and tries again to append completions.
+    /// Retries queued markers and completion appends.
     pub(super) fn retry_completions(&mut self, now: Timestamp, effects: &mut Effects) {
         let level = self.transaction_version;
         for ownership in self.partitions.values_mut() {

@@ -72,7 +72,7 @@ pub struct Config {
     pub transactional_id_expiration_ms: i64,
     /// `transaction.two.phase.commit.enable`: whether clients may request two-phase commit (KIP-939).
     pub two_phase_commit_enable: bool,
-    /// The most bytes of keys that one batch of tombstones holds.
+    /// The size limit of a batch of tombstones, in bytes.
     pub tombstone_batch_bytes: usize,
 }
 
@@ -209,7 +209,7 @@ impl Coordinator {
         led_mut(&mut self.partitions, partition)
     }
 
-    /// The partition, if it is still led at the epoch at which something was begun.
+    /// The partition, if this coordinator still leads it at this epoch.
     fn led_at(
         &mut self,
         partition: i32,

@@ -1,4 +1,4 @@
-//! Which partition of an internal topic owns a transactional id or a group.
+//! Which partition of an internal topic owns a transactional ID or a group.
 
 /// The partition, 0 to `partitions - 1`: the absolute value of the text's Java hash modulo the number of partitions,
 /// where the absolute value of `i32::MIN` is 0. Source: Kafka's `partitionFor` and `Utils.abs`.

@@ -51,7 +51,7 @@ impl ProducerIds {
     /// Takes an ID.
     ///
     /// # Errors
-    /// [`ErrorCode::CoordinatorLoadInProgress`] when none is at hand; the client tries again.
+    /// [`ErrorCode::CoordinatorLoadInProgress`] if none is available; the client retries.
     pub(super) fn generate(
         &mut self,
         now: Timestamp,

@@ -44,7 +44,7 @@ pub struct Claim {
     pub producer_epoch: Option<ProducerEpoch>,
 }
 
-/// The request.
+/// An InitProducerId request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct InitProducerId {
     /// The request's version, 0 to 6.
@@ -67,12 +67,12 @@ pub struct InitProducerId {
     pub two_phase_commit_authorization: Authorization,
 }
 
-/// The request, for one transaction.
+/// An AddPartitionsToTxn request for one transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct AddPartitionsToTxn {
     /// The sender and purpose of the request.
     pub form: AddPartitionsToTxnForm,
-    /// The ID.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
     /// The producer ID and epoch in the request.
     pub claim: Claim,
@@ -107,12 +107,12 @@ pub enum PartitionAccess {
     Unknown,
 }
 
-/// The request.
+/// An AddOffsetsToTxn request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct AddOffsetsToTxn {
     /// The request's version, 0 to 4.
     pub version: i16,
-    /// The ID.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
     /// The producer ID and epoch in the request.
     pub claim: Claim,
@@ -124,12 +124,12 @@ pub struct AddOffsetsToTxn {
     pub group_authorization: Authorization,
 }
 
-/// The request.
+/// An EndTxn request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EndTxn {
     /// The request's version, 0 to 5.
     pub version: i16,
-    /// The ID.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
     /// The producer ID and epoch in the request.
     pub claim: Claim,
@@ -139,10 +139,10 @@ pub struct EndTxn {
     pub authorization: Authorization,
 }
 
-/// The request for one ID.
+/// A DescribeTransactions request for one ID.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DescribeTransactions {
-    /// The ID.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
     /// Whether the caller may describe it.
     pub authorization: Authorization,

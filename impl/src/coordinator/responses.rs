@@ -26,12 +26,12 @@ pub enum Answer {
     ListTransactions(Result<Vec<TransactionListing>, ErrorCode>),
 }
 
-/// The response to a request that was not rejected.
+/// A successful InitProducerId response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct InitializedProducer {
     /// The new producer ID and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// Version 6: the producer ID and epoch under which the kept transaction was written.
+    /// Version 6: the producer ID and epoch under which the prepared transaction was written.
     pub ongoing: Option<ProducerIdAndEpoch>,
 }
 
@@ -48,14 +48,14 @@ pub struct TransactionDescription {
     pub timeout: TransactionTimeout,
     /// When the transaction began.
     pub start_timestamp: Option<Timestamp>,
-    /// The partitions of the transaction; of a decided one, those that wait for their marker.
+    /// The transaction's partitions; once it is prepared, only those that await a marker.
     pub partitions: PartitionSet,
 }
 
-/// One ID of a list.
+/// An entry of a ListTransactions response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TransactionListing {
-    /// The ID.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
     /// The producer ID.
     pub producer_id: ProducerId,

@@ -1,4 +1,4 @@
-//! The states of a transaction, and which may follow which.
+//! The states of a transaction, and their valid transitions.
 //!
 //! Source: Kafka 4.4's transaction state table; the edges from Empty and Complete* to PrepareAbort are KIP-890's empty
 //! abort.
@@ -6,9 +6,9 @@
 /// The state of a transactional ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionState {
-    /// Nothing has been begun since the producer was initialised.
+    /// No transaction has started since InitProducerId.
     Empty,
-    /// A transaction has partitions and is not decided.
+    /// A transaction is open.
     Ongoing,
     /// Commit is decided and durable; markers are in flight.
     PrepareCommit,
@@ -20,8 +20,8 @@ pub enum TransactionState {
     CompleteAbort,
     /// The ID is expiring. This state is never logged; a tombstone is.
     Dead,
-    /// The coordinator is fencing an open transaction before it aborts it. Never a record, and here never stored: the
-    /// fence and the abort are one step.
+    /// The coordinator is fencing a producer before an abort. This state is never logged or stored, because both happen in one
+    /// step.
     PrepareEpochFence,
 }
 
@@ -53,7 +53,7 @@ impl TransactionState {
         }
     }
 
-    /// The state that a record's number stands for: only the six that are ever written.
+    /// Decodes one of the six persisted states.
     #[must_use]
     pub fn from_record(status: i8) -> Option<Self> {
         Self::ALL

@@ -41,13 +41,13 @@ impl TransactionTimeout {
 pub struct TransactionMetadata {
     /// The producer ID in use; an open transaction's records carry it.
     pub producer_id: ProducerId,
-    /// The producer ID that a client used before the last change, by which a retry is known.
+    /// The producer ID before the last transition, used to recognise retries.
     pub previous_producer_id: Option<ProducerId>,
-    /// The producer ID that the client gets next: after an overflow, or while a transaction is kept (KIP-939).
+    /// The producer ID that the client gets next: after an overflow, or for a resumed prepared transaction (KIP-939).
     pub next_producer_id: Option<ProducerId>,
     /// The epoch in use; `None` until the first InitProducerId is durable.
     pub producer_epoch: Option<ProducerEpoch>,
-    /// The epoch before the last rise, by which a retried InitProducerId is known.
+    /// The epoch before the last bump, used to recognise an InitProducerId retry.
     pub last_producer_epoch: Option<ProducerEpoch>,
     /// The epoch that goes with [`Self::next_producer_id`]; set only by KIP-939. Without it the next producer ID starts at
     /// epoch 0.
@@ -133,7 +133,7 @@ impl TransactionMetadata {
         })
     }
 
-    /// The moment after which an open transaction is aborted by the coordinator.
+    /// The time after which an open transaction times out.
     pub(super) fn deadline(&self) -> Option<Timestamp> {
         match (self.state, self.timeout) {
             (TransactionState::Ongoing, TransactionTimeout::Millis(millis)) => {
@@ -182,23 +182,23 @@ pub struct Pending {
     pub from: Arc<TransactionMetadata>,
     /// The target metadata.
     pub to: Arc<TransactionMetadata>,
-    /// Where the change stands.
+    /// The progress of the transition.
     pub stage: Stage,
 }
 
-/// Where a change stands.
+/// The progress of the transition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Stage {
     /// Its record is being appended.
     Appending,
-    /// A decided transaction waits for its markers; its completion is not being appended yet.
+    /// A prepared transaction awaits its markers.
     WritingMarkers {
         /// The remaining partitions whose marker awaits a retry. The others' markers are in flight.
         queued: PartitionSet,
     },
     /// Every marker is written and the completion is being appended.
     AppendingCompletion,
-    /// The completion could not be appended and will be tried again.
+    /// The completion append failed and awaits a retry.
     CompletionQueued,
     /// A marker was fenced, so this coordinator abandons the transaction to its successor.
     Abandoned,

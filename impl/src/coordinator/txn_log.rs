@@ -1,4 +1,4 @@
-//! The transaction log: records from metadata and back.
+//! Converts between transaction metadata and log records.
 
 use bytes::Bytes;
 

@@ -17,7 +17,7 @@ use crate::types::{GroupId, Offset, Timestamp, TopicName, TopicPartition};
 /// A group without members whose tombstone may yet be rolled back.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Removed {
-    /// Where the log ended with the tombstone.
+    /// The log end offset after the tombstone.
     end: Offset,
     id: GroupId,
     group: Group,

@@ -14,7 +14,7 @@ use crate::types::{GroupId, GroupInstanceId, MemberId, TopicName};
 pub struct GroupListing {
     /// Its name.
     pub group: GroupId,
-    /// Its kind; empty for one that has only ever committed offsets.
+    /// Its protocol type; empty for one that has only ever committed offsets.
     pub protocol_type: String,
     /// Its state.
     pub phase: GroupPhase,
@@ -25,7 +25,7 @@ pub struct GroupListing {
 pub struct GroupDescription {
     /// Its state.
     pub phase: GroupPhase,
-    /// Its kind; empty for one that has only ever committed offsets.
+    /// Its protocol type; empty for one that has only ever committed offsets.
     pub protocol_type: String,
     /// The chosen protocol of a stable group; otherwise empty.
     pub protocol: String,
@@ -38,7 +38,7 @@ pub struct GroupDescription {
 pub struct MemberDescription {
     /// Its ID.
     pub member_id: MemberId,
-    /// Its static ID.
+    /// Its instance ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its client's ID.
     pub client_id: String,
@@ -64,7 +64,7 @@ impl GroupPhase {
 }
 
 impl GroupCoordinator {
-    /// Every group of this partition, by name, but for those of KIP-848: [`Self::consumer_groups`].
+    /// The classic groups, by name. For KIP-848 groups, see [`Self::consumer_groups`].
     ///
     /// # Errors
     /// NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS.
@@ -162,7 +162,7 @@ fn described(group: &Group) -> GroupDescription {
 }
 
 impl Group {
-    /// Whether it is a group of consumers that share topics among them.
+    /// Whether the protocol type is `consumer`.
     pub(super) fn is_of_consumers(&self) -> bool {
         self.protocol_type == "consumer"
     }

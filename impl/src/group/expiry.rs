@@ -10,13 +10,13 @@ use crate::partition;
 use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::{GroupId, MemberId, Timestamp, TopicName};
 
-/// From when on a group's offsets grow old. Source: KIP-211 and KIP-496.
+/// When a group's offset retention starts. Source: KIP-211 and KIP-496.
 enum Retention {
     /// Members may still need any of the offsets.
     Kept,
-    /// From each commit on, but not while members read the topic.
+    /// At each commit, except for subscribed topics.
     SinceCommit { read: BTreeSet<TopicName> },
-    /// From when the group lost its last member, even for an offset that was committed after that.
+    /// When the group became empty, even for offsets committed later.
     SinceEmpty(Timestamp),
 }
 
@@ -126,7 +126,7 @@ impl GroupCoordinator {
     pub(super) fn expire_offsets(&mut self, now: Timestamp) -> Vec<Output> {
         let offsets = self.expired_offsets(now);
         let groups = self.expired_groups(&offsets);
-        // Where nothing can be appended now, they go next time.
+        // If the append fails, the next check retries.
         let mut effects = self
             .append_tombstones(&offsets, &groups, now)
             .unwrap_or_default();

@@ -1,15 +1,15 @@
-//! How long a group that was empty waits for more than its first member.
+//! The initial rebalance delay.
 
 use crate::types::Timestamp;
 
-/// How long a group that was empty waits for more members: `group.initial.rebalance.delay.ms`, and again as long as
-/// members are added, up to the longest rebalance timeout of those that began.
+/// A previously empty group waits `group.initial.rebalance.delay.ms` for more members. The delay repeats while members join, up to
+/// the group's initial rebalance timeout.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Gathering {
     until: Timestamp,
-    /// Milliseconds by which it may still be put off.
+    /// The remaining time for extensions.
     left_ms: i64,
-    /// Since it was last put off.
+    /// Whether a member joined since the last extension.
     member_added: bool,
 }
 
@@ -30,7 +30,7 @@ impl Gathering {
         self.member_added = true;
     }
 
-    /// Whether it is over by now; puts it off where that is due.
+    /// Whether the delay has ended. Extends it if a member joined.
     pub(super) fn is_over(&mut self, delay_ms: i64, now: Timestamp) -> bool {
         while now >= self.until {
             if !self.member_added || self.left_ms == 0 {

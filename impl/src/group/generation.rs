@@ -15,7 +15,7 @@ pub struct MemberIdentity {
     pub generation: Option<GenerationId>,
     /// Its member ID; empty if it names none.
     pub member_id: MemberId,
-    /// Its static ID, if it has one.
+    /// Its instance ID, if it has one.
     pub instance_id: Option<GroupInstanceId>,
 }
 
@@ -56,15 +56,15 @@ pub enum GroupPhase {
 /// A member.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Member {
-    /// Its static ID.
+    /// Its instance ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its client's ID.
     pub client_id: String,
     /// Its client's host.
     pub client_host: String,
-    /// Milliseconds without a heartbeat after which it is dropped.
+    /// The session timeout, in milliseconds.
     pub session_timeout_ms: i32,
-    /// Milliseconds that it may take to rejoin.
+    /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: i32,
     /// The supported protocols in order of preference, each with its subscription.
     pub protocols: Vec<(String, Bytes)>,
@@ -106,7 +106,7 @@ pub struct Group {
     pub(super) members: BTreeMap<MemberId, Member>,
     /// Pending members, which have an ID but have not joined with it, and their deadlines.
     pub(super) pending: BTreeMap<MemberId, Timestamp>,
-    /// While the group, which was empty, waits for more than its first member.
+    /// The initial rebalance delay, while it runs.
     pub(super) gathering: Option<Gathering>,
     /// Members of this generation that have not sent SyncGroup yet.
     pub(super) unsynced: BTreeSet<MemberId>,
@@ -131,7 +131,7 @@ impl Group {
         self.generation
     }
 
-    /// The kind of its protocols, which all members have in common: `consumer`, mostly.
+    /// The protocol type, such as `consumer`.
     #[must_use]
     pub fn protocol_type(&self) -> &str {
         &self.protocol_type
@@ -155,7 +155,7 @@ impl Group {
         &self.members
     }
 
-    /// The member that holds a static ID.
+    /// The member that holds a instance ID.
     #[must_use]
     pub fn static_member(&self, instance_id: &GroupInstanceId) -> Option<&MemberId> {
         let holder = self
@@ -165,7 +165,7 @@ impl Group {
         holder.map(|(id, _)| id)
     }
 
-    /// Whether this is a member, and the one that holds its static ID now.
+    /// Checks that the member exists and currently owns its instance ID.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
@@ -218,7 +218,7 @@ impl Group {
         sessions.chain(pending).chain(self.rebalance_deadline).min()
     }
 
-    /// Moves whatever ends by itself.
+    /// Shifts all deadlines.
     pub(super) fn put_off(&mut self, by_ms: i64) {
         let sessions = self.members.values_mut().map(|it| &mut it.session_deadline);
         let gathering = self.gathering.as_mut().map(Gathering::until_mut);
@@ -231,7 +231,7 @@ impl Group {
         }
     }
 
-    /// A sign of life.
+    /// Restarts the member's session timeout.
     pub(super) fn heard_from(&mut self, member_id: &MemberId, now: Timestamp) {
         if let Some(member) = self.members.get_mut(member_id) {
             member.heard_from(now);

@@ -48,7 +48,7 @@ pub(super) fn group(value: GroupMetadataValue, record_offset: Offset) -> Group {
     }
 }
 
-/// The group as its record keeps it.
+/// The group's metadata record.
 pub(super) fn metadata(group: &Group) -> GroupMetadataValue {
     let protocol = group.protocol.clone().unwrap_or_default();
     let member =

@@ -1,6 +1,5 @@
-//! Reading the log after an election, in pieces. Records come in any order that compaction leaves, so every record is
-//! followed whatever came before it (KAFKA-17306). One of a type that is not known here is skipped, as in Kafka; damage
-//! ends the load, because a group whose offset is missing begins again somewhere else.
+//! Loads the log in chunks after an election. Compaction can remove any earlier record, so replay assumes no order (KAFKA-17306).
+//! Unknown record types are skipped, as in Kafka. Corruption fails the load, because a missing offset would reset its consumer.
 
 use im::OrdMap;
 use thiserror::Error;
@@ -18,7 +17,7 @@ use crate::records::group_metadata::{GroupMetadataKey, GroupMetadataValue};
 use crate::records::offset_commit::{OffsetCommitKey, OffsetCommitValue};
 use crate::types::{GroupId, MemberId, Offset, ProducerId, Timestamp};
 
-/// What is wrong with a log, so that it cannot be served.
+/// Why a log cannot be loaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum LoadError {
     /// A batch cannot be opened, or its records or its marker are malformed.
@@ -26,20 +25,20 @@ pub enum LoadError {
     Batch {
         /// Its first offset.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: BatchError,
     },
-    /// A record is not what its key says.
+    /// A record cannot be decoded.
     #[error("the record at offset {offset}: {error}")]
     Record {
         /// Its offset.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: RecordError,
     },
 }
 
-/// What a log has said so far.
+/// The state replayed so far.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Loading {
     pub(super) offsets: Timeline<Offsets>,
@@ -60,7 +59,7 @@ impl Default for Loading {
 }
 
 impl Loading {
-    /// Follows the next batch. After an error the rest is of no use.
+    /// Replays the next batch. After an error the state is unusable.
     pub(super) fn replay(
         &mut self,
         batch: &RecordBatch,
@@ -93,7 +92,7 @@ impl Loading {
         Ok(())
     }
 
-    /// The whole log was read. The members' sessions begin again now.
+    /// Completes loading and starts the session timeouts.
     pub(super) fn finish(
         mut self,
         consumer_session_ms: impl Fn(&GroupId) -> i32,
@@ -121,8 +120,7 @@ impl Loading {
     }
 }
 
-/// Follows one batch: the same function for what was just appended and for what is read after an election. Answers with
-/// how many records are of a type that is not known here.
+/// Applies one batch, both after an append and during a load. Returns the number of records of unknown type.
 pub(super) fn replay(
     batch: &RecordBatch,
     decompress: Decompress<'_>,
@@ -156,18 +154,18 @@ pub(super) fn replay(
     Ok(skipped)
 }
 
-/// What a record says of a group; no value removes the key.
+/// A decoded group record; `None` is a tombstone.
 pub(super) enum GroupRecord {
     Classic(GroupMetadataKey, Option<GroupMetadataValue>),
     Consumer(ConsumerGroupKey, Option<ConsumerGroupValue>),
     Member(GroupId, MemberId, (MemberValue, Option<ClassicMember>)),
 }
 
-/// A record of `__consumer_offsets`; no value removes the key.
+/// A record of `__consumer_offsets`; `None` is a tombstone.
 enum Entry {
     Offset(OffsetCommitKey, Option<OffsetCommitValue>),
     Group(GroupRecord),
-    /// Of a newer Kafka, or of a kind of group that is not served here.
+    /// From a newer Kafka, or of an unsupported group type.
     Unknown,
 }
 

@@ -134,7 +134,7 @@ impl Group {
         let again = match self.phase {
             GroupPhase::Empty | GroupPhase::PreparingRebalance => false,
             GroupPhase::CompletingRebalance => unchanged,
-            // A leader that joins again wants to assign again.
+            // A rejoining leader triggers a rebalance.
             GroupPhase::Stable => unchanged && !is_leader,
         };
         if again && let Some(joined) = self.joined(id) {
@@ -274,7 +274,7 @@ impl Group {
         }
     }
 
-    /// An operator takes a static member out by its static ID alone. KIP-345.
+    /// An operator can remove a static member by instance ID alone (KIP-345).
     fn who_leaves(&self, leave: &LeaveGroup) -> Result<MemberId, ErrorCode> {
         let instance = leave.instance_id.as_ref();
         if let Some(instance) = instance.filter(|_| leave.member_id.as_str().is_empty()) {
@@ -402,7 +402,7 @@ enum Admitted {
     New(MemberId),
     /// A restarted static member that replaces this member ID.
     Replaces(MemberId),
-    /// One that is here already.
+    /// An existing member.
     Known(MemberId),
 }
 

@@ -77,7 +77,7 @@ const GROUP_VALUE_VERSION: i16 = 3;
 pub struct GroupConfig {
     /// Milliseconds after which an offset of a group without members expires: `offsets.retention.minutes`.
     pub offsets_retention_ms: i64,
-    /// Most metadata that an offset may carry: `offset.metadata.max.bytes`, which Kafka counts in UTF-16 units.
+    /// The size limit of an offset's metadata: `offset.metadata.max.bytes`, which Kafka counts in UTF-16 units.
     pub offset_metadata_max_bytes: usize,
     /// Shortest session timeout that a member may request, in milliseconds: `group.min.session.timeout.ms`.
     pub min_session_timeout_ms: i32,
@@ -125,7 +125,7 @@ pub struct GroupCoordinator {
     groups: OrdMap<GroupId, Group>,
     consumer_config: ConsumerGroupConfig,
     overrides: OrdMap<GroupId, GroupOverrides>,
-    /// The groups of KIP-848.
+    /// The KIP-848 groups.
     consumers: ConsumerGroups,
     /// Groups whose tombstones are not replicated yet, in the order of the log.
     removed: VecDeque<Removed>,
@@ -141,7 +141,7 @@ impl GroupCoordinator {
         Self::of(config, Partition::new(partition))
     }
 
-    /// A coordinator of a partition that was recovered from what was stored.
+    /// A coordinator of a recovered partition.
     #[must_use]
     pub fn of(config: GroupConfig, partition: Partition) -> Self {
         Self {
@@ -268,7 +268,7 @@ impl GroupCoordinator {
         self.status
     }
 
-    /// The partition under it.
+    /// The underlying partition.
     #[must_use]
     pub fn partition(&self) -> &Partition {
         &self.partition
@@ -279,12 +279,12 @@ impl GroupCoordinator {
         self.partition.set_config(config);
     }
 
-    /// As [`Partition::forget`], of the partition under it.
+    /// As [`Partition::forget`], on the underlying partition.
     pub fn forget(&mut self, below: Offset) {
         self.partition.forget(below);
     }
 
-    /// As [`Partition::forget_aborted`], of the partition under it.
+    /// As [`Partition::forget_aborted`], on the underlying partition.
     pub fn forget_aborted(&mut self, markers: &[Offset]) {
         self.partition.forget_aborted(markers);
     }
@@ -330,7 +330,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// Brings the offsets to where a batch that was just appended takes them.
+    /// Applies a newly appended batch to the offsets.
     fn follow(&mut self, batch: &RecordBatch) {
         let mut offsets = self.offsets.latest().clone();
         let followed = load::replay(batch, &no_codecs, &mut offsets, |_, _| {});
@@ -388,7 +388,7 @@ fn reply((request, answer): (RequestId, impl Into<Response>)) -> Output {
     Output::reply(request, answer)
 }
 
-/// What the partition asks of its storage. It asks nothing else here: its requests are the coordinator's.
+/// Converts the partition's storage effects. It has no others, because the coordinator handles the requests.
 fn storage(effects: Vec<partition::Effect>) -> Vec<Output> {
     let own = |effect| match effect {
         partition::Effect::Append(batch) => Some(Output::Append(batch)),

@@ -7,12 +7,12 @@ use super::{Answer, GroupConfig};
 use crate::error_code::ErrorCode;
 use crate::types::{GenerationId, MemberId, Timestamp};
 
-/// Why a group looks at its rebalance.
+/// The event that starts or advances a rebalance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
     /// A member is new.
     MemberAdded,
-    /// Handles the removal of a member or pending member.
+    /// A member or pending member was removed.
     MemberLeft,
     /// A member joins again, time has passed, or the assignment is lost.
     Other,
@@ -111,7 +111,7 @@ impl Group {
             let joined = self.joined(&id);
             if let (Some(joined), Some(member)) = (joined, self.members.get_mut(&id)) {
                 member.heard_from(now);
-                // Not of a static member that was waited for in vain.
+                // An absent static member has no pending JoinGroup.
                 if let Some(request) = member.joining.take() {
                     turn = turn.reply(request, Answer::JoinGroup(Ok(joined)));
                 }

@@ -11,13 +11,13 @@ use crate::types::{
 /// One offset to commit.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OffsetToCommit {
-    /// For which partition.
+    /// The partition.
     pub partition: TopicPartition,
     /// The next offset that the group wants to read.
     pub offset: Offset,
     /// The leader epoch of the last record read.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// Whatever the client wants to keep with it.
+    /// Opaque client metadata.
     pub metadata: String,
 }
 
@@ -32,7 +32,7 @@ pub struct TxnOffsetCommit {
     pub transactional_id: TransactionalId,
     /// The producer ID and epoch in the request.
     pub producer: ProducerIdAndEpoch,
-    /// For which group.
+    /// The group ID.
     pub group: GroupId,
     /// The member's group metadata, from version 3 (KIP-447).
     pub member: MemberIdentity,
@@ -45,7 +45,7 @@ pub struct TxnOffsetCommit {
 pub struct OffsetCommit {
     /// Correlates the response.
     pub request: RequestId,
-    /// For which group.
+    /// The group ID.
     pub group: GroupId,
     /// The member's group metadata.
     pub member: MemberIdentity,
@@ -58,9 +58,9 @@ pub struct OffsetCommit {
 pub struct OffsetFetch {
     /// Correlates the response.
     pub request: RequestId,
-    /// Of which group.
+    /// The group ID.
     pub group: GroupId,
-    /// Of which partitions; `None` for all.
+    /// The partitions; `None` for all.
     pub partitions: Option<Vec<TopicPartition>>,
     /// Whether a pending transactional offset causes an error instead of returning the committed one. From version 7
     /// (KIP-447).
@@ -72,11 +72,11 @@ pub struct OffsetFetch {
 pub struct JoinGroup {
     /// Correlates the response.
     pub request: RequestId,
-    /// Which group.
+    /// The group ID.
     pub group: GroupId,
     /// The member's ID, empty at first.
     pub member_id: MemberId,
-    /// The member's static ID.
+    /// The member's instance ID.
     pub instance_id: Option<GroupInstanceId>,
     /// A unique member ID, used if the member needs one.
     pub fresh_member_id: MemberId,
@@ -86,11 +86,11 @@ pub struct JoinGroup {
     pub client_id: String,
     /// The client's host.
     pub client_host: String,
-    /// Milliseconds without a heartbeat after which the member is dropped.
+    /// The session timeout, in milliseconds.
     pub session_timeout_ms: i32,
-    /// Milliseconds that the member may take to rejoin.
+    /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: i32,
-    /// The kind of group.
+    /// The protocol type, such as `consumer`.
     pub protocol_type: String,
     /// The supported protocols in order of preference, each with its subscription.
     pub protocols: Vec<(String, Bytes)>,
@@ -101,13 +101,13 @@ pub struct JoinGroup {
 pub struct SyncGroup {
     /// Correlates the response.
     pub request: RequestId,
-    /// Which group.
+    /// The group ID.
     pub group: GroupId,
-    /// Which member.
+    /// The member ID.
     pub member_id: MemberId,
-    /// The member's static ID.
+    /// The member's instance ID.
     pub instance_id: Option<GroupInstanceId>,
-    /// Which generation the member believes in.
+    /// The member's generation.
     pub generation: GenerationId,
     /// From the leader: everyone's assignment.
     pub assignments: Vec<(MemberId, Bytes)>,
@@ -118,13 +118,13 @@ pub struct SyncGroup {
 pub struct Heartbeat {
     /// Correlates the response.
     pub request: RequestId,
-    /// Which group.
+    /// The group ID.
     pub group: GroupId,
-    /// Which member.
+    /// The member ID.
     pub member_id: MemberId,
-    /// The member's static ID.
+    /// The member's instance ID.
     pub instance_id: Option<GroupInstanceId>,
-    /// Which generation the member believes in.
+    /// The member's generation.
     pub generation: GenerationId,
 }
 
@@ -133,10 +133,10 @@ pub struct Heartbeat {
 pub struct LeaveGroup {
     /// Correlates the response.
     pub request: RequestId,
-    /// Which group.
+    /// The group ID.
     pub group: GroupId,
-    /// Which member.
+    /// The member ID.
     pub member_id: MemberId,
-    /// The member's static ID.
+    /// The member's instance ID.
     pub instance_id: Option<GroupInstanceId>,
 }

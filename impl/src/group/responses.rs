@@ -11,7 +11,7 @@ use crate::types::{GenerationId, GroupInstanceId, MemberId, TopicPartition};
 pub struct JoinedMember {
     /// Its ID.
     pub member_id: MemberId,
-    /// Its static ID.
+    /// Its instance ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its subscription for the chosen protocol.
     pub subscription: Bytes,
@@ -32,12 +32,12 @@ pub struct Joined {
     pub members: Vec<JoinedMember>,
 }
 
-/// Why a member may not join, and the ID that it should use next time.
+/// A JoinGroup error response.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NotJoined {
-    /// Why.
+    /// The error code.
     pub code: ErrorCode,
-    /// The ID to use.
+    /// The member ID for the retry.
     pub member_id: MemberId,
 }
 

@@ -1,4 +1,4 @@
-//! What changes with the log's fate: replication, failed appends, and who leads.
+//! Handles replication, failed appends and leadership changes.
 
 use super::consumer::ConsumerGroups;
 use super::generation::GroupPhase;
@@ -29,7 +29,7 @@ impl GroupCoordinator {
         effects
     }
 
-    /// What was appended last is taken back: its offsets, its answers, and the generations that it made.
+    /// Rolls back failed appends, with their offsets, responses and generations.
     pub(super) fn append_failed(&mut self, from: Offset, now: Timestamp) -> Vec<Output> {
         let failed = self
             .partition
@@ -40,7 +40,7 @@ impl GroupCoordinator {
         for (request, answer) in self.waiting.take_beyond(log_end) {
             effects.push(reply((request, answer.rejected(ErrorCode::NotCoordinator))));
         }
-        // Who has joined a group since then whose change of protocol is taken back joins again.
+        // Members that joined after a rolled-back migration must rejoin.
         for id in self.consumers.truncate(log_end) {
             if let Some(mut group) = self.groups.remove(&id) {
                 let dismissed = group.dismiss_all(ErrorCode::NotCoordinator);
@@ -48,7 +48,7 @@ impl GroupCoordinator {
             }
         }
         let config = self.config;
-        // A group that writes no new record may have an earlier one, which its deletion has to cover. Where it lies nobody asks.
+        // The group may have an earlier record, which its deletion must cover. The exact offset does not matter.
         let earlier = Some(self.partition.log().start_offset()).filter(|start| *start < log_end);
         let unrecorded: Vec<GroupId> = self
             .groups
@@ -76,8 +76,7 @@ impl GroupCoordinator {
         effects
     }
 
-    /// A leadership that is news begins with reading the log, except where this replica has led all along: then its
-    /// state is what the log says already (KAFKA-9307).
+    /// A new leader loads the log, unless it has led without interruption, in which case its state is current (KAFKA-9307).
     pub(super) fn become_leader(
         &mut self,
         leader_epoch: LeaderEpoch,
@@ -100,7 +99,7 @@ impl GroupCoordinator {
         Vec::new()
     }
 
-    /// Reads the log from memory, where all of it is there.
+    /// Loads the log, if all of it is in memory.
     pub(super) fn load(&mut self, leader_epoch: LeaderEpoch, now: Timestamp) -> Vec<Output> {
         let log = self.partition.log();
         if log.held_from() == log.start_offset() {
@@ -112,13 +111,11 @@ impl GroupCoordinator {
         Vec::new()
     }
 
-    /// Takes the next batches of the log, from its start on and in order, in as many pieces as whoever reads the
-    /// segments likes; [`Self::loaded`] ends them. Instead of [`super::Event::Load`], which needs the whole log in
-    /// memory. Batches for another leadership than the one that is loading are ignored.
+    /// Replays the log from its start, in chunks of any size; finish with [`Self::loaded`]. Unlike [`super::Event::Load`], this
+    /// does not need the log in memory. Batches for another leader epoch are ignored.
     ///
     /// # Errors
-    /// [`LoadError`] where the log is damaged. Nothing is served then: requests get NOT_COORDINATOR until the next
-    /// leadership.
+    /// [`LoadError`] if the log is corrupt. Requests then get NOT_COORDINATOR until the next election.
     pub fn replay(
         &mut self,
         leader_epoch: LeaderEpoch,
@@ -140,8 +137,8 @@ impl GroupCoordinator {
         read
     }
 
-    /// The whole log was read: requests are served from now on. Answers with how many records were skipped because
-    /// their type is not known here, or with nothing when this leadership is not the one that is loading.
+    /// Completes loading and starts serving. Returns the number of skipped records of unknown type, or `None` if this leader epoch
+    /// is not loading.
     pub fn loaded(&mut self, leader_epoch: LeaderEpoch, now: Timestamp) -> Option<usize> {
         if self.status != Status::Loading(leader_epoch) {
             return None;
@@ -152,7 +149,7 @@ impl GroupCoordinator {
             .unwrap_or_default()
             .finish(|group| self.config_of(group).session_timeout_ms, now);
         self.offsets = loaded.offsets;
-        // The high watermark may have moved since the last piece.
+        // The high watermark may have moved since the last chunk.
         self.offsets.replicate(self.partition.high_watermark());
         self.groups = loaded.groups;
         self.consumers = loaded.consumers;
@@ -162,7 +159,7 @@ impl GroupCoordinator {
         Some(loaded.skipped_records)
     }
 
-    /// Why the log could not be loaded under the present leadership.
+    /// Why loading failed in the current leader epoch.
     #[must_use]
     pub fn load_error(&self) -> Option<LoadError> {
         self.load_error

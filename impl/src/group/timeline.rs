@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use crate::types::Offset;
 
-/// Versions of `T`, one for each log end from the high watermark on. Cloning a version must be cheap (`im` maps):
-/// taking an append back then costs nothing, however long the log is.
+/// Versions of `T`, one for each log end from the high watermark on. Cloning a version must be cheap (`im` maps): the cost of a
+/// rollback is then independent of the log's length.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Timeline<T> {
     replicated: T,

@@ -33,7 +33,7 @@ impl Topics {
         self.by_name.insert(name, topic);
     }
 
-    /// Takes a topic out.
+    /// Removes a topic.
     pub fn remove(&mut self, name: &TopicName) {
         if let Some(topic) = self.by_name.remove(name) {
             self.by_id.remove(&(topic.id, name.clone()));
@@ -98,7 +98,7 @@ impl GroupCoordinator {
         topics.is_none_or(|topics| topics.contains(partition))
     }
 
-    /// Whether the offset is that of the topic which has this name now. One without an ID counts: older records have none.
+    /// Whether the offset belongs to the current topic of this name. Older records have no topic ID, and always match.
     pub(super) fn is_of(&self, name: &TopicName, offset: &CommittedOffset) -> bool {
         match (offset.value.topic_id, self.topic_id(name)) {
             (Some(committed), Some(current)) => committed == current,

@@ -13,7 +13,7 @@ use crate::partition::{
 };
 use crate::types::{RequestId, Timestamp};
 
-/// A commit that waits for the coordinator's word on its transaction.
+/// A commit that awaits verification.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ParkedCommit {
     /// The request.
@@ -131,8 +131,7 @@ impl GroupCoordinator {
         reply(commit.request, self.refused(&commit.offsets, code))
     }
 
-    /// Whether the group lets this member stage offsets. KIP-447: a member of an earlier generation has lost its
-    /// partitions, and must not move their offsets.
+    /// Validates the member. One of an earlier generation has lost its partitions and must not commit their offsets (KIP-447).
     fn may_stage(&self, commit: &TxnOffsetCommit) -> Result<(), ErrorCode> {
         if let Some(group) = self.consumers.get(&commit.group) {
             return if commit.member.is_anonymous() {

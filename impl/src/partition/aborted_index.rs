@@ -27,7 +27,7 @@ pub struct AbortedTxn {
 }
 
 impl AbortedTxn {
-    /// The entry of a transaction that has just ended, with the producers as they are after it; none for a committed one.
+    /// The entry for a transaction that has just ended, given the producer state after its marker; `None` for a commit.
     #[must_use]
     pub fn of(completed: CompletedTxn, states: &ProducerStates) -> Option<Self> {
         match completed.result {
@@ -46,10 +46,10 @@ impl AbortedTxn {
     }
 }
 
-/// Why the bytes of an index are not one.
+/// An error in a transaction index file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum IndexError {
-    /// Bytes remain that are no whole entry.
+    /// The last entry is incomplete.
     #[error("{0} bytes after the last whole entry")]
     Truncated(usize),
     /// An unsupported version.
@@ -58,7 +58,7 @@ pub enum IndexError {
     /// A negative ID or offset.
     #[error("a negative id or offset")]
     Negative,
-    /// Marker offsets that do not rise, or a transaction that ends before it begins.
+    /// Marker offsets that do not increase, or a transaction that ends before it begins.
     #[error("offsets out of order")]
     Order,
 }

@@ -13,7 +13,7 @@ use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 pub(crate) struct CoordinatorAppend {
     /// What to append; its offset and leader epoch are set here.
     pub(crate) batch: NewBatch,
-    /// The token under which the transaction was verified, where it had to be.
+    /// The verification result, if verification was required.
     pub(crate) guard: Option<Verified>,
 }
 
@@ -107,7 +107,7 @@ impl Partition {
             || self.verifications.holds(id, Some(verified.guard))
     }
 
-    /// Appends a batch that may be appended.
+    /// Appends a validated batch.
     pub(super) fn append_checked(&mut self, batch: RecordBatch) -> Result<(), ErrorCode> {
         let wiped = batch
             .producer()

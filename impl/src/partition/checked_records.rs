@@ -18,13 +18,13 @@ const MAX_RECORD_ERRORS: usize = 10_000;
 /// `message.timestamp.type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TimestampType {
-    /// Its producer's.
+    /// The producer sets timestamps.
     CreateTime,
-    /// That of its append.
+    /// The broker sets timestamps.
     LogAppendTime,
 }
 
-/// The part of a topic's configuration that is about single records. The defaults are Kafka's.
+/// The topic configs that govern record validation. The defaults are Kafka's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RecordRules {
     /// The largest batch, in bytes: `max.message.bytes`.
@@ -51,7 +51,7 @@ impl Default for RecordRules {
     }
 }
 
-/// The part of a topic's configuration that is about compression. The defaults are Kafka's.
+/// The topic configs that govern compression. The defaults are Kafka's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct CompressionRules {
@@ -70,13 +70,13 @@ impl Default for CompressionRules {
     }
 }
 
-/// Why a client's records are not written.
+/// Why a client's records are rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecordsRefused {
     /// An error shared with other APIs.
     #[error("{0:?}")]
     With(ErrorCode),
-    /// zstd came with version 7 of Produce: older consumers could not read it.
+    /// zstd requires Produce version 7.
     #[error("UNSUPPORTED_COMPRESSION_TYPE")]
     CompressionType,
 }
@@ -134,7 +134,7 @@ impl From<StreamError> for BatchRejection {
     }
 }
 
-/// One batch of a client that keeps the rules of its topic.
+/// A client's batch that has passed validation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct CheckedRecords {
     batch: RecordBatch,

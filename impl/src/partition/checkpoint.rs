@@ -59,7 +59,7 @@ impl Recovery {
     /// Replays the next batches, skipping those that end before [`Self::replay_from`].
     ///
     /// # Errors
-    /// [`RecoveryError`]: the log is damaged, and this recovery is of no use any more.
+    /// [`RecoveryError`] if the log is corrupt. The recovery cannot continue.
     pub fn replay(
         &mut self,
         batches: impl IntoIterator<Item = RecordBatch>,
@@ -125,7 +125,7 @@ impl Partition {
         let Some(below) = markers.iter().max().and_then(|last| last.plus(1)) else {
             return;
         };
-        // Memory may have the records yet.
+        // The records may still be cached.
         self.forget(below);
         let held_from = self.log.held_from();
         for marker in markers.iter().filter(|it| **it < held_from) {

@@ -13,13 +13,13 @@ use crate::types::{LeaderEpoch, Offset, RequestId, Timestamp, TransactionalId};
 /// A [`ProduceBatch`] whose records are not validated yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Produce {
-    /// Finds the answer's way back.
+    /// Correlates the response.
     pub request: RequestId,
-    /// The request's transactional id.
+    /// The request's transactional ID.
     pub transactional_id: Option<TransactionalId>,
     /// What the request's version allows.
     pub support: TransactionSupport,
-    /// When to answer.
+    /// When to respond.
     pub acks: Acks,
     /// The raw records: exactly one batch.
     pub records: Bytes,
@@ -32,16 +32,16 @@ pub enum Input {
     Produce(Produce),
     /// See [`Event::CoordinatorAnswered`].
     CoordinatorAnswered {
-        /// The request that was asked about.
+        /// The request that awaits verification.
         request: RequestId,
-        /// Its answer for this partition, in the coordinator's own words.
+        /// The coordinator's result, untranslated.
         answer: Result<(), ErrorCode>,
     },
     /// See [`Event::WriteTxnMarker`].
     WriteTxnMarker(WriteTxnMarker),
     /// See [`Event::Replicated`].
     Replicated {
-        /// The offset after the last such record.
+        /// The new high watermark.
         up_to: Offset,
     },
     /// See [`Event::AppendFailed`].
@@ -51,17 +51,17 @@ pub enum Input {
     },
     /// See [`Event::BecomeLeader`].
     BecomeLeader {
-        /// The leadership.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
     /// See [`Event::BecomeFollower`].
     BecomeFollower {
-        /// The leadership.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
     /// See [`Event::Truncate`].
     Truncate {
-        /// The first offset that goes.
+        /// The first offset to remove.
         to: Offset,
     },
     /// See [`Event::Replicate`].

@@ -17,7 +17,7 @@ pub enum Effect {
     /// Verify or add this partition through AddPartitionsToTxn version 4 or later, and report the result as
     /// [`super::Event::CoordinatorAnswered`].
     AskCoordinator {
-        /// The request that waits for it.
+        /// The request that awaits verification.
         request: RequestId,
         /// The transactional ID.
         transactional_id: TransactionalId,

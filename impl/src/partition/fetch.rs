@@ -8,7 +8,7 @@ use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{IsolationLevel, Offset};
 
-/// Batches that a consumer gets.
+/// The batches of a fetch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FetchData {
     /// Whole batches, the first one holding the requested offset.

@@ -113,7 +113,7 @@ pub struct WriteTxnMarker {
     pub producer_id: ProducerId,
     /// The marker's epoch: in TV2, one more than the data's.
     pub producer_epoch: ProducerEpoch,
-    /// How it ends.
+    /// Commit or abort.
     pub result: TransactionResult,
     /// The coordinator epoch.
     pub coordinator_epoch: CoordinatorEpoch,

@@ -1,4 +1,4 @@
-//! The log: where it starts and ends, and the raw batches of its end that are kept in memory.
+//! The log's offset range, and its in-memory tail.
 
 use std::cmp::Ordering;
 
@@ -43,13 +43,13 @@ impl Log {
         Self {
             batches: Vector::new(),
             start,
-            // The first batch may begin below the offset from which it is read: DeleteRecords cuts no batch in two.
+            // The first batch may start below the replay offset, because DeleteRecords does not split batches.
             end: Offset::ZERO,
             let_go_below: Some(replay_from),
         }
     }
 
-    /// The first offset that the log can have.
+    /// The log start offset.
     #[must_use]
     pub fn start_offset(&self) -> Offset {
         self.start
@@ -68,7 +68,7 @@ impl Log {
             .map_or(self.start, |below| below.max(self.start))
     }
 
-    /// Whether every batch is in memory that the log ever had.
+    /// Whether no batch has been evicted.
     pub(super) fn is_whole(&self) -> bool {
         self.let_go_below.is_none()
     }
@@ -156,8 +156,8 @@ impl Log {
         found.unwrap_or_else(|between| between)
     }
 
-    /// The batches from the one that holds `offset` on, or from the next one where that offset is in no batch. Below
-    /// [`Self::held_from`] the next one is not the log's next one.
+    /// The in-memory batches, from the one containing `offset` or the next after a gap. Below [`Self::held_from`], evicted batches
+    /// are skipped.
     pub fn batches_from(&self, offset: Offset) -> impl Iterator<Item = &RecordBatch> {
         self.batches
             .focus()

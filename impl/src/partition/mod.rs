@@ -97,7 +97,7 @@ pub struct Partition {
     /// Transactions that a marker at or above the high watermark has ended, by first offset.
     unreplicated: OrdMap<Offset, CompletedTxn>,
     aborted: AbortedIndex,
-    /// How often [`Partition::forget_aborted`] was told of a compaction: what segments had before it is out of date.
+    /// Counts the compactions reported to [`Partition::forget_aborted`], which invalidate earlier segment reads.
     compactions: u64,
     verifications: Verifications,
     parked: OrdMap<RequestId, Parked>,
@@ -177,7 +177,7 @@ impl Partition {
         self.producers.latest()
     }
 
-    /// Every aborted transaction whose marker is in the log, but for those of which [`Self::forget_aborted`] was told.
+    /// The aborted transactions, except those removed by [`Self::forget_aborted`].
     #[must_use]
     pub fn aborted(&self) -> &AbortedIndex {
         &self.aborted
@@ -204,7 +204,7 @@ impl Partition {
         self.waiting.iter()
     }
 
-    /// The leadership under which this replica leads.
+    /// The leader epoch, if this replica leads.
     pub(crate) fn leading(&self) -> Result<LeaderEpoch, ErrorCode> {
         match self.role {
             Role::Leader(epoch) => Ok(epoch),
@@ -256,7 +256,7 @@ impl Partition {
         let mut effects = Vec::new();
         for batch in batches {
             if batch.base_offset() < self.log.end_offset() {
-                // A batch that is here already: the leader's answer was slow.
+                // A duplicate from a delayed Fetch response.
                 continue;
             }
             if self.follow(batch.clone()).is_err() {
@@ -268,7 +268,7 @@ impl Partition {
         effects
     }
 
-    /// Adds a batch that has been checked, or that a leader has checked, to the log and to everything that follows it.
+    /// Appends a validated or replicated batch, and updates the derived state.
     ///
     /// # Errors
     /// A control batch whose record is malformed, or a batch below the log end: nothing is changed.
@@ -285,8 +285,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Keeps an ended transaction in sight of the last stable offset until its marker is replicated, and indexes an
-    /// aborted one.
+    /// Holds back the last stable offset until the transaction's marker is replicated, and indexes an abort.
     fn complete(&mut self, completed: CompletedTxn) {
         self.unreplicated.insert(completed.first_offset, completed);
         if let Some(aborted) = AbortedTxn::of(completed, self.producers.latest()) {

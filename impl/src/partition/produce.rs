@@ -9,10 +9,10 @@ use crate::batch::{BatchError, RecordBatch};
 use crate::error_code::ErrorCode;
 use crate::types::{Offset, RequestId, Timestamp, TransactionalId};
 
-/// A write that waits for the coordinator's word on its transaction.
+/// A write that awaits verification.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Parked {
-    /// The batch, not yet placed in the log.
+    /// The batch, without an assigned offset.
     pub batch: RecordBatch,
     /// When a Produce request is acknowledged.
     pub acks: Acks,

@@ -116,7 +116,7 @@ pub struct CompletedTxn {
     pub first_offset: Offset,
     /// The marker's offset.
     pub last_offset: Offset,
-    /// How it ended.
+    /// Commit or abort.
     pub result: TransactionResult,
 }
 
@@ -135,7 +135,7 @@ impl ProducerStates {
         self.states.get(&producer_id).map(Arc::as_ref)
     }
 
-    /// The same, to keep or to put back.
+    /// A shared reference to the state, for rollback.
     pub(super) fn shared(&self, producer_id: ProducerId) -> Option<Arc<ProducerState>> {
         self.states.get(&producer_id).cloned()
     }
@@ -228,7 +228,7 @@ impl ProducerStates {
             .get(id)
             .cloned()
             .unwrap_or_else(|| ProducerState::new(epoch, timestamp));
-        // The epoch rises even without an open transaction: that is what stops a late TV2 produce.
+        // The epoch advances even without an open transaction, which fences a late TV2 Produce.
         state.set_epoch(epoch);
         // An operator's epoch counts as none, which is how a snapshot restores it.
         state.coordinator_epoch = CoordinatorEpoch::from_wire(marker.coordinator_epoch.get());
@@ -246,7 +246,7 @@ impl ProducerStates {
         })
     }
 
-    /// Puts back a producer that a snapshot holds.
+    /// Restores a producer from a snapshot.
     pub(super) fn restore(&mut self, id: ProducerId, state: ProducerState) {
         self.put_back(id, Some(Arc::new(state)));
     }

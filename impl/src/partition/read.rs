@@ -8,7 +8,7 @@ use crate::types::{IsolationLevel, LeaderEpoch, Offset};
 /// The location of fetched data.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Read {
-    /// Here it is.
+    /// In memory.
     Held(Fetched),
     /// In segments: read the range and pass it to [`Partition::read_stored`].
     Stored(StoredRange),

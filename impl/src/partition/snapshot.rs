@@ -24,7 +24,7 @@ pub struct Snapshot {
     pub producers: ProducerStates,
 }
 
-/// Why the bytes of a snapshot are not one. Such a snapshot is thrown away, and recovery begins earlier.
+/// An error in a snapshot file. Recovery discards such a snapshot and starts earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum SnapshotError {
     /// The length does not match the entry count.
@@ -33,7 +33,7 @@ pub enum SnapshotError {
     /// An unsupported version.
     #[error("version {0}")]
     Version(i16),
-    /// The checksum does not fit.
+    /// The checksum does not match.
     #[error("checksum mismatch")]
     Crc,
     /// An entry without a producer's ID or epoch, or with offsets that do not exist.
@@ -82,7 +82,7 @@ impl Snapshot {
     /// Reads the file of the snapshot taken at `offset`.
     ///
     /// # Errors
-    /// [`SnapshotError`], with nothing half read.
+    /// [`SnapshotError`] if any part is invalid.
     pub fn from_bytes(offset: Offset, mut bytes: &[u8]) -> Result<Self, SnapshotError> {
         let length = SnapshotError::Length(bytes.len());
         if bytes.len() < HEADER_LEN {

@@ -21,7 +21,7 @@ pub struct Stored {
     pub high_watermark: Offset,
 }
 
-/// Why a log cannot be followed.
+/// Why a log cannot be replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecoveryError {
     /// A batch begins below the end of the one before it, or is a control batch with a malformed record.
@@ -36,7 +36,7 @@ impl Partition {
     /// ignored because it hides which markers are unreplicated, so the last stable offset would be too high.
     ///
     /// # Errors
-    /// [`RecoveryError`]: the log is damaged.
+    /// [`RecoveryError`]: the log is corrupt.
     pub fn recover(config: PartitionConfig, stored: Stored) -> Result<Self, RecoveryError> {
         let log_start = stored
             .batches

@@ -22,15 +22,15 @@ pub type ByTopic = BTreeMap<TopicName, BTreeSet<i32>>;
 pub struct Assignment {
     /// The partitions.
     pub partitions: ByTopic,
-    /// Whether the assignor has left data of its own, which only it can read.
+    /// Whether it has opaque assignor user data.
     pub has_user_data: bool,
 }
 
 impl Assignment {
-    /// Reads an assignment of any version. No bytes at all are none yet.
+    /// Decodes an assignment of any version. Empty input is an empty assignment.
     ///
     /// # Errors
-    /// When the bytes are no assignment.
+    /// If the bytes are malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         if bytes.is_empty() {
             return Ok(Self::default());

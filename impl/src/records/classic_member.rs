@@ -13,7 +13,7 @@ const FORM: Form = Form::Flexible;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ClassicMember {
-    /// Milliseconds without a heartbeat after which it is dropped.
+    /// The session timeout, in milliseconds.
     pub session_timeout_ms: i32,
     /// The supported protocols in order of preference, each with its subscription.
     pub protocols: Vec<(String, Bytes)>,

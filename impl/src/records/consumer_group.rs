@@ -52,7 +52,7 @@ pub enum MemberState {
 /// The group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct GroupValue {
-    /// Its epoch, which rises with each change of its members or topics.
+    /// Its epoch, which is bumped when its members or topics change.
     pub epoch: i32,
     /// An opaque hash of the subscribed topics' metadata.
     pub topics_hash: i64,
@@ -70,7 +70,7 @@ pub struct AssignmentValue {
 /// A member's metadata and subscription.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct MemberValue {
-    /// Its static ID.
+    /// Its instance ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its rack.
     pub rack_id: Option<String>,
@@ -78,13 +78,13 @@ pub struct MemberValue {
     pub client_id: String,
     /// Its client's host.
     pub client_host: String,
-    /// The topics that it reads by name.
+    /// The subscribed topic names.
     pub topics: BTreeSet<TopicName>,
-    /// An expression for the names of more topics that it reads.
+    /// The subscribed regex.
     pub topic_regex: Option<String>,
     /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: i32,
-    /// The assignor that it would like.
+    /// Its preferred assignor.
     pub assignor: Option<String>,
 }
 
@@ -95,7 +95,7 @@ pub struct CurrentValue {
     pub epoch: i32,
     /// The previous epoch, which a retried heartbeat carries.
     pub previous_epoch: i32,
-    /// How far it is.
+    /// Its reconciliation state.
     pub state: MemberState,
     /// Its assigned partitions.
     pub assigned: HeldPartitions,
@@ -420,7 +420,7 @@ fn read_held(value: &mut Reader<'_>) -> Result<HeldPartitions, RecordError> {
             }
             Ok(tag == 0)
         })?;
-        // Before Kafka 4.3 there were none: any epoch of the member will do.
+        // Records before Kafka 4.3 have no assignment epochs, so any member epoch is valid.
         epochs.resize(partitions.len(), 0);
         held.insert(topic, partitions.into_iter().zip(epochs).collect());
     }

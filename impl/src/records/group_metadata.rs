@@ -54,10 +54,9 @@ pub struct MemberMetadata {
     pub client_id: String,
     /// The client's host.
     pub client_host: String,
-    /// Milliseconds that the member may take to rejoin. Version 1 and later; before that it reads as the session
-    /// timeout.
+    /// The rebalance timeout, in milliseconds. Version 1 and later; before that it reads as the session timeout.
     pub rebalance_timeout_ms: i32,
-    /// Milliseconds without a heartbeat after which the member is dropped.
+    /// The session timeout, in milliseconds.
     pub session_timeout_ms: i32,
     /// The subscription, as the protocol's own bytes.
     pub subscription: Bytes,
@@ -68,7 +67,7 @@ pub struct MemberMetadata {
 /// One generation of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct GroupMetadataValue {
-    /// The kind of group, for example `consumer`.
+    /// The protocol type, such as `consumer`.
     pub protocol_type: String,
     /// The generation's number.
     pub generation: i32,

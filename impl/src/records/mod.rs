@@ -18,7 +18,7 @@ mod hostile_tests;
 
 use thiserror::Error;
 
-/// Why bytes are not the record they should be, or a record cannot be written.
+/// An error in decoding or encoding a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecordError {
     /// The bytes end inside a field.
@@ -30,7 +30,7 @@ pub enum RecordError {
     /// A length or a count is negative where it must not be, or larger than the bytes that are left.
     #[error("a length or count exceeds the record")]
     InvalidLength,
-    /// A text is not UTF-8.
+    /// A string is not UTF-8.
     #[error("a string is not valid UTF-8")]
     InvalidText,
     /// A field that must have a value has none, or a value outside its range.
@@ -39,7 +39,7 @@ pub enum RecordError {
     /// The record begins with a version that this crate does not know. Kafka skips such records with a warning.
     #[error("unknown record version {0}")]
     UnknownVersion(i16),
-    /// A text or an array is too long for the field that should hold it.
+    /// A string or an array is too long for the field that should hold it.
     #[error("a string or array is too long for its field")]
     TooLong,
 }

@@ -61,7 +61,7 @@ pub struct OffsetCommitValue {
     pub offset: Offset,
     /// The leader epoch of the last record read. Version 3 and later; other versions do not keep it.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// Whatever the client wants to keep with it.
+    /// Opaque client metadata.
     pub metadata: String,
     /// When it was committed.
     pub commit_timestamp: Timestamp,

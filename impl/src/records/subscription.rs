@@ -17,7 +17,7 @@ use crate::types::TopicName;
 pub struct Subscription {
     /// Its version, which the member's assignment has too.
     pub version: i16,
-    /// The topics that the member reads.
+    /// The subscribed topics.
     pub topics: BTreeSet<TopicName>,
     /// The owned partitions, from version 1. An older client revokes everything before it joins (KIP-429).
     pub owned: ByTopic,
@@ -29,7 +29,7 @@ impl Subscription {
     /// Reads a subscription of any version.
     ///
     /// # Errors
-    /// When the bytes are no subscription.
+    /// If the bytes are malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let mut rest = Reader::new(bytes);
         let (version, topics) = read_topics(&mut rest)?;
@@ -59,7 +59,7 @@ impl Subscription {
 /// The topics of a subscription of any version.
 ///
 /// # Errors
-/// When the bytes are no subscription.
+/// If the bytes are malformed.
 pub fn subscribed_topics(bytes: &[u8]) -> Result<BTreeSet<TopicName>, RecordError> {
     Ok(read_topics(&mut Reader::new(bytes))?.1)
 }

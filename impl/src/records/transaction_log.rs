@@ -20,7 +20,7 @@ const NEXT_PRODUCER_EPOCH: u32 = 3;
 /// The key of a transactional ID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransactionLogKey {
-    /// The ID.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
 }
 

@@ -133,16 +133,16 @@ pub use reader::Reader;
 pub use settings::{DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID};
 pub use sim_disk::SimDisk;
 
-/// The parts of an open data directory, each for a thread of its own. The directory stays locked as long as one lives.
+/// The parts of an open data directory, one per thread. The directory stays locked until all are dropped.
 #[derive(Debug)]
 pub struct Storage {
     /// For the node's thread.
     pub journal: Journal,
-    /// For the thread that writes.
+    /// For the journal thread.
     pub writer: Writer,
     /// For any thread; it can be cloned.
     pub reader: Reader,
-    /// For the thread that writes segments.
+    /// For the maintenance thread.
     pub background: Background,
 }
 

@@ -34,7 +34,7 @@ use stateright::{Model, Property};
 pub struct Node {
     /// The actors, under the rules of the protocol.
     pub world: World,
-    /// The failures, and how far the node is looked into.
+    /// The faults and the granularity of steps.
     pub scenario: Scenario,
     /// The rules of the journal.
     pub rules: Rules,
@@ -65,7 +65,7 @@ impl Node {
         properties::violated(&self.world, &state.world)
     }
 
-    /// The properties that `state` violates by being one that nothing can leave.
+    /// The properties that `state` violates if it is terminal.
     pub fn violated_terminally(&self, state: &State) -> u32 {
         properties::violated_terminally(&self.world, &state.world)
     }

@@ -18,7 +18,7 @@ pub fn violated(world: &World, state: &State) -> u32 {
     state.ghost_broken | safety::violated(world, state)
 }
 
-/// The properties that `state` violates by being one that nothing can leave.
+/// The properties that `state` violates if it is terminal.
 pub fn violated_terminally(world: &World, state: &State) -> u32 {
     terminal::violated(world, state)
 }

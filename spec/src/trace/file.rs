@@ -40,23 +40,22 @@ pub enum Expect {
     Violates(Vec<Id>),
     /// The last state is a witness of this property: what it talks about is reached.
     Witness(Id),
-    /// A fair run that goes on from the state after this step over and over never satisfies this
-    /// property again. Retriable answers are really sent.
+    /// The steps after this one form a fair cycle that never satisfies the property. Retriable errors are sent.
     Lasso(Id, usize),
 }
 
 /// A trace.
 #[derive(Clone, Debug)]
 pub struct TraceFile {
-    /// What it tells, in a sentence.
+    /// A one-sentence description.
     pub story: String,
-    /// Where it happens.
+    /// The scenario.
     pub scenario: &'static Entry,
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
-    /// With which mutant on.
+    /// The active mutant.
     pub mutant: Option<&'static Mutant>,
-    /// What it shows.
+    /// The expected result.
     pub expect: Expect,
     /// The actions, with the number of their line in the file (from 1).
     pub lines: Vec<(usize, Line)>,

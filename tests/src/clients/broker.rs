@@ -11,7 +11,7 @@ use crate::serve::Serve;
 /// Which broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Broker {
-    /// Apache Kafka 4.4.0, the judge: what fails here is the program's fault.
+    /// Apache Kafka 4.4.0, the reference: a failure here is the test program's fault.
     Kafka,
     /// `fencepost serve`.
     Ours,
@@ -22,7 +22,7 @@ pub enum Broker {
 pub struct Running {
     /// Where clients connect.
     pub address: SocketAddr,
-    /// Held for the sake of its end.
+    /// Stops the broker when dropped.
     _server: Box<dyn Any>,
 }
 
@@ -30,7 +30,7 @@ impl Broker {
     /// Starts it on a free port of the loopback interface.
     ///
     /// # Errors
-    /// Where something is missing, or it does not start.
+    /// If something is missing, or it does not start.
     pub fn start(self) -> Result<Running, StartError> {
         match self {
             Self::Kafka => {
@@ -43,7 +43,7 @@ impl Broker {
             Self::Ours => {
                 let server = Serve::start(
                     program(),
-                    // A client can wait for it.
+                    // Short enough for a client to wait for.
                     &[
                         "--set",
                         "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",

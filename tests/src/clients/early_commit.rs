@@ -1,18 +1,17 @@
-//! Kafka's own producer, held by a debugger where it may end a transaction before it has written any of it.
+//! Reproduces the Java producer's race in which EndTxn overtakes the first batch, using a debugger.
 
 use std::net::SocketAddr;
 
 use super::Missing;
 use super::runtime::java;
 
-/// What becomes of such a transaction: `committed`, or the name of the producer's exception. `tests/clients/java/EarlyCommit`
-/// has the story.
+/// Returns `committed` or the producer's exception. See `tests/clients/java/EarlyCommit`.
 ///
 /// # Errors
-/// What the program lacks here.
+/// If its runtime is absent.
 ///
 /// # Panics
-/// Where it does not run to its end.
+/// If it does not run to its end.
 pub fn early_commit(broker: SocketAddr) -> Result<String, Missing> {
     let mut program = java("4.4.0", "EarlyCommit")?;
     let output = program.args([&broker.to_string(), "early-commit"]).output();

@@ -1,4 +1,4 @@
-//! What is known not to work on our own broker yet. A gap that has closed has to leave this list.
+//! Known client failures on our broker. A fixed one must be removed.
 
 use super::{Outcome, Row, STEPS};
 
@@ -9,14 +9,14 @@ pub struct Gap {
     pub client: &'static str,
     /// The step, or `*` for every step.
     pub step: &'static str,
-    /// What our broker does otherwise than Apache Kafka.
+    /// How our broker differs from Kafka.
     pub reason: &'static str,
 }
 
 /// The gaps of our own broker.
 pub const KNOWN_GAPS: &[Gap] = &[];
 
-/// What is not as the list has it, a line each: a failure that is not in it, and an entry that has closed.
+/// One line for each unlisted failure and each listed one that passes.
 #[must_use]
 pub fn unexpected(rows: &[Row], gaps: &[Gap]) -> Vec<String> {
     let mut lines = Vec::new();

@@ -19,7 +19,7 @@ pub use gaps::{Gap, KNOWN_GAPS, unexpected};
 pub use program::{CLIENTS, Client};
 pub use table::markdown;
 
-/// What every client is asked to do, in this order.
+/// The steps that every client runs, in order.
 pub const STEPS: [&str; 9] = [
     "init",
     "commit",
@@ -32,17 +32,17 @@ pub const STEPS: [&str; 9] = [
     "partitions",
 ];
 
-/// Programs at one time: they wait more than they work.
+/// The number of concurrent programs, which mostly wait.
 const AT_ONCE: usize = 3;
 
 /// How a step ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The client did it, and what was read is right.
+    /// The step succeeded with the expected records.
     Passed,
-    /// Why not.
+    /// The step failed for this reason.
     Failed(String),
-    /// The client itself has no such thing.
+    /// The client lacks the feature.
     Cannot(String),
 }
 
@@ -55,7 +55,7 @@ pub struct Row {
     pub outcomes: Vec<Outcome>,
 }
 
-/// Runs the clients on a broker, a few at a time; in the order of `clients`, each with its row or what it lacks here.
+/// Runs the clients concurrently. Returns each one's results or missing runtime, in order.
 #[must_use]
 pub fn run(clients: &[&'static Client], broker: SocketAddr) -> Vec<Result<Row, Missing>> {
     // Install first: a compiler would take the CPU from the clients that already run, which have deadlines.

@@ -1,4 +1,4 @@
-//! A client's program: how it is started, for how long it may run, and what it said.
+//! Runs a client's test program with a timeout, and parses its output.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -45,7 +45,7 @@ impl Client {
     /// If its runtime is absent.
     ///
     /// # Panics
-    /// Where its program does not build or start.
+    /// If its program does not build or start.
     pub fn run(&self, broker: SocketAddr, steps: &[&str]) -> Result<Vec<Outcome>, Missing> {
         self.run_with(&broker.to_string(), &[], steps)
     }
@@ -61,7 +61,7 @@ impl Client {
         steps: &[&str],
     ) -> Result<Vec<Outcome>, Missing> {
         let mut command = self.runtime.command()?;
-        // What it logs is for people, and there is a lot of it.
+        // Its verbose log goes to a file.
         let log = folder().join(format!("{}.log", self.name.replace(' ', "-")));
         let stderr = File::create(&log).expect("target/clients/ can be written");
         let program = command

@@ -2,7 +2,7 @@
 
 use super::{Outcome, Row, STEPS};
 
-/// A row a client; below the table each failure, and what a client has not.
+/// One row per client, followed by failures and unsupported steps.
 #[must_use]
 pub fn markdown(rows: &[Row]) -> String {
     let mut table = format!(

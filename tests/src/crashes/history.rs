@@ -1,4 +1,4 @@
-//! What producers were told and readers were given, as a history that the simulation's checker judges.
+//! Converts producer outcomes and consumed records to a history for the simulator's checker.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,10 +12,10 @@ pub(super) const PRODUCERS: [&str; 2] = ["a", "b"];
 
 /// The records of a transaction in each partition.
 const RECORDS: usize = 2;
-/// Processes from here on are readers.
+/// Processes from here on are consumers.
 const READERS: u32 = 100;
 
-/// A history in the making: events in any order, with the time in milliseconds since 1970.
+/// Unordered events with Unix timestamps in milliseconds.
 #[derive(Debug, Default)]
 pub struct History {
     events: Vec<(u64, Event)>,
@@ -23,7 +23,7 @@ pub struct History {
 }
 
 impl History {
-    /// One that leaves out what is told and read of these transactions.
+    /// A history that omits these transactions.
     #[must_use]
     pub fn without(left_out: BTreeSet<Transaction>) -> Self {
         Self {
@@ -46,15 +46,15 @@ impl History {
         self.events.push((time, event));
     }
 
-    /// Something went wrong.
+    /// Records an injected fault.
     pub fn fault(&mut self, time: u64, name: &str) {
         self.push(time, None, Kind::Info, What::Fault(name.to_owned()));
     }
 
-    /// What a producer has written down, a JSON line a transaction.
+    /// Parses a producer's output: one JSON line per transaction.
     ///
     /// # Panics
-    /// Where a line is anything else.
+    /// If a line is malformed.
     pub fn told(&mut self, lines: &str) {
         for line in lines.lines() {
             let event: serde_json::Value = serde_json::from_str(line).expect("a JSON line");
@@ -94,10 +94,10 @@ impl History {
         }
     }
 
-    /// What a reader was given, a line `TIME PARTITION OFFSET PRODUCER TRANSACTION RECORD` each. The last one may be cut off.
+    /// Parses a consumer's output, a line `TIME PARTITION OFFSET PRODUCER TRANSACTION RECORD` each. The last one may be cut off.
     ///
     /// # Panics
-    /// Where a line is anything else.
+    /// If a line is malformed.
     pub fn read(&mut self, reader: u32, lines: &str) {
         let whole = lines.rfind('\n').map_or("", |end| &lines[..end]);
         for line in whole.lines() {
@@ -126,10 +126,10 @@ impl History {
         }
     }
 
-    /// All of it in the order of time, which begins with the first event.
+    /// The events in time order, relative to the first.
     #[must_use]
     pub fn events(mut self) -> Vec<Event> {
-        // What happened in one millisecond stays in the order in which its process has written it down.
+        // The stable sort keeps each process's order within a millisecond.
         self.events.sort_by_key(|(time, _)| *time);
         let begin = self.events.first().map_or(0, |(time, _)| *time);
         let events = self.events.into_iter().map(|(time, event)| Event {
@@ -161,7 +161,7 @@ mod tests {
 
     use super::*;
 
-    /// A transaction that was committed at offsets 0 and 1, one that was aborted at 3 and 4, and one of which nobody knows.
+    /// A transaction that was committed at offsets 0 and 1, one that was aborted at 3 and 4, and one with an unknown outcome.
     const TOLD: &str = r#"{"producer":"a","transaction":0,"outcome":"committed","began":10,"ended":20,"offsets":[0,0,0,1,1,1]}
 {"producer":"a","transaction":1,"outcome":"aborted","began":20,"ended":30,"offsets":[3,3,3,4,4,4]}
 {"producer":"a","transaction":2,"outcome":"unknown","began":40,"ended":50,"offsets":[6,null,6,null,7,null]}"#;

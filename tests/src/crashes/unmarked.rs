@@ -1,7 +1,7 @@
 //! Transactions of the load that the broker has ended without a marker.
 //!
-//! Apache Kafka 4.4.0 does so when it is killed between EndTxn and the markers (KAFKA-20734): the next marker of the producer
-//! decides over their records too, whichever way that one goes.
+//! Apache Kafka 4.4.0 does so when it is killed between EndTxn and the markers (KAFKA-20734): the next marker of the producer then
+//! decides their outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -19,10 +19,10 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Those in any partition of the topic.
 ///
 /// # Errors
-/// Where a log cannot be read.
+/// If a log cannot be read.
 ///
 /// # Panics
-/// Where the log holds something else than the load.
+/// If the log holds something else than the load.
 pub fn unmarked(
     address: SocketAddr,
     topic: &str,
@@ -40,7 +40,7 @@ pub fn unmarked(
             }
             audit.take(batch)
         })?;
-        // What else is wrong shows in what readers were given.
+        // The history checker finds other anomalies.
         let mut found = audit.findings();
         found.retain(|it| matches!(it.flaw, Flaw::Unmarked(_)));
         let first = found.iter().map(|it| it.written.first_offset);

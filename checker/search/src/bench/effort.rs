@@ -4,17 +4,17 @@ use std::time::{Duration, Instant};
 
 use super::BenchRow;
 
-/// How much is measured, against the noise of a machine that has other tenants: the fastest of many searches varies least.
+/// How often to repeat a search. On a shared machine, the fastest of many samples varies least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Effort {
     /// Rounds, in each of which every search has its turn; at least one.
     pub repeats: usize,
-    /// A search that is over sooner is made again within its turn.
+    /// A shorter search is repeated for this long.
     pub turn: Duration,
 }
 
 impl Effort {
-    /// Makes these searches in turn. The fastest of each counts.
+    /// Interleaves these searches, keeping the fastest sample of each.
     pub fn fastest<const N: usize>(self, searches: [&dyn Fn() -> BenchRow; N]) -> [BenchRow; N] {
         let first = searches.map(|search| self.turn(search));
         (1..self.repeats).fold(first, |mut best, _| {

@@ -47,14 +47,14 @@ pub struct BenchRow {
 }
 
 impl BenchRow {
-    /// How many times as fast as another row; `None` when they did not count the same states.
+    /// The speedup over another row; `None` if their state counts differ.
     pub fn times_as_fast_as(&self, other: &BenchRow) -> Option<f64> {
         ((self.distinct, self.generated) == (other.distinct, other.generated))
             .then(|| self.per_second / other.per_second)
     }
 }
 
-/// Measures [`run_bfs`]: properties judged, parents kept.
+/// Measures [`run_bfs`]: properties checked, parents kept.
 pub fn bench_bfs<M: SearchModel>(
     name: &str,
     model: &M,

@@ -18,9 +18,8 @@ pub struct BenchReport {
 impl BenchReport {
     /// Measures a model on one and on two threads, and with stateright's `spawn_bfs` on one.
     ///
-    /// Ratios: `NAME_vs_spawn_bfs`, both on one thread; `threads_2_NAME`, two threads over one; and
-    /// `two_at_once_NAME`, the states of two searches of one thread each that run at once over those of one that runs
-    /// alone, in the same time: what the machine has to give to a second thread that shares nothing with the first.
+    /// Ratios: `NAME_vs_spawn_bfs`, both on one thread; `threads_2_NAME`, two threads over one; and `two_at_once_NAME`, the
+    /// throughput of two independent searches over one, which is the machine's limit for scaling.
     pub fn compare<M>(&mut self, name: &str, model: &M, checks: &Checks<M>, effort: Effort)
     where
         M: SearchModel + Clone + Send + 'static,
@@ -40,7 +39,7 @@ impl BenchReport {
         self.rows.extend([one, two, spawn]);
     }
 
-    /// Notes how many times as fast one row is as another, if they counted the same states.
+    /// Records one row's speedup over another, if their state counts agree.
     pub fn add_ratio(&mut self, name: String, row: &BenchRow, other: &BenchRow) {
         self.ratios
             .extend(row.times_as_fast_as(other).map(|ratio| (name, ratio)));
@@ -53,7 +52,7 @@ fn at_once<M: SearchModel>(name: &str, model: &M, checks: &Checks<M>) -> BenchRo
     let (own, other) = std::thread::scope(|scope| {
         let other = scope.spawn(search);
         let own = search();
-        // A panic of the other goes on here.
+        // Propagates the other thread's panic.
         (
             own,
             other

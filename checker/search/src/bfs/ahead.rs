@@ -1,14 +1,13 @@
-//! Memory that is wanted soon, asked for ahead of time.
+//! Memory prefetching.
 
 use prefetch_index::prefetch_index;
 
-/// Bytes that a processor moves at a time.
+/// The cache line size.
 const LINE: usize = 64;
-/// Any place to count from: an element far outside it is still an address.
+/// A base for computing addresses, which may lie outside the slice.
 static ORIGIN: &[u8] = &[0];
 
-/// Has the memory of a state on its way to the cache, apart from what the state has on the heap. It changes nothing but
-/// time.
+/// Prefetches a state, excluding its heap data.
 #[inline]
 pub(super) fn expect<S>(state: &S) {
     let first = std::ptr::from_ref(state)

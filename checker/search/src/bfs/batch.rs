@@ -1,4 +1,4 @@
-//! Successors whose fingerprints are looked up together, so that the memory is waited for once and not for each.
+//! Batches fingerprint lookups, so that their cache misses overlap.
 
 use stateright::Model;
 
@@ -7,21 +7,20 @@ use super::room::Room;
 use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 
-/// Successors in a batch: enough to wait for memory together, few enough to stay in the cache; and no more than a
-/// word has bits.
+/// Large enough to overlap cache misses, and small enough for the cache and a one-word bit mask.
 const BATCH: usize = 32;
 
 /// Successors that are not looked up yet, in the order of the search.
 pub(super) struct Batch<M: Model> {
-    /// As many as links.
+    /// One per link.
     pub(super) states: Room<M::State>,
     pub(super) links: Vec<Link>,
-    /// As many, or none when there is no observer.
+    /// One per link, or empty without an observer.
     pub(super) actions: Vec<M::Action>,
     asked: Asked,
 }
 
-/// The successors that are to be looked up: their fingerprints, and which of the batch they are.
+/// The fingerprints to look up, with their indices in the batch.
 struct Asked {
     fingerprints: [Fingerprint; BATCH],
     positions: [u8; BATCH],
@@ -51,13 +50,13 @@ impl<M: Model> Batch<M> {
         (1 << self.links.len()) - 1
     }
 
-    /// The next successor, which is not yet kept, is to be looked up.
+    /// Queues the next successor for lookup, before it is stored.
     #[inline]
     pub(super) fn ask(&mut self, fingerprint: Fingerprint) {
         self.asked.put(fingerprint, self.links.len(), true);
     }
 
-    /// All successors are to be looked up, except those that are known from lately.
+    /// Queues all successors that miss the recent-duplicate cache.
     #[inline]
     pub(super) fn ask_all(
         &mut self,
@@ -66,7 +65,7 @@ impl<M: Model> Batch<M> {
         fingerprint: impl Fn(&M::State) -> Fingerprint,
         expect: impl Fn(Fingerprint),
     ) {
-        // First all, so that none waits for what is remembered of the one before.
+        // Hash all first, so that hashing does not stall on cache lookups.
         let mut prints = [self.asked.fingerprints[0]; BATCH];
         for (print, state) in prints.iter_mut().zip(self.states.slots_mut()) {
             *print = fingerprint(state);
@@ -78,7 +77,7 @@ impl<M: Model> Batch<M> {
         }
     }
 
-    /// The fingerprints that are asked for.
+    /// The queued fingerprints.
     pub(super) fn asked(&self) -> &[Fingerprint] {
         &self.asked.fingerprints[..self.asked.len]
     }
@@ -89,7 +88,7 @@ impl<M: Model> Batch<M> {
         usize::from(self.asked.positions[asked])
     }
 
-    /// Forgets all but the actions.
+    /// Clears everything but the actions.
     pub(super) fn clear(&mut self) {
         self.states.clear();
         self.links.clear();
@@ -98,7 +97,7 @@ impl<M: Model> Batch<M> {
 }
 
 impl Asked {
-    /// Written always and counted only when `wanted`: a branch would be guessed wrong every other time.
+    /// Always writes, and counts only if `wanted`, to avoid an unpredictable branch.
     #[inline]
     fn put(&mut self, fingerprint: Fingerprint, position: usize, wanted: bool) {
         self.fingerprints[self.len] = fingerprint;

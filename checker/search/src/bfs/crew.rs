@@ -1,4 +1,4 @@
-//! The threads of a search: started once, they run the jobs of each phase.
+//! The thread pool that runs each phase's jobs.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -7,23 +7,21 @@ use std::time::{Duration, Instant};
 
 use rayon_core::{ThreadPool, ThreadPoolBuilder};
 
-/// How long a thread that waits for others stays awake. A processor that has nothing to do may be long in coming back,
-/// above all a virtual one on a busy host: with threads that slept between phases, two were slower there than one.
+/// How long a waiting thread spins. An idle virtual CPU can be slow to wake, which made two sleeping threads slower than one.
 const AWAKE: Duration = Duration::from_millis(10);
-/// How often a waiting thread looks before it gives way to others: some microseconds.
+/// Spin iterations between yields: a few microseconds.
 const LOOKS: usize = 256;
 
 /// The calling thread and others.
 pub(super) struct Crew {
     /// None when the calling thread is alone.
     others: Option<ThreadPool>,
-    /// Counts the phases that were begun: who waits for the next one watches it.
+    /// The phase counter, on which waiting threads spin.
     begun: Arc<AtomicU64>,
 }
 
 impl Crew {
-    /// A crew of `threads` threads, the calling one included. Where the system starts no more threads, the calling
-    /// one is alone: slower, but with the same results.
+    /// A pool of `threads` threads, including the caller. If spawning fails, the caller works alone, with the same results.
     pub(super) fn of(threads: usize) -> Self {
         let others = threads.saturating_sub(1);
         let pool = || ThreadPoolBuilder::new().num_threads(others).build().ok();
@@ -33,9 +31,8 @@ impl Crew {
         }
     }
 
-    /// Runs the jobs on as many threads as there are workers, at most those of the crew. A thread gives its worker to each
-    /// job that it takes, and the calling one has the first. The results are in the order of the jobs. A panic in any job
-    /// goes on in the caller.
+    /// Runs the jobs on up to one thread per worker; the caller has the first worker. Results are in job order, and panics
+    /// propagate.
     pub(super) fn run<W: Send, T: Send, F: FnOnce(&mut W) -> T + Send>(
         &self,
         workers: &mut [W],
@@ -82,7 +79,7 @@ impl Drop for Crew {
     }
 }
 
-/// Waits awake, but no longer than [`AWAKE`]. Whoever shares the processor is hardly held up by it.
+/// Spins for at most [`AWAKE`], yielding to other threads.
 fn stay_awake_until(over: impl Fn() -> bool) {
     let until = Instant::now() + AWAKE;
     while Instant::now() < until {
@@ -96,8 +93,7 @@ fn stay_awake_until(over: impl Fn() -> bool) {
     }
 }
 
-/// Jobs in a row, cut into a queue for each thread: a thread mostly gets neighbours, which have most in common, and the same
-/// ones in each phase, whose memory is in its cache.
+/// A work-stealing queue per thread. Each gets the same contiguous jobs in every phase, for cache locality.
 struct Queues<T>(Mutex<Vec<VecDeque<T>>>);
 
 impl<T> Queues<T> {

@@ -1,4 +1,4 @@
-//! What was found in one share of a round, until it is known which of it is new.
+//! The candidate successors of one share of a round, before deduplication.
 
 use stateright::Model;
 
@@ -7,8 +7,7 @@ use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 use crate::visited::{Shard, Sharing};
 
-/// Steps that may lead to new states, in the order of the search: lists of one length. Findings of two shares never
-/// lie in one cache line (of which processors fetch two at a time), or one thread would wait for the other.
+/// Candidate transitions in search order, as parallel lists. Aligned to two cache lines to avoid false sharing.
 #[repr(align(128))]
 pub(super) struct Findings<M: Model> {
     pub(super) links: Vec<Link>,
@@ -17,9 +16,9 @@ pub(super) struct Findings<M: Model> {
     pub(super) actions: Vec<M::Action>,
     /// The positions of those that violate something, with the bits.
     pub(super) violating: Vec<(usize, u64)>,
-    /// Which are new, where that is known at once.
+    /// The new candidates, if deduplicated during expansion.
     marks: Marks,
-    /// Their fingerprints by shard, where it is not.
+    /// Otherwise, their fingerprints by shard.
     lists: Vec<ShardList>,
     sharing: Sharing,
 }
@@ -60,12 +59,12 @@ impl<M: Model> Findings<M> {
         &self.lists[shard]
     }
 
-    /// Which candidates are new, where that was known at once. Gives them away.
+    /// Takes the marks that were set during expansion.
     pub(super) fn own_marks(&mut self) -> Marks {
         std::mem::take(&mut self.marks)
     }
 
-    /// The next candidate, which is not yet in the lists, is new or not.
+    /// Marks whether the next candidate is new, before it is pushed.
     #[inline]
     pub(super) fn mark(&mut self, is_new: bool) {
         let position = self.links.len();
@@ -75,7 +74,7 @@ impl<M: Model> Findings<M> {
         self.marks[position / 64] |= u64::from(is_new) << (position % 64);
     }
 
-    /// Whether the next candidate, which is not yet in the lists, is new, is to be asked.
+    /// Queues the next candidate for deduplication, before it is pushed.
     #[inline]
     pub(super) fn ask(&mut self, fingerprint: Fingerprint) {
         let list = &mut self.lists[self.sharing.shard_of(fingerprint)];
@@ -92,7 +91,7 @@ impl<M: Model> Findings<M> {
         }
     }
 
-    /// Forgets all.
+    /// Removes all candidates.
     pub(super) fn clear(&mut self) {
         self.links.clear();
         for list in &mut self.lists {
@@ -116,7 +115,7 @@ pub(super) fn claim(shard: &mut Shard<'_>, list: &ShardList, candidates: usize) 
     expect(shard);
     let chunks = list.fingerprints.chunks(64).zip(list.positions.chunks(64));
     for (fingerprints, positions) in chunks {
-        // The memory for the next ones is on its way while these are added.
+        // Prefetch the next fingerprints while these are inserted.
         expect(shard);
         let mut new = shard.claim_in_memory(fingerprints);
         while new != 0 {
@@ -133,7 +132,7 @@ pub(super) fn count(marks: &Marks) -> usize {
     marks.iter().map(|marks| marks.count_ones() as usize).sum()
 }
 
-/// Marks what either of two has marked.
+/// The union of two sets of marks.
 pub(super) fn unite(marks: &mut Marks, more: &Marks) {
     marks
         .iter_mut()

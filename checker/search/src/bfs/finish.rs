@@ -81,7 +81,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         (violated, reached)
     }
 
-    /// What all workers have seen of the ways in which properties are broken.
+    /// Merges the workers' violations by kind of last action.
     pub(super) fn seen_ways(&self) -> Ways {
         let mut seen = Ways::default();
         for worker in &self.workers {
@@ -90,8 +90,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         seen
     }
 
-    /// The first hit of each way in which a property is broken, by bit and way; `None` when the model does not
-    /// replay one.
+    /// The first hit per property and kind of last action; `None` if a replay fails.
     fn ways(&self) -> Option<Hits<M>> {
         let Task { model, checks } = self.task;
         let trace_to = |state| {

@@ -82,7 +82,7 @@ impl<S> Frontier<S> {
         Ok(())
     }
 
-    /// Sees to it that the first `count` waiting states are in memory.
+    /// Loads the first `count` waiting states into memory.
     pub(super) fn load(&mut self, count: usize) -> Result<(), StorageError> {
         let Some(spool) = &mut self.spool else {
             return Ok(());
@@ -121,14 +121,14 @@ impl<S> Frontier<S> {
         numbers.zip(resident.flatten().skip(skip))
     }
 
-    /// The first `count` states no longer wait, and the one after them is in memory.
+    /// Skips `count` states and loads the next.
     pub(super) fn skip_to(&mut self, count: usize) -> Result<(), StorageError> {
         self.load(count + 1)?;
         drop(self.consume(count));
         Ok(())
     }
 
-    /// The first `count` states, which are in memory, no longer wait. Gives the room that they took.
+    /// Removes the first `count` states, which are in memory, and returns their buffers.
     pub(super) fn consume(&mut self, count: usize) -> Vec<Room<S>> {
         self.first += count as u64;
         self.len -= count;

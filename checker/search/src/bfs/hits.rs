@@ -3,8 +3,8 @@
 use crate::checks::MAX_NAMES;
 use crate::outcome::HitPlace;
 
-/// The lowest-numbered hit of each bit. States are numbered in the order of a breadth-first search, so the lowest
-/// number has a shortest way to it.
+/// The lowest-numbered hit of each bit. States are numbered in the order of a breadth-first search, so the lowest number has a
+/// shortest path.
 #[derive(Clone, Debug)]
 pub(super) struct FirstHits {
     /// Bits hit so far.
@@ -36,7 +36,7 @@ impl FirstHits {
     fn record_each(&mut self, bits: u64, state: u64, place: HitPlace) {
         self.bits |= bits;
         for (bit, first) in self.first.iter_mut().enumerate() {
-            // A state that is hit as such, before it is expanded, keeps that place.
+            // A hit found before expansion is not reclassified as terminal.
             if bits >> bit & 1 == 1 && state < first.0 {
                 *first = (state, place);
             }

@@ -1,14 +1,11 @@
 //! Level-synchronous breadth-first search.
 //!
-//! A round takes some parents from the frontier, cuts them into consecutive shares, and goes through three phases:
-//! *expand* (the steps of each share's parents are taken and judged, and what is visited already is left out), *claim*
-//! (each shard of the visited set gets its fingerprints, in search order, and the new ones are marked), *admit* (what is
-//! new gets its number). No state is locked: in each phase, what is written belongs to one share or one shard, or to the
-//! worker of the thread. A thread that is alone claims while it expands; several have more shares than they are, and each
-//! takes the next that waits.
+//! A round splits some parents from the frontier into consecutive shares, and has three phases: *expand* (generate and check
+//! successors, dropping visited ones), *claim* (insert fingerprints into each shard of the visited set in search order, marking
+//! new ones) and *admit* (number the new states). No state is locked, because each write belongs to one share, shard or worker. A
+//! single thread claims while it expands. Multiple threads take shares from a queue.
 //!
-//! States are written over older ones wherever they go, and never made anew once there is room for all of a level: to
-//! make, clone and drop them would take most of the time.
+//! States overwrite recycled ones, because allocating, cloning and dropping them would dominate the run time.
 //!
 //! States are numbered in the order in which a sequential search finds them, whatever the number of threads and the
 //! size of a round: shares are consecutive, and the first of equal candidates in search order is the one marked.
@@ -43,10 +40,10 @@ use crate::outcome::{Outcome, Reason};
 use crate::storage::{Journal, Spool, Storage, StorageError};
 use crate::visited::{Sharing, Visited};
 
-/// Visits every reachable state of `model`, level by level, and judges it.
+/// Visits every reachable state of `model`, level by level, and checks it.
 ///
-/// Goes on at violating states: each property gets its first hit, which is a shortest counterexample. Counts, digest
-/// and traces do not depend on the number of threads, unless a bound stops the run within a level.
+/// Continues past violating states: each property gets its first hit, which is a shortest counterexample. Counts, digest and
+/// traces do not depend on the number of threads, unless a bound stops the run within a level.
 pub fn run_bfs<M: SearchModel>(
     model: &M,
     checks: &Checks<M>,
@@ -73,9 +70,9 @@ pub fn run_bfs_observed<M: SearchModel, O: Observer<M>>(
 
 /// [`run_bfs`] with checkpoints, and a frontier that can spill to disk.
 ///
-/// Each level is appended to a file in `storage.directory` before it is expanded. A search that was killed, or that
-/// met a bound, goes on from its last complete level with `storage.resume`, and ends with the counts, digest and
-/// traces of a search that was not interrupted; its `seconds` are those since it was resumed.
+/// Each level is appended to a file in `storage.directory` before it is expanded. A search that was killed, or that met a bound,
+/// continues from its last complete level with `storage.resume`, and ends with the counts, digest and traces of a search that was
+/// not interrupted; its `seconds` are those since it was resumed.
 ///
 /// # Errors
 /// [`StorageError`] when a file cannot be made, read or written, or the checkpoint is not of this model.
@@ -123,7 +120,7 @@ pub fn run_bfs_within<M: SearchModel>(
     Ok(search.finish(incomplete).0)
 }
 
-/// Shares of a round for each of several threads. They take unequal time: whoever is done takes the next.
+/// Shares per thread in a round, for load balancing.
 const SHARES_EACH: usize = 4;
 
 struct Search<'a, M: SearchModel, O> {
@@ -183,7 +180,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         }
     }
 
-    /// Searches until the end or a bound; says which bound. The level after the last complete one lies in `next`.
+    /// Searches to the end or to a limit, which it returns. `next` then holds the incomplete level.
     fn run(&mut self, mut journal: Option<&mut Journal>) -> Result<Option<Reason>, StorageError> {
         loop {
             self.go_to_next_level()?;
@@ -223,7 +220,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             })
     }
 
-    /// What was found last is now to be expanded.
+    /// Makes the next level the frontier.
     fn go_to_next_level(&mut self) -> Result<(), StorageError> {
         std::mem::swap(&mut self.frontier, &mut self.next);
         self.next.restart(self.links.len())
@@ -250,7 +247,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         self.next.push(states.into())
     }
 
-    /// Why the level that is complete but not yet expanded is the last, if it is.
+    /// The reason to stop before expanding this level, if any.
     fn stop_before_level(&self) -> Option<Reason> {
         let hit = self
             .workers

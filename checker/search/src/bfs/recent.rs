@@ -1,13 +1,12 @@
-//! What a worker has found lately: most successors that are known are known from a few parents before, and need not be
-//! looked up in the visited set, which is a walk to memory.
+//! A per-worker cache of recent fingerprints. Most duplicates come from nearby parents, so this avoids a cache miss in the visited
+//! set.
 
 use crate::fingerprint::Fingerprint;
 
-/// 64 KiB: within the second level of any cache. Of the duplicates in `InitPid` with four clients it knows four in five.
+/// 64 KiB fits in any L2 cache, and catches 80% of the duplicates in `InitPid` with four clients.
 const SLOTS: usize = 1 << 12;
 
-/// Fingerprints that one worker has found: each in the one slot that its low bits name, until another takes it.
-/// Zero, which is no fingerprint, is an empty slot.
+/// A direct-mapped cache, indexed by the low bits. Zero marks an empty slot.
 pub(super) struct Recent(Box<[u128; SLOTS]>);
 
 impl Recent {
@@ -15,7 +14,7 @@ impl Recent {
         Self(Box::new([0; SLOTS]))
     }
 
-    /// Whether this fingerprint was asked for lately; it is remembered.
+    /// Inserts the fingerprint, and returns whether it was present.
     #[inline]
     pub(super) fn knows(&mut self, fingerprint: Fingerprint) -> bool {
         let bits = fingerprint.bits();
@@ -23,7 +22,7 @@ impl Recent {
         std::mem::replace(slot, bits) == bits
     }
 
-    /// Forgets all.
+    /// Empties the cache.
     pub(super) fn clear(&mut self) {
         self.0.fill(0);
     }

@@ -1,4 +1,4 @@
-//! Between a search and its checkpoint.
+//! Saves and restores checkpoints.
 
 use super::Search;
 use super::hits::FirstHits;

@@ -1,13 +1,11 @@
-//! Room for states that is used again and again, so that a state is written over an older one instead of being made
-//! and thrown away.
+//! Reusable state buffers, which avoid allocation by overwriting old states.
 
-/// States in a row, and behind them older ones that nobody needs any more. Some of the first slots may be left out: what
-/// lies in them is no state.
+/// Live states followed by reusable slots. The live range may have gaps.
 #[derive(Debug)]
 pub(super) struct Room<S> {
     slots: Vec<S>,
     used: usize,
-    /// A bit for each of the first slots that is left out.
+    /// A bit for each gap.
     left_out: u64,
 }
 
@@ -32,18 +30,18 @@ impl<S> Room<S> {
         })
     }
 
-    /// All slots, of which none may be left out.
+    /// All slots. There must be no gaps.
     pub(super) fn slots_mut(&mut self) -> &mut [S] {
         &mut self.slots[..self.used]
     }
 
-    /// Keeps the states for which `keep` is true; it is asked in order. There are at most 64, and none is left out yet.
+    /// Keeps the states that satisfy `keep`, called in order. Requires at most 64 states and no gaps.
     #[inline]
     pub(super) fn retain(&mut self, mut keep: impl FnMut(&S) -> bool) {
         for (slot, state) in self.slots[..self.used].iter().enumerate() {
             self.left_out |= u64::from(!keep(state)) << slot;
         }
-        // To move large states costs more than a gap does, unless half of the room is gaps.
+        // Moving large states is worthwhile only when half the slots are gaps.
         if self.len() <= self.used / 2 {
             self.close_up();
         }
@@ -61,7 +59,7 @@ impl<S> Room<S> {
         self.left_out = 0;
     }
 
-    /// Nobody needs any of the states any more.
+    /// Marks all slots as reusable.
     pub(super) fn clear(&mut self) {
         self.used = 0;
         self.left_out = 0;
@@ -69,8 +67,7 @@ impl<S> Room<S> {
 }
 
 impl<S: Clone> Room<S> {
-    /// The slot after the states, with something older in it, or a copy of `like`. It is one of the states only when
-    /// it is [kept](Room::keep).
+    /// The next free slot, holding an old state or a copy of `like`. [`Room::keep`] makes it live.
     #[inline]
     pub(super) fn slot(&mut self, like: &S) -> &mut S {
         if self.used == self.slots.len() {
@@ -79,13 +76,13 @@ impl<S: Clone> Room<S> {
         &mut self.slots[self.used]
     }
 
-    /// Takes the slot among the states.
+    /// Makes the next slot live.
     #[inline]
     pub(super) fn keep(&mut self) {
         self.used += 1;
     }
 
-    /// Adds a state, and leaves something older in its place.
+    /// Adds a state by swapping it with a reusable one.
     #[inline]
     pub(super) fn swap_in(&mut self, state: &mut S) {
         match self.slots.get_mut(self.used) {
@@ -112,10 +109,10 @@ impl<S> Default for Room<S> {
     }
 }
 
-/// States in one room: as many as a word has bits.
+/// States per buffer, so that a bit mask fits one word.
 pub(super) const ROOM: usize = u64::BITS as usize;
 
-/// States in a row, in rooms.
+/// A sequence of states in buffers.
 pub(super) struct Rooms<S> {
     rooms: Vec<Room<S>>,
 }
@@ -129,14 +126,14 @@ impl<S> Rooms<S> {
         self.rooms.iter_mut()
     }
 
-    /// Gives rooms without a state to the `spare` ones.
+    /// Moves empty buffers to `spare`.
     pub(super) fn give_empty(&mut self, spare: &mut Vec<Room<S>>) {
         spare.extend(self.rooms.extract_if(.., |room| room.len() == 0));
     }
 }
 
 impl<S: Clone> Rooms<S> {
-    /// Adds a state, and leaves something older in its place. Takes a spare room where one is needed.
+    /// Adds a state by swapping, taking a spare buffer if necessary.
     #[inline]
     pub(super) fn swap_in(&mut self, state: &mut S, spare: &mut Vec<Room<S>>) {
         let room = match self.rooms.last_mut() {

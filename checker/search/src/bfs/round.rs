@@ -19,13 +19,13 @@ const ROUND_PARENTS_ALONE: usize = 512;
 const SHARE_PARENTS: usize = 1024;
 /// Bytes of parents in each share: what one phase writes, the next finds in the cache.
 const SHARE_BYTES: usize = 1 << 19;
-/// Candidates that one thread has claimed and admitted before another one has begun.
+/// Below this many candidates, another thread costs more than it saves.
 const FEW_FINDINGS: usize = 1 << 11;
-/// Rooms that are kept for each thread when their levels are done with.
+/// The spare buffers retained per thread.
 const SPARE_ROOMS: usize = (1 << 14) / ROOM;
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
-    /// Takes some states from the frontier and adds their new successors to the next level. Says which bound is met.
+    /// Takes some states from the frontier and adds their new successors to the next level. Returns any limit reached.
     pub(super) fn round(&mut self) -> Result<Option<Reason>, StorageError> {
         // Every successor needs a state number, and a 32-bit index within the round.
         let most = (MAX_STATES - self.links.len()).min(u32::MAX.into()) as usize / MOST_ACTIONS;
@@ -101,7 +101,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         self.crew.run(&mut self.workers, jobs);
     }
 
-    /// How many threads are worth their while for what was found in a round.
+    /// The number of threads worth using for this round's candidates.
     fn threads_for_findings(&self) -> usize {
         let found: usize = self.findings.iter().map(Findings::len).sum();
         if found < FEW_FINDINGS {

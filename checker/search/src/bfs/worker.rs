@@ -18,7 +18,7 @@ use crate::outcome::HitPlace;
 use crate::visited::{Shard, Visited};
 use crate::ways::Ways;
 
-/// The most actions of a state that are taken: as many as a link can tell apart.
+/// The action limit per state, set by the width of a link.
 pub(super) const MOST_ACTIONS: usize = u16::MAX as usize + 1;
 
 /// What every worker reads.
@@ -34,8 +34,7 @@ impl<M: SearchModel> Task<'_, M> {
     }
 }
 
-/// What one thread works with, whichever shares it takes. Two workers never share a cache line (of which processors fetch
-/// two at a time), or each would wait for the other's counters.
+/// Per-thread state. Aligned to two cache lines to avoid false sharing.
 #[repr(align(128))]
 pub(super) struct Worker<M: Model, O> {
     pub(super) observer: O,
@@ -47,13 +46,13 @@ pub(super) struct Worker<M: Model, O> {
     pub(super) violated: FirstHits,
     pub(super) reached: FirstHits,
     pub(super) ways: Ways,
-    /// Room for states that are found new.
+    /// Buffers for new states.
     pub(super) spare: Vec<Room<M::State>>,
     recent: Recent,
     /// The last parent that was expanded.
     last: u64,
     batch: Batch<M>,
-    /// Room for the actions of one state.
+    /// A buffer for one state's actions.
     enabled: Vec<M::Action>,
 }
 
@@ -65,9 +64,9 @@ pub(super) struct Admitted<S> {
 
 /// The visited set, as one worker may use it while it expands.
 pub(super) enum Table<'a> {
-    /// It is this worker's alone: what is new is known at once.
+    /// Exclusive access: candidates are deduplicated immediately.
     Own(Shard<'a>),
-    /// Others read it too. What is there already is left out; what is not is claimed later.
+    /// Shared read access: visited states are dropped, and the rest are claimed later.
     Shared(&'a Visited),
 }
 
@@ -188,9 +187,8 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         any
     }
 
-    /// A state on the heap is hashed while it is in the cache, and the next successor written over it if it is known:
-    /// the two have most in common. Flat states are hashed a batch at a time: to read back at once what was just
-    /// written in smaller pieces makes the processor wait.
+    /// A state with heap data is hashed while it is cached, and a duplicate is overwritten by its sibling, which differs little.
+    /// Flat states are hashed per batch, to avoid store-forwarding stalls.
     const HASHES_AT_ONCE: bool = std::mem::needs_drop::<M::State>();
 
     /// Makes candidates of the batch's successors, apart from those that are known; an observer sees them all.
@@ -216,7 +214,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             }
             let bit = self.batch.position(number);
             let state = &mut self.batch.states.slots_mut()[bit];
-            // Judged here and not when it is numbered: now it is in the cache.
+            // Check properties now, while the state is cached.
             if new >> number & 1 == 1 {
                 found.violates(task.checks.violated(task.model, state));
             }

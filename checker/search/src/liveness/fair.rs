@@ -9,15 +9,15 @@ use crate::model::SearchModel;
 
 /// Where a violating run can go.
 pub(super) struct Found {
-    /// The first state of the component on the way, and the way there.
+    /// The path to the component's first state.
     pub(super) way: Way,
     /// The component.
     pub(super) component: Vec<u32>,
-    /// What the run must do again and again.
+    /// What the run must do infinitely often.
     pub(super) duties: Vec<Duty>,
 }
 
-/// Something that a run on a component has to do again and again.
+/// An obligation that a run on a component must meet infinitely often.
 pub(super) enum Duty {
     /// Be in a state that does not enable this class, or take it.
     RestOrTake(u64),
@@ -27,7 +27,7 @@ pub(super) enum Duty {
     Visit(Vec<u32>),
 }
 
-/// The way to a state: numbers of states and positions of actions.
+/// The path to a state: numbers of states and positions of actions.
 pub(super) struct Way {
     pub(super) first: u32,
     /// Positions of actions, and the states they lead to.
@@ -40,7 +40,7 @@ impl Way {
     }
 }
 
-/// A fair way to violate `goal`, with a shortest way to it; `None` when there is none.
+/// A fair component that violates `goal`, with a shortest path to it, if there is one.
 pub(super) fn search<M: SearchModel>(
     model: &M,
     liveness: &Liveness<M>,
@@ -141,7 +141,7 @@ impl Reach {
 struct Fair<'a, M: SearchModel> {
     liveness: &'a Liveness<M>,
     graph: &'a Graph<M::State>,
-    /// Whether a violating run must visit each state, or one like it, again and again. None asks for nothing.
+    /// The states of which a violating run must visit one infinitely often; `None` for no constraint.
     must_visit: Option<Vec<bool>>,
     /// Which states belong to the component in hand.
     inside: Vec<bool>,
@@ -157,7 +157,7 @@ impl<'a, M: SearchModel> Fair<'a, M> {
         mut states: Vec<u32>,
         must_visit: Option<Vec<bool>>,
     ) -> Self {
-        // What a state that was not expanded allows is unknown: no run is said to stay there.
+        // Unexpanded states have unknown transitions, so they are excluded.
         states.retain(|state| (*state as usize) < graph.expanded());
         let mut fair = Self {
             liveness,
@@ -200,7 +200,7 @@ impl<'a, M: SearchModel> Fair<'a, M> {
         (!rest.is_empty()).then_some(rest)
     }
 
-    /// True of every state where nothing is asked for.
+    /// True for every state if there is no constraint.
     fn must_visit(&self, state: u32) -> bool {
         self.must_visit
             .as_ref()
@@ -223,7 +223,7 @@ impl<'a, M: SearchModel> Fair<'a, M> {
         taken
     }
 
-    /// The fair component that is reached first, and the state where it is. Where a run can rest for ever, it rests.
+    /// The nearest fair component and its entry state, preferring a state in which the run can stutter.
     fn nearest(&self, reach: &Reach) -> Option<Found> {
         let classes =
             self.liveness.of_strength(Strength::Weak) | self.liveness.of_strength(Strength::Strong);

@@ -175,7 +175,7 @@ impl<S> Graph<S> {
         if self.len() > (u32::MAX - u32::from(u16::MAX) - 1) as usize {
             return Some(Reason::TooManyStates);
         }
-        // Asking the clock for each state would be slow.
+        // Reading the clock for each state would be slow.
         if !self.expanded().is_multiple_of(1024) {
             return None;
         }

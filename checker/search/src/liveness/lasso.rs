@@ -7,12 +7,12 @@ use super::graph::{Edge, Graph};
 use crate::model::SearchModel;
 use crate::trace::Trace;
 
-/// A run that violates a liveness property: a way to a cycle, and the cycle.
+/// A run that violates a liveness property: a path to a cycle, and the cycle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lasso<S, A> {
     /// The property violated.
     pub property: String,
-    /// The way to the cycle, then once around it.
+    /// The path to the cycle, then once around it.
     pub trace: Trace<S, A>,
     /// Where the cycle begins: the last state of the trace is this state again. When it is the last state itself, the
     /// run stays there for ever.
@@ -50,7 +50,7 @@ pub(super) fn build<M: SearchModel>(
     })
 }
 
-/// Goes on from the end of `way` through the component, does every duty, and comes back.
+/// Extends `way` by a cycle through the component that meets every obligation.
 fn around<S>(graph: &Graph<S>, component: &[u32], duties: &[Duty], way: &mut Way) {
     let entry = way.last();
     let inside: HashSet<u32> = component.iter().copied().collect();
@@ -93,8 +93,8 @@ impl Duty {
     }
 }
 
-/// Walks a shortest way through the component that ends with a wanted step. There is one: the component is strongly
-/// connected and has a wanted step.
+/// Walks a shortest path through the component that ends with a wanted step. There is one: the component is strongly connected and
+/// has a wanted step.
 fn walk<S>(graph: &Graph<S>, inside: &HashSet<u32>, way: &mut Way, wanted: impl Fn(&Edge) -> bool) {
     let start = way.last();
     let mut before: HashMap<u32, (u32, u16)> = HashMap::new();

@@ -1,4 +1,4 @@
-//! Liveness: does something good happen in the end, on every fair run?
+//! Liveness checking under weak and strong fairness.
 //!
 //! A run may stutter: stay in a state for ever. That, too, must be fair. The search builds the whole graph, takes the
 //! part on which the property could be violated, and looks for a strongly connected part of it on which a fair run can
@@ -34,11 +34,11 @@ type Class<M> = Box<dyn Fn(&M, &<M as Model>::State, &<M as Model>::Action) -> b
 /// Fairness classes a run can have: one bit each.
 const MAX_CLASSES: usize = 64;
 
-/// What must happen in the end.
+/// A temporal property.
 pub enum Goal<M: Model> {
     /// The predicate holds at some time on every fair run from an initial state.
     Eventually(Predicate<M>),
-    /// Whatever happened, the predicate holds again.
+    /// The predicate holds infinitely often.
     AlwaysEventually(Predicate<M>),
     /// The predicate holds for ever from some time on.
     EventuallyAlways(Predicate<M>),
@@ -46,17 +46,17 @@ pub enum Goal<M: Model> {
     LeadsTo(Predicate<M>, Predicate<M>),
 }
 
-/// How fair a run is to a class of actions.
+/// The fairness of a class of actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strength {
-    /// A class that stays enabled for ever is taken again and again.
+    /// A continuously enabled class is taken infinitely often.
     Weak,
-    /// A class that is enabled again and again is taken again and again.
+    /// A class that is enabled infinitely often is taken infinitely often.
     Strong,
 }
 
-/// The liveness properties to judge, and the fairness to judge them under. The more fairness, the fewer runs can
-/// violate a property; with none at all, every run may stop anywhere.
+/// The liveness properties to check, and the fairness to check them under. The more fairness, the fewer runs can violate a
+/// property; with none at all, every run may stop anywhere.
 pub struct Liveness<M: Model> {
     properties: Vec<(String, Goal<M>)>,
     classes: Vec<FairClass<M>>,
@@ -77,15 +77,14 @@ impl<M: Model> Liveness<M> {
         }
     }
 
-    /// Also judges this property.
+    /// Also checks this property.
     #[must_use]
     pub fn property(mut self, name: impl Into<String>, goal: Goal<M>) -> Self {
         self.properties.push((name.into(), goal));
         self
     }
 
-    /// Also assumes fairness to this class: the actions, in the states in which they are listed, that `contains`
-    /// says. Classes after the 64th make every run [`Reason::TooManyClasses`].
+    /// Assumes fairness for the actions that `contains` selects. More than 64 classes give [`Reason::TooManyClasses`].
     #[must_use]
     pub fn fair(
         mut self,
@@ -157,11 +156,11 @@ pub struct LivenessOutcome<S, A> {
     pub depth: u32,
     /// The sum of the fingerprints of the visited states.
     pub digest: Digest,
-    /// At most the chance that two of the visited states were taken for one, so that one was missed.
+    /// An upper bound on the probability that a fingerprint collision hid a state.
     pub collision_probability: f64,
     /// Wall time.
     pub seconds: f64,
-    /// Why the run did not see everything; `None` when it did.
+    /// Why the search was incomplete, if it was.
     pub incomplete: Option<Reason>,
     /// A lasso for each violated property, in the order of the properties.
     pub violations: Vec<Lasso<S, A>>,
@@ -185,8 +184,8 @@ impl<S, A> LivenessOutcome<S, A> {
 
 /// Looks for a fair run that violates each property.
 ///
-/// Of `options`, the bounds of states, memory, time and depth are heeded, and the progress is told. In a run that met
-/// a bound, states that were not expanded end no run: a violation found is one, but more may exist.
+/// Uses the state, memory, time and depth limits and the progress callback of `options`. After a limit, any violation found is
+/// real, but others may be missed.
 pub fn run_liveness<M: SearchModel>(
     model: &M,
     liveness: &Liveness<M>,

@@ -1,13 +1,13 @@
-//! The first stage of a public TLA+ model of Kafka transactions: clients ask transaction coordinators for producer ids.
+//! The first stage of a public TLA+ model of Kafka transactions: clients ask transaction coordinators for producer IDs.
 //!
-//! Modelled anew after Jack Vanlightly's kafka-tlaplus, transactions/diary/01_InitPidRequest, for two brokers and one
-//! initial state (of all assignments: each transactional id on a log partition of its own, if there are enough, and
-//! each partition led by another broker), to have counts that TLC agrees on. Distinct / generated / levels, with `c`
-//! clients, `t` transactional ids and `p` log partitions: c2 t1 p1 484 / 861 / 18; c3 t1 p1 24,362 / 63,721 / 28;
-//! c2 t2 p2 1,473 / 2,657 / 18; c3 t2 p2 139,599 / 353,869 / 28; c4 t1 p1 1,333,096 / 4,569,481 / 38.
+//! Reimplemented from Jack Vanlightly's kafka-tlaplus, transactions/diary/01_InitPidRequest, for two brokers and one initial state
+//! (of all assignments: each transactional ID on a log partition of its own, if there are enough, and each partition led by
+//! another broker), to have counts that TLC agrees on. Distinct / generated / levels, with `c` clients, `t` transactional IDs and
+//! `p` log partitions: c2 t1 p1 484 / 861 / 18; c3 t1 p1 24,362 / 63,721 / 28; c2 t2 p2 1,473 / 2,657 / 18; c3 t2 p2 139,599 /
+//! 353,869 / 28; c4 t1 p1 1,333,096 / 4,569,481 / 38.
 //!
-//! Two slips of the original are kept, for equal counts: a step that starts a transition takes all *other* transitions
-//! from the map of metadata, and the source of producer ids is set back to the id of existing metadata.
+//! Two slips of the original are kept, for equal counts: a step that starts a transition takes all *other* transitions from the
+//! map of metadata, and the source of producer IDs is set back to the ID of existing metadata.
 
 use std::hash::{Hash, Hasher};
 
@@ -27,8 +27,8 @@ pub struct InitPid {
 }
 
 impl InitPid {
-    /// A model with 1 to 4 clients, 1 or 2 transactional ids and 1 or 2 log partitions; other numbers are taken to
-    /// the nearest of these.
+    /// A model with 1 to 4 clients, 1 or 2 transactional IDs and 1 or 2 log partitions; other numbers are taken to the nearest of
+    /// these.
     pub fn new(clients: usize, tids: usize, partitions: usize) -> Self {
         Self {
             clients: clients.clamp(1, MAX_CLIENTS) as u8,
@@ -38,23 +38,23 @@ impl InitPid {
     }
 }
 
-/// Why a coordinator refuses.
+/// A coordinator's error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Refusal {
-    /// Another broker coordinates this transactional id.
+    /// Another broker coordinates this transactional ID.
     NotCoordinator,
-    /// A transition of this transactional id is not yet committed.
+    /// A transition of this transactional ID is not yet committed.
     ConcurrentTransactions,
 }
 
-/// A producer id, from 1, with its epoch; epoch -1 is metadata that no transition has touched.
+/// A producer ID, from 1, with its epoch; epoch -1 is metadata that no transition has touched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Grant {
     pid: u8,
     epoch: i8,
 }
 
-/// A grant in a byte, and no grant as 0: ids and epochs are at most the number of clients.
+/// A grant in a byte, and no grant as 0: IDs and epochs are at most the number of clients.
 impl Grant {
     fn pack(self) -> u8 {
         self.pid << 4 | (self.epoch + 1).cast_unsigned()
@@ -66,12 +66,12 @@ impl Grant {
     }
 }
 
-/// The position of a broker's view of a transactional id.
+/// The position of a broker's view of a transactional ID.
 fn view(broker: u8, tid: u8) -> usize {
     usize::from(broker) * MAX_TIDS + usize::from(tid)
 }
 
-/// Each broker's view of each transactional id, as packed grants.
+/// Each broker's view of each transactional ID, as packed grants.
 type Views = [u8; BROKERS as usize * MAX_TIDS];
 
 /// The whole system. Sets of messages and of clients are bits. A client has one request or answer in flight at most,
@@ -82,23 +82,23 @@ pub struct InitPidState {
     requests_received: u16,
     refusals: u16,
     refusals_received: u16,
-    /// Clients that wait for an answer.
+    /// Clients that wait for a response.
     waiting: u8,
-    /// Clients that have their producer id.
+    /// Clients that have their producer ID.
     done: u8,
-    /// Clients whose last error was each of the refusals.
+    /// The clients, by their last error.
     last_refused: [u8; 2],
     /// Each log: packed grants, in order.
     log: [u8; MAX_CLIENTS * MAX_PARTITIONS],
     /// For whom the grant in each log is.
     log_client: [u8; MAX_CLIENTS * MAX_PARTITIONS],
-    /// The transactional id of each client, from 1, 0 for none yet.
+    /// The transactional ID of each client, from 1, 0 for none yet.
     tid: [u8; MAX_CLIENTS],
     metadata: Views,
     transition: Views,
     high_watermark: [u8; MAX_PARTITIONS],
-    /// The successful answer to each client, a packed grant. A client gets one at most; it has received it when it
-    /// has its producer id.
+    /// The successful answer to each client, a packed grant. A client gets one at most; it has received it when it has its
+    /// producer ID.
     answers: [u8; MAX_CLIENTS],
     pid_source: u8,
 }
@@ -148,7 +148,7 @@ pub enum InitPidAction {
         client: u8,
         /// The broker.
         broker: u8,
-        /// The transactional id that it asks for.
+        /// The transactional ID that it asks for.
         tid: u8,
     },
     /// A broker receives a request.
@@ -157,10 +157,10 @@ pub enum InitPidAction {
         client: u8,
         /// The broker.
         broker: u8,
-        /// The transactional id asked for.
+        /// The transactional ID asked for.
         tid: u8,
     },
-    /// A client receives a refusal.
+    /// A client receives an error.
     ReceiveRefusal {
         /// The client.
         client: u8,
@@ -169,12 +169,12 @@ pub enum InitPidAction {
         /// Why.
         refusal: Refusal,
     },
-    /// A client receives its producer id.
+    /// A client receives its producer ID.
     ReceiveGrant {
         /// The client.
         client: u8,
     },
-    /// A leader commits the next entry of a log partition and answers the client.
+    /// A leader commits the next entry of a log partition and responds to the client.
     Complete {
         /// The log partition.
         partition: u8,
@@ -275,7 +275,7 @@ impl Model for InitPid {
 }
 
 impl InitPid {
-    /// Writes the state after `action` over `next`; false when there is none. For a search that has room for it.
+    /// Overwrites `next` with the state after `action`; false if there is none.
     #[inline]
     pub fn step_into(
         &self,
@@ -331,8 +331,8 @@ impl InitPid {
         true
     }
 
-    /// The requests that clients may send: a client that neither waits nor is done asks any broker, for any
-    /// transactional id the first time, and then for the same.
+    /// The requests that clients may send: a client that neither waits nor is done asks any broker, for any transactional ID the
+    /// first time, and then for the same.
     fn requests_to_send(&self, state: &InitPidState) -> u16 {
         let all = (1 << self.clients) - 1;
         let ready = of_clients(all & !(state.waiting | state.done));
@@ -344,7 +344,7 @@ impl InitPid {
     }
 }
 
-/// The four bits of each of these clients, in sets of requests and of refusals.
+/// The four bits of each of these clients, in sets of requests and of errors.
 fn of_clients(clients: u8) -> u16 {
     (0..MAX_CLIENTS).fold(0, |bits, client| {
         let is_one = u16::from(clients) >> client & 1;
@@ -352,8 +352,7 @@ fn of_clients(clients: u8) -> u16 {
     })
 }
 
-/// The client, the broker and the rest (a transactional id or a refusal) of each bit of a set. A set is gone through by
-/// its bits, not by what there might be: whether a bit is set cannot be guessed.
+/// The client, broker and transactional ID or error of each set bit. Iterating over set bits avoids unpredictable branches.
 fn bits(mut set: u16) -> impl Iterator<Item = (u8, u8, u8)> {
     std::iter::from_fn(move || {
         let bit = (set != 0).then(|| set.trailing_zeros() as u8)?;
@@ -363,7 +362,7 @@ fn bits(mut set: u16) -> impl Iterator<Item = (u8, u8, u8)> {
 }
 
 impl InitPidState {
-    /// True when every client has its producer id.
+    /// True when every client has its producer ID.
     pub fn all_have_pid(&self, model: &InitPid) -> bool {
         self.done.count_ones() == u32::from(model.clients)
     }

@@ -78,7 +78,7 @@ impl Journal {
         self.levels
     }
 
-    /// Appends a level. It outlives the process at once, and a loss of power after a second or so.
+    /// Appends a level. It survives a process crash immediately, and power loss after about a second.
     pub(crate) fn append(&mut self, record: &LevelRecord) -> Result<(), StorageError> {
         // Not on opening: a checkpoint of another model must stay usable by the release that wrote it.
         if self.format != Format::V3 {

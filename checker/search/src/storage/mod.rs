@@ -1,4 +1,4 @@
-//! Searches that outlive their process or their memory: checkpoints, and frontiers that spill to disk.
+//! Checkpoints, and frontiers that spill to disk.
 
 mod journal;
 mod record;
@@ -13,14 +13,14 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-/// Where a search keeps what must outlive its process or its memory.
+/// The configuration of checkpoints and spilling.
 #[derive(Clone, Debug)]
 pub struct Storage<S> {
     /// A directory for this search alone. It is made if it does not exist.
     pub directory: PathBuf,
-    /// What is searched, in the caller's words: a checkpoint is resumed only under the label that it was made with.
+    /// Identifies the search. Resuming requires the same label.
     pub label: String,
-    /// True to go on from the checkpoint in the directory, false to begin anew and overwrite it.
+    /// Whether to resume the directory's checkpoint instead of overwriting it.
     pub resume: bool,
     /// How the frontier spills to disk; `None` to keep all of it in memory.
     pub spill: Option<Spill<S>>,
@@ -33,7 +33,7 @@ pub struct Spill<S> {
     pub keep: usize,
     /// Appends the bytes of a state.
     pub encode: fn(&S, &mut Vec<u8>),
-    /// The state of these bytes; `None` if they are no state's.
+    /// Decodes a state; `None` if the bytes are invalid.
     pub decode: fn(&[u8]) -> Option<S>,
 }
 
@@ -45,16 +45,16 @@ pub enum StorageError {
     Io {
         /// The file or directory.
         path: PathBuf,
-        /// What the system says.
+        /// The cause.
         source: io::Error,
     },
-    /// The file is no checkpoint of this version.
+    /// The file is not a checkpoint in a supported format.
     #[error("{path} is not a checkpoint, or one of another version")]
     NotACheckpoint {
         /// The file.
         path: PathBuf,
     },
-    /// The checkpoint is of something else.
+    /// The checkpoint belongs to another search.
     #[error("the checkpoint is of {found:?}, not of {expected:?}")]
     OtherLabel {
         /// The label in the checkpoint.

@@ -27,7 +27,7 @@ pub(crate) struct LevelRecord {
     /// Bit, state and place of each first hit so far.
     pub(crate) violated: Vec<(u32, u64, HitPlace)>,
     pub(crate) reached: Vec<(u32, u64, HitPlace)>,
-    /// The ways in which properties were broken so far.
+    /// The hits so far, by kind of last action.
     pub(crate) ways: Ways,
     /// How each state of the level was first reached, in order.
     pub(crate) links: PackedLinks,

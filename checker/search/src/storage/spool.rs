@@ -1,4 +1,4 @@
-//! A file of states that wait their turn.
+//! A file of spilled frontier states.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};

@@ -1,8 +1,7 @@
 //! The set of visited fingerprints.
 //!
-//! The set is cut into pages by the low bits of a fingerprint. Pages start at sizes spread over a doubling, and each
-//! doubles when it is full: at any moment some are just grown and others nearly full, so a fingerprint takes about as much
-//! memory at any size of the set, and never is all of it moved at once.
+//! The low bits of a fingerprint select a page. Pages start at staggered sizes and double independently, so memory per fingerprint
+//! is nearly constant and the set is never rehashed all at once.
 //!
 //! Under a memory budget, the pages are merged into a file whenever they outgrow their share of it.
 
@@ -101,7 +100,7 @@ impl Visited {
         Ok(())
     }
 
-    /// Has the memory that this fingerprint would lie in on its way, for whoever asks for it soon.
+    /// Prefetches this fingerprint's cache line.
     #[inline]
     pub(crate) fn expect(&self, fingerprint: Fingerprint) {
         self.pages[page_of(fingerprint)].expect(fingerprint);

@@ -30,7 +30,7 @@ impl Line {
 
     #[inline]
     fn contains(&self, key: Key) -> bool {
-        // No short cut: five comparisons cost less than one wrong guess.
+        // No early exit: five comparisons cost less than a branch misprediction.
         let mut found = 0;
         for slot in 0..SLOTS {
             let equal = (self.high[slot] == key.high) & (self.middle[slot] == key.middle);
@@ -40,10 +40,10 @@ impl Line {
         found & ((1 << self.filled) - 1) != 0
     }
 
-    /// Puts a key, which is nowhere yet, here if it is `wanted`; there must be room then.
+    /// Stores a new key if `wanted`, which requires a free slot.
     #[inline]
     fn add_if(&mut self, wanted: bool, key: Key) {
-        // Written always and counted only when it is wanted: a branch would be guessed wrong every other time.
+        // Always writes, and counts only if `wanted`, to avoid an unpredictable branch.
         let slot = (self.filled as usize).min(SLOTS - 1);
         self.high[slot] = if wanted { key.high } else { self.high[slot] };
         self.middle[slot] = if wanted {
@@ -229,7 +229,7 @@ impl Page {
         }
     }
 
-    /// Puts a key that is nowhere yet into the first line with room.
+    /// Inserts a new key into the first line with a free slot.
     #[inline]
     fn put(&mut self, key: Key) {
         let mut at = self.home(key);
@@ -240,7 +240,7 @@ impl Page {
     }
 }
 
-/// Fingerprints in a page of so many lines when it grows.
+/// The entry count at which a page of this size grows.
 fn most(lines: usize) -> usize {
     lines * SLOTS * FULL.0 / FULL.1
 }

@@ -1,4 +1,4 @@
-//! From an answer's frame to what the model is asked about.
+//! Decodes response frames into events.
 
 use bytes::Bytes;
 use kafka_protocol::messages::{
@@ -13,13 +13,13 @@ use super::pair;
 use crate::recording::event::{Answered, Fetched, OffsetsOf, Stored, Verdict, Written};
 use crate::suite::wire::{BatchView, Reader, read_batch_headers};
 
-/// An answer's body, after its header.
+/// A response's body, after its header.
 fn answer_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {
     ResponseHeader::decode(&mut frame, R::header_version(version)).ok()?;
     R::decode(&mut frame, version).ok()
 }
 
-/// The answer in a frame.
+/// The response in a frame.
 pub fn answered(key: i16, version: i16, frame: Bytes) -> Option<Answered> {
     match key {
         0 => {
@@ -83,7 +83,7 @@ pub fn answered(key: i16, version: i16, frame: Bytes) -> Option<Answered> {
                 ongoing: None,
             })
         }
-        // The answer of version 2 is that of version 1.
+        // The response of version 2 is that of version 1.
         27 => Some(marked(&answer_body(1, frame)?)),
         28 => {
             let answer: TxnOffsetCommitResponse = answer_body(version, frame)?;
@@ -166,7 +166,7 @@ fn marked(answer: &WriteTxnMarkersResponse) -> Answered {
     }
 }
 
-/// Up to version 7 one group stands in the answer itself, without its name.
+/// Up to version 7 the response has a single, unnamed group.
 fn offsets(answer: &OffsetFetchResponse) -> Answered {
     let whole = OffsetsOf {
         group: String::new(),
@@ -208,7 +208,7 @@ fn offsets(answer: &OffsetFetchResponse) -> Answered {
     }
 }
 
-/// The first refusal, or none.
+/// The first error, if any.
 fn plain(mut errors: impl Iterator<Item = i16>) -> Answered {
     Answered::Plain {
         error: errors.find(|error| *error != 0).unwrap_or(0),

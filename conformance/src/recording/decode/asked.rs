@@ -1,4 +1,4 @@
-//! From a request's frame to what the model is asked: only the requests that it knows.
+//! Decodes the requests that the model covers into events.
 
 use bytes::Bytes;
 use kafka_protocol::messages::{
@@ -221,7 +221,7 @@ fn offset_fetch(request: &OffsetFetchRequest) -> Asked {
     }
 }
 
-/// Whether no answer will come: a Produce that wants no acknowledgement.
+/// Whether this is a Produce with `acks=0`.
 pub fn is_unanswered(key: i16, version: i16, frame: Bytes) -> bool {
     let produce = || body::<ProduceRequest>(version, frame);
     key == 0 && produce().is_some_and(|it| it.acks == 0)
@@ -275,7 +275,7 @@ mod tests {
     use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
     use kafka_protocol::protocol::{Encodable, StrBytes};
 
-    /// A batch whose records are packed: GZIP, in bytes that nobody here unpacks.
+    /// A gzip batch whose records are never decompressed.
     fn packed() -> Bytes {
         let producer = Producer { id: 7, epoch: 3 };
         let mut bytes = Batch::transactional(producer, 5, "value").encode().to_vec();

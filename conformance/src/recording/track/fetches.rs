@@ -1,4 +1,4 @@
-//! OffsetFetch: the group's own answer, for the partitions that the id has staged offsets of.
+//! Validates OffsetFetch for partitions to which this ID has submitted offsets.
 
 use std::collections::HashSet;
 
@@ -14,17 +14,16 @@ use crate::recording::event::Place;
 /// UNSTABLE_OFFSET_COMMIT.
 const UNSTABLE: i16 = 88;
 
-/// A question about offsets that waits for its answer.
+/// An OffsetFetch that awaits its response.
 #[derive(Clone, Debug)]
 pub struct OffsetsAsked {
     message: Message,
-    /// The id's last staging in the group when it was asked.
+    /// The ID's last TxnOffsetCommit to the group before the request.
     latest: Payload,
 }
 
 impl Track {
-    /// A member asks for its offsets, and is not to be given undecided ones. None where the id has
-    /// staged nothing there, or in several groups, which the model takes for one.
+    /// Starts a stable OffsetFetch. `None` if the ID has submitted nothing there, or uses several groups, which the model merges.
     pub fn ask_offsets(&mut self, group: &str) -> Option<OffsetsAsked> {
         let latest = self.stagings.latest(group)?;
         let message = Message::OffsetFetch(self.correlation());
@@ -34,14 +33,13 @@ impl Track {
         Some(OffsetsAsked { message, latest })
     }
 
-    /// Whether the id's transaction staged an offset of this partition, the last before the
-    /// question.
+    /// Whether the ID's last transaction before the request submitted an offset for this partition.
     pub fn has_staged(&self, asked: &OffsetsAsked, place: &Place) -> bool {
         self.stagings.offset(asked.latest, place).is_some()
     }
 
-    /// The answer has come, for partitions that the id [has staged](Self::has_staged). Where
-    /// nobody else ever committed offsets there, `alone` has what stood there before the run.
+    /// Checks the response for [this ID's partitions](Self::has_staged). If no other client committed there, `alone` has the
+    /// offsets from before the recording.
     pub fn offsets_answered(
         &mut self,
         world: &World,
@@ -54,12 +52,12 @@ impl Track {
         let given = answers.iter().filter(|it| it.2 == 0).count();
         let one = unstable + given == answers.len() && unstable.min(given) == 0;
         if answers.is_empty() || !one || self.stagings.latest(group) != Some(asked.latest) {
-            // Another staging came in between, or something else was refused.
+            // Another TxnOffsetCommit intervened, or the error is unrelated.
             self.offsets_unanswered(asked);
             return Ok(());
         }
         if unstable > 0 && alone.is_none() {
-            // It may be somebody else's offset that is undecided.
+            // The pending offset may be another producer's.
             self.offsets_unanswered(asked);
             return Ok(());
         }
@@ -115,7 +113,7 @@ impl Track {
         self.trim()
     }
 
-    /// Nothing can be said of the answer. A question changes nothing.
+    /// Drops a request whose response cannot be checked. It changes no state.
     pub fn offsets_unanswered(&mut self, asked: &OffsetsAsked) {
         let mut states = std::mem::take(&mut self.states);
         for state in &mut states {

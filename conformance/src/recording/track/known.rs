@@ -1,4 +1,4 @@
-//! What events say in the broker's numbers, compared with what the model says in its own.
+//! Compares recorded producer IDs, records and errors with the model's.
 
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
@@ -9,12 +9,12 @@ use fencepost_spec::world::State;
 use super::search::{Did, Goal, Step};
 use crate::recording::event::{Logged, LoggedState, Pair};
 
-/// The broker's producer ids of an id, in the order of the model's, from 1.
+/// The broker's producer IDs of an ID, in the order of the model's, from 1.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Known<'a>(pub(super) &'a [i64]);
 
 impl Known<'_> {
-    /// Whether the broker's producer id may be the model's: bound to it, or both are new.
+    /// Whether the broker's producer ID can match the model's: they are mapped, or both are new.
     fn is_id(self, model: ProducerId, real: i64) -> bool {
         let Some(at) = usize::from(model.0).checked_sub(1) else {
             return false;
@@ -25,7 +25,7 @@ impl Known<'_> {
         }
     }
 
-    /// Whether an identity may be the model's.
+    /// Whether a producer ID and epoch can match the model's.
     pub(super) fn is(self, model: Identity, real: Pair) -> bool {
         model.producer_epoch.0 == real.1 && self.is_id(model.producer_id, real.0)
     }
@@ -50,12 +50,12 @@ pub(super) struct LogGoal<'a> {
 }
 
 impl LogGoal<'_> {
-    /// Whether the model's record says what the broker's says.
+    /// Whether the model's record matches the broker's.
     pub(super) fn is(&self, model: Option<&TransactionMetadata>) -> bool {
         let (Some(model), Some(real)) = (model, self.record) else {
             return model.is_none() && self.record.is_none();
         };
-        // A producer id that comes to be known with this record is new for its other fields too.
+        // A producer ID that this record introduces also applies to its other fields.
         let mut ids = self.known.0.to_vec();
         if !ids.contains(&real.producer.0) {
             ids.push(real.producer.0);
@@ -157,7 +157,7 @@ fn record_text(record: &TransactionMetadata) -> String {
     )
 }
 
-/// Older versions have other words for two refusals.
+/// Older request versions use different codes for two errors.
 pub(super) fn same_error(model: ErrorCode, real: i16) -> bool {
     model.number() == real
         || match model {
@@ -167,9 +167,8 @@ pub(super) fn same_error(model: ErrorCode, real: i16) -> bool {
         }
 }
 
-/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER,
-/// UNKNOWN_TOPIC_OR_PARTITION, and whatever the model has no word for: they speak of the broker,
-/// not of the transaction.
+/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION,
+/// and codes that the model lacks: they describe the broker, not the transaction.
 pub(super) fn is_transient(error: i16) -> bool {
     matches!(error, 14 | 15 | 16 | 6 | 3) || !ErrorCode::ALL.iter().any(|it| it.number() == error)
 }
@@ -179,13 +178,13 @@ pub(super) const fn is_of_storage(error: i16) -> bool {
     matches!(error, 19 | -1)
 }
 
-/// INVALID_TRANSACTION_TIMEOUT and TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the broker's settings,
-/// which no recording shows, refuse before the transaction is looked at.
+/// INVALID_TRANSACTION_TIMEOUT and TRANSACTIONAL_ID_AUTHORIZATION_FAILED: they depend on unrecorded broker settings, and precede
+/// all state checks.
 pub(super) const fn is_of_settings(error: i16) -> bool {
     matches!(error, 50 | 53)
 }
 
-/// ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID: who is a member is not followed.
+/// ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID: membership is not tracked.
 pub(super) fn is_of_membership(error: i16) -> bool {
     matches!(error, 22 | 25 | 82)
 }

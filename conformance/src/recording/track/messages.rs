@@ -1,4 +1,4 @@
-//! From a recorded request to the model's messages, one for each thing that it asks.
+//! Converts a recorded request to model messages, one per operation.
 
 use fencepost_spec::message::{self, Correlation, Message};
 use fencepost_spec::types::*;
@@ -21,9 +21,8 @@ pub(super) fn sequence_after(sequence: i32, count: i64) -> i32 {
 /// Runs of sequences, and batches, that are remembered of a producer in a partition.
 const REMEMBERED: usize = 20;
 
-/// Batches have one record in the model and many in life: the model's sequences count batches. What
-/// follows on nothing that was sent may be refused, or taken as a beginning: it is a run of its own,
-/// far from the others in the model too.
+/// Maps real sequences to the model's, whose batches have one record. A batch after a gap may be rejected or accepted as a first
+/// batch, so it starts a separate run, with a gap in the model too.
 #[derive(Debug, Default)]
 pub(super) struct Sequences {
     /// The next sequence of each run, and the model's.
@@ -57,7 +56,7 @@ impl Sequences {
             }
         };
         if self.runs.len() > REMEMBERED {
-            // The oldest is the one that goes on.
+            // Keep the oldest run, which is the one that continues.
             self.runs.remove(1);
         }
         self.seen.push((batch.sequence, last, model));
@@ -67,7 +66,7 @@ impl Sequences {
         model
     }
 
-    /// What the model calls a batch that was sent.
+    /// The model's sequence for a batch that was sent.
     pub(super) fn seen(&self, first: i32, last: i32) -> Option<i32> {
         let mut seen = self.seen.iter();
         seen.find(|it| (it.0, it.1) == (first, last)).map(|it| it.2)
@@ -187,7 +186,7 @@ impl Track {
                 partition,
                 transactional_id: ID,
                 identity: self.identity(asked.producer),
-                // No batch waits for it: a number that tells the question from a leader's own.
+                // No batch awaits it. This sequence distinguishes it from a leader's own verification.
                 sequence: Sequence(i32::MIN + number),
                 verify_only: asked.verify_only,
                 ghost: Ghost::NONE,
@@ -250,7 +249,7 @@ impl Track {
         Identity::new(model, ProducerEpoch(epoch))
     }
 
-    /// The model's partition for a place; a new one gets the next.
+    /// The model's index for a partition, assigned on first use.
     pub(super) fn place(&mut self, place: &Place) -> usize {
         if let Some(at) = self.known_place(place) {
             return at;

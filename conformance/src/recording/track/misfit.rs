@@ -1,4 +1,4 @@
-//! Why an event does not fit, or why nobody can tell.
+//! Why an event is rejected or inconclusive.
 
 use std::fmt;
 
@@ -7,18 +7,18 @@ use std::fmt;
 pub enum Misfit {
     /// No state of the model gives it.
     Refused(String),
-    /// There are too many states to tell.
+    /// The result is inconclusive.
     GivenUp(Because),
 }
 
-/// Why nobody can tell any more in which state an id is.
+/// Why validation of an ID was abandoned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Because {
-    /// What the broker may have done between two events leads to more than so many states.
+    /// The internal steps between two events exceed this many states.
     Orders(usize),
-    /// Too many requests were left without an answer.
+    /// Too many requests were left without a response.
     Unanswered,
-    /// Somebody else than the id's coordinator asked for a marker, and the run does not show what the cores do.
+    /// An operator sent a marker, and the recording has no internal events.
     OperatorsMarker,
 }
 

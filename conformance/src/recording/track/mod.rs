@@ -1,9 +1,7 @@
-//! One transactional id: every state that its coordinator and its partitions may be in.
+//! One transactional ID: every state that its coordinator and its partitions may be in.
 //!
-//! A request is put into the network of each state; when its answer comes, everything that a broker
-//! does by itself is tried in every order until the model gives that answer. What the cores wrote
-//! down that they did must be the model's next such step. No answer is written down here: the rules
-//! are the spec's.
+//! A request enters the network of each state. When its response arrives, internal steps are tried in every order until the model
+//! gives that response. A recorded internal event must be the model's next step of its kind. All rules come from the model.
 
 mod failures;
 mod fetches;
@@ -37,15 +35,15 @@ pub use search::Options;
 use search::{Did, Reached, Unseen};
 use stagings::Stagings;
 
-/// Data partitions that are told apart; the others of an id are one.
+/// The number of distinct data partitions; further ones are merged.
 pub const DATA_PARTITIONS: u8 = 4;
 const OFFSETS: PartitionIndex = PartitionIndex(DATA_PARTITIONS);
 const ID: TransactionalId = TransactionalId(0);
-/// States from which a request may yet be left open: each one may double them.
+/// The state limit for leaving another request unresolved, which can double the states.
 const MOST_OPEN: usize = 2_000;
-/// A producer id that the id was never given.
+/// A producer ID that the ID was never given.
 const UNKNOWN: ProducerId = ProducerId(250);
-/// Who asks in the model: nobody of a scenario.
+/// The sender in the model, distinct from all scenario producers.
 const CLIENT: ProducerIndex = ProducerIndex(3);
 /// A member that no group has.
 const NO_MEMBER: GroupMember = GroupMember {
@@ -53,19 +51,19 @@ const NO_MEMBER: GroupMember = GroupMember {
     generation: Generation(0),
 };
 
-/// An answer, in the broker's numbers.
+/// A response, in the broker's numbers.
 #[derive(Clone, Copy, Debug)]
 pub struct Said {
-    /// Refusal, 0 for none.
+    /// Error code, 0 for none.
     pub error: i16,
-    /// What the client goes on with, where the answer says.
+    /// The new producer ID and epoch, if the response has them.
     pub identity: Option<Pair>,
-    /// KIP-939: the transaction that goes on.
+    /// KIP-939: the ongoing transaction's producer ID and epoch.
     pub ongoing: Option<Pair>,
 }
 
 impl Said {
-    /// An answer that says no more than this.
+    /// A response with only an error code.
     pub const fn error(error: i16) -> Self {
         Self {
             error,
@@ -75,11 +73,11 @@ impl Said {
     }
 }
 
-/// A transactional id.
+/// A transactional ID.
 #[derive(Debug)]
 pub struct Track {
     states: Vec<State>,
-    /// The broker's producer ids, in the order of the model's, from 1.
+    /// The broker's producer IDs, in the order of the model's, from 1.
     producer_ids: Vec<i64>,
     places: Vec<Place>,
     offsets_places: Vec<Place>,
@@ -95,13 +93,13 @@ pub struct Track {
     last_failed: Option<Message>,
     first_epoch: i16,
     number: u8,
-    /// What the run's cores write down.
+    /// The kinds of internal events in the recording.
     shown: Vec<Inside>,
     options: Options,
 }
 
 impl Track {
-    /// An id that nobody has asked for before.
+    /// A transactional ID that has never been used.
     pub fn fresh(world: &World, shown: &[Inside], options: Options) -> Self {
         let mut state = world.initial();
         if let Some(group) = state.group.as_mut() {
@@ -125,7 +123,7 @@ impl Track {
         }
     }
 
-    /// An id that was just given its identity.
+    /// A transactional ID just after InitProducerId.
     pub fn adopted(
         world: &World,
         shown: &[Inside],
@@ -148,7 +146,7 @@ impl Track {
         track
     }
 
-    /// Whether the id has this producer id.
+    /// Whether the ID has this producer ID.
     pub fn has(&self, producer_id: i64) -> bool {
         self.producer_ids.contains(&producer_id)
     }
@@ -160,7 +158,7 @@ impl Track {
         }
     }
 
-    /// A request is on its way: what it is in the model, one message for each thing it asks.
+    /// Sends a request as model messages, one per operation.
     pub fn ask(&mut self, asked: &Asked) -> Vec<Message> {
         if matches!(asked, Asked::EndTxn { .. } | Asked::InitProducerId { .. }) {
             self.stagings.end();
@@ -169,13 +167,13 @@ impl Track {
         self.send(messages)
     }
 
-    /// A broker's question is on its way.
+    /// Sends a broker's AddPartitionsToTxn.
     pub fn ask_additions(&mut self, asked: &Addition) -> Vec<Message> {
         let messages = self.verifications(asked);
         self.send(messages)
     }
 
-    /// Markers are on their way that the id's coordinator did not send.
+    /// Sends markers that are not the coordinator's.
     pub fn ask_markers(&mut self, asked: &MarkerAsked) -> Vec<Message> {
         let messages = self.markers_asked(asked);
         self.send(messages)
@@ -194,7 +192,7 @@ impl Track {
         messages
     }
 
-    /// One of several partitions that the model takes for one: nothing can be said of its log.
+    /// Whether the partition is merged with others, so that its log cannot be checked.
     fn is_crowded(&self, at: usize) -> bool {
         if at == usize::from(OFFSETS.0) {
             return self.offsets_places.len() > 1;
@@ -202,7 +200,7 @@ impl Track {
         at + 1 == usize::from(DATA_PARTITIONS) && self.places.len() > usize::from(DATA_PARTITIONS)
     }
 
-    /// The answer to one message has come.
+    /// The response to one message has come.
     pub fn answered(&mut self, world: &World, message: &Message, said: Said) -> Result<(), Misfit> {
         let error = said.error;
         if let Message::TxnOffsetCommit(m) = message
@@ -217,7 +215,7 @@ impl Track {
                 return self.failed(world, message, error);
             }
         } else if is_transient(error) {
-            // It says neither that the request was done nor that it was not.
+            // The request's outcome is unknown.
             return self.forget(message);
         }
         if is_of_settings(error) {
@@ -280,14 +278,14 @@ impl Track {
         self.trim()
     }
 
-    /// A producer id that the id was given.
+    /// A producer ID that the ID was given.
     fn learn(&mut self, producer_id: i64) {
         if producer_id >= 0 && !self.producer_ids.contains(&producer_id) {
             self.producer_ids.push(producer_id);
         }
     }
 
-    /// A record of the id is durable in the transaction log.
+    /// A record of the ID is durable in the transaction log.
     pub fn logged(&mut self, world: &World, record: Option<&Logged>) -> Result<(), Misfit> {
         let mut partitions = PartitionSet::EMPTY;
         for place in record.iter().flat_map(|it| &it.partitions) {
@@ -305,7 +303,7 @@ impl Track {
             None => self.search(world, &self.states, &[Unseen::IdExpiry], &mut goal)?,
         };
         if found.is_empty() && crowded {
-            // A partition more, of those that are one here, changes nothing in the model.
+            // Adding a merged partition changes nothing in the model.
             let same = |it: &&State| goal.is(it.log.committed.first().and_then(Option::as_ref));
             found = self.states.iter().filter(same).cloned().collect();
         }
@@ -324,7 +322,7 @@ impl Track {
         self.trim()
     }
 
-    /// A partition has appended a batch of the id.
+    /// A partition has appended a batch of the ID.
     pub fn appended(&mut self, world: &World, place: &Place, batch: &Stored) -> Result<(), Misfit> {
         let at = self.place(place);
         if self.is_crowded(at) || batch.producer.1 < self.first_epoch {
@@ -361,7 +359,7 @@ impl Track {
         self.trim()
     }
 
-    /// A marker stands in a log: the coordinator must have decided so.
+    /// Checks a fetched marker against the coordinator's decision.
     pub fn marker(&mut self, world: &World, place: &Place, marker: &Stored) -> Result<(), Misfit> {
         let Some(at) = self.known_place(place) else {
             return Ok(());
@@ -404,10 +402,10 @@ impl Track {
         self.trim()
     }
 
-    /// No answer will come: the request may have been done, or may still be, or not.
+    /// No response will arrive. The request may take effect at any time, or never.
     ///
     /// # Errors
-    /// Where so many requests were left open that nobody can tell any more.
+    /// If too many requests are unresolved.
     pub fn forget(&mut self, message: &Message) -> Result<(), Misfit> {
         if self.states.len() > MOST_OPEN {
             return Err(Misfit::GivenUp(Because::Unanswered));
@@ -428,7 +426,7 @@ impl Track {
         Ok(())
     }
 
-    /// The request was refused before it reached anything that the model has.
+    /// The request was rejected before it reached anything that the model has.
     fn never_arrived(&mut self, message: &Message) {
         let mut states = std::mem::take(&mut self.states);
         states.retain_mut(|state| {
@@ -438,7 +436,7 @@ impl Track {
         self.states = unique(states);
     }
 
-    /// The offsets were sent by somebody who is no member.
+    /// Marks the commit as coming from a non-member.
     fn by_no_member(&mut self, message: &Message) -> Message {
         let Message::TxnOffsetCommit(asked) = message else {
             return *message;
@@ -462,7 +460,7 @@ impl Track {
         Message::TxnOffsetCommit(told)
     }
 
-    /// A topic was deleted, now or, where cores show nothing, at some time around.
+    /// A topic was deleted. Without internal events, the exact time is unknown.
     pub fn deleted(&mut self, topic: &str) {
         let exact = self.shown.contains(&Inside::Partitions);
         for at in 0..usize::from(DATA_PARTITIONS) {

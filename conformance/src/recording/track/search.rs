@@ -1,4 +1,4 @@
-//! Everything that a broker may have done by itself since the last event, in every order.
+//! Searches all orders of the broker's internal steps since the last event.
 
 use std::collections::HashSet;
 
@@ -28,7 +28,7 @@ impl Options {
     };
 }
 
-/// What a step did that a core writes down where it writes such things down.
+/// A step's effect that an internal recording would show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Did {
     /// A record of the transaction log became durable.
@@ -37,25 +37,25 @@ pub(super) enum Did {
     Append(usize),
 }
 
-/// What an event says of a step that cores write down.
+/// How an observable step relates to the event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// It is the one that was written down.
+    /// It is the recorded event.
     Seen,
-    /// It is part of what was written down as one.
+    /// It is part of the recorded event.
     Part,
-    /// It would have been written down, and was not.
+    /// It is missing from the recording.
     Unseen,
 }
 
-/// What an event asks of the states that lead to it.
+/// The condition that an event places on the search.
 pub(super) trait Goal {
-    /// Whether a state is what was seen (true), or already something else (false).
+    /// Whether a state matches the event (true) or contradicts it (false).
     fn reached(&mut self, _state: &mut State) -> Option<bool> {
         None
     }
 
-    /// What a step is that this run's cores write down.
+    /// Classifies an observable step.
     fn step(&mut self, _did: Did, _before: &State, _after: &State) -> Step {
         Step::Unseen
     }
@@ -138,7 +138,7 @@ impl Track {
     }
 }
 
-/// What a broker may have done that nobody saw.
+/// An unobserved fault.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unseen {
     Timer,
@@ -205,7 +205,7 @@ fn fail_append(state: &State) -> Option<State> {
     Some(after)
 }
 
-/// What a step did, where cores write such things down.
+/// The step's observable effect.
 fn did(before: &State, after: &State) -> Option<Did> {
     if after.log.appended.len() < before.log.appended.len() {
         return Some(Did::Log);
@@ -217,7 +217,7 @@ fn did(before: &State, after: &State) -> Option<Did> {
         .map(|(at, _)| Did::Append(at))
 }
 
-/// Every step that a broker may take by itself, requests on their way included.
+/// Every enabled internal step, including the delivery of in-flight requests.
 fn moves(world: &World, state: &State) -> Vec<State> {
     let mut actions = Vec::new();
     if !state.log.appended.is_empty() {

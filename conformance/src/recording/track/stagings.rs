@@ -1,4 +1,4 @@
-//! What an id has staged in groups, under the names that the model has for it.
+//! An ID's TxnOffsetCommit requests, by their payloads in the model.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -6,7 +6,7 @@ use fencepost_spec::types::Payload;
 
 use crate::recording::event::Place;
 
-/// Stagings whose offsets are remembered; the model has one of a few.
+/// The number of commits whose offsets are retained.
 const REMEMBERED: usize = 100;
 
 #[derive(Debug)]
@@ -15,11 +15,11 @@ struct Staging {
     group: String,
     offsets: HashMap<Place, i64>,
     refused: bool,
-    /// Which of the id's transactions, counted by what ends them.
+    /// The index of the ID's transaction.
     transaction: u64,
 }
 
-/// The TxnOffsetCommits of an id.
+/// The TxnOffsetCommits of an ID.
 #[derive(Debug, Default)]
 pub(super) struct Stagings {
     all: VecDeque<Staging>,
@@ -28,7 +28,7 @@ pub(super) struct Stagings {
 }
 
 impl Stagings {
-    /// The next one.
+    /// Records a new commit.
     pub(super) fn begin(&mut self, group: &str, offsets: &[(Place, i64)]) -> Payload {
         self.given = self.given % 250 + 1;
         let name = Payload(self.given);
@@ -45,26 +45,26 @@ impl Stagings {
         name
     }
 
-    /// Its offsets were not taken.
+    /// Marks a commit as rejected.
     pub(super) fn refuse(&mut self, name: Payload) {
         if let Some(found) = self.all.iter_mut().rev().find(|it| it.name == name) {
             found.refused = true;
         }
     }
 
-    /// Something that ends the transaction was asked for.
+    /// Records a request that ends the transaction.
     pub(super) fn end(&mut self) {
         self.transaction += 1;
     }
 
-    /// The last one in `group`, and whether nothing was staged in another group.
+    /// The last commit to `group`, and whether no other group was used.
     pub(super) fn latest(&self, group: &str) -> Option<Payload> {
         let latest = self.all.back().filter(|it| it.group == group)?;
         let alone = self.all.iter().all(|it| it.group == group);
         alone.then_some(latest.name)
     }
 
-    /// What the transaction of the staging `name`, up to it, has for a partition.
+    /// The transaction's offset for a partition, as of the commit `name`.
     pub(super) fn offset(&self, name: Payload, place: &Place) -> Option<i64> {
         let at = self.all.iter().rposition(|it| it.name == name)?;
         let transaction = self.all[at].transaction;

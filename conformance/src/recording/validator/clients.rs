@@ -1,5 +1,4 @@
-//! What clients make of refusals. The model judges answers, and takes whatever a client asks: a client that goes on as
-//! if nothing had been refused is right by it.
+//! Warns of clients that ignore errors. The model checks only responses, and accepts any request.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -8,13 +7,12 @@ use serde::Serialize;
 use crate::recording::event::{Answered, Asked, Place, Sent, Written};
 use crate::suite::wire::ErrorCode;
 
-/// With these a client is to ask again: NOT_LEADER_OR_FOLLOWER, the coordinator's three, NOT_ENOUGH_REPLICAS and
-/// CONCURRENT_TRANSACTIONS.
+/// Retriable errors: NOT_LEADER_OR_FOLLOWER, the coordinator's three, NOT_ENOUGH_REPLICAS and CONCURRENT_TRANSACTIONS.
 const AGAIN: [i16; 6] = [6, 14, 15, 16, 19, 51];
 /// The batch is there already.
 const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 
-/// Something that a client did, and that no answer of a broker can be blamed for.
+/// A protocol violation by a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Warning {
     /// The event, from 1.
@@ -23,7 +21,7 @@ pub struct Warning {
     pub what: String,
 }
 
-/// A batch that is not in its log: the event that refused it, and how.
+/// The event and error with which a batch was rejected.
 #[derive(Clone, Copy, Debug)]
 struct Refused {
     event: u64,
@@ -33,9 +31,9 @@ struct Refused {
 /// The clients of a run.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
-    /// Batches of open transactions that were refused and not written since, by place and sequence.
+    /// Rejected and still unwritten batches of open transactions, by partition and sequence.
     unwritten: HashMap<String, BTreeMap<(Place, i32), Refused>>,
-    /// Requests that were refused for good.
+    /// Requests with a non-retriable error.
     pub(super) refusals: u64,
     pub(super) warnings: Vec<Warning>,
 }
@@ -48,7 +46,7 @@ impl Clients {
         else {
             return;
         };
-        // Said once, however often the request is sent again.
+        // Warn once, even if the request is retried.
         let unwritten = self.unwritten.remove(id).unwrap_or_default();
         if let Some(((place, sequence), refused)) = unwritten.first_key_value() {
             let what = format!(
@@ -94,7 +92,7 @@ impl Clients {
         }
     }
 
-    /// Keeps what was not written; the first refusal that is for good.
+    /// Tracks unwritten batches, and returns the first non-retriable error.
     fn produced(&mut self, event: u64, id: &str, batches: &[Sent], written: &[Written]) -> i16 {
         let mut worst = 0;
         for batch in batches {
@@ -155,7 +153,7 @@ mod tests {
         }
     }
 
-    /// The warnings of a client that has sent these batches, each with its answer, and then ends the transaction.
+    /// The warnings of a client that has sent these batches, each with its response, and then ends the transaction.
     fn warned(batches: &[(i32, i16)], commit: bool) -> (u64, Vec<Warning>) {
         let mut clients = Clients::default();
         for (event, (sequence, error)) in (1..).zip(batches) {

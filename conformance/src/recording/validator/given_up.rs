@@ -1,10 +1,10 @@
-//! Ids that may be in so many states that nobody can tell any more what is right.
+//! Abandons validation of IDs with too many possible states.
 
 use super::{GivenUp, Validator};
 use crate::recording::track::{Because, Misfit};
 
 impl Validator {
-    /// The same, in less time: an id is given up where it may be in more states than this.
+    /// Sets the number of states at which an ID is abandoned.
     #[must_use]
     pub fn with_most_states(mut self, most_states: usize) -> Self {
         self.options.max_states = most_states;
@@ -19,7 +19,7 @@ impl Validator {
         self
     }
 
-    /// What follows from a misfit: the id is given up, or the run is refused for what happened.
+    /// Abandons the ID or rejects the recording, depending on the mismatch.
     pub(super) fn misfit(
         &mut self,
         id: &str,

@@ -1,4 +1,4 @@
-//! OffsetFetch: what groups are told of committed offsets.
+//! Validates OffsetFetch responses.
 
 use super::{Open, Validator};
 use crate::recording::event::{OffsetsOf, Place};
@@ -7,7 +7,7 @@ use crate::recording::event::{OffsetsOf, Place};
 const UNSTABLE: i16 = 88;
 
 impl Validator {
-    /// A member asks for offsets that no transaction may still change.
+    /// Starts an OffsetFetch with `require_stable`.
     pub(super) fn asked_offsets(
         &mut self,
         groups: &[(String, Option<Vec<Place>>)],
@@ -31,7 +31,7 @@ impl Validator {
         answers: &[OffsetsOf],
     ) -> Result<(), String> {
         for answer in answers {
-            // An answer of an older version stands for the one group that was asked for.
+            // In older versions the response is for the single requested group.
             let group = match asked {
                 [(group, _)] => group,
                 _ => &answer.group,

@@ -1,4 +1,4 @@
-//! Partitions: batches and markers where they stand, and what readers are given.
+//! Validates partition logs and Fetch responses.
 
 use super::{Open, Part, Validator};
 use crate::recording::event::{Fetched, Inside, MarkerAsked, Place, Sent, Stored, Written};
@@ -60,7 +60,7 @@ impl Validator {
         Ok(())
     }
 
-    /// Markers that came to be known by where they stand.
+    /// Checks markers discovered in a log.
     fn markers(&mut self, place: &Place, markers: &[Stored]) -> Result<(), String> {
         if self.shows(Inside::Partitions) {
             // Each was an event of its own.
@@ -99,21 +99,21 @@ impl Validator {
         })
     }
 
-    /// The id that has the producer id of a batch, where it is followed.
+    /// The tracked transactional ID that owns a batch's producer ID.
     fn owner_of(&self, batch: &Stored) -> Option<String> {
         let id = self.owners.get(&batch.producer.0)?;
         let track = self.ids.get(id)?;
         track.has(batch.producer.0).then(|| id.clone())
     }
 
-    /// Markers that somebody else than a coordinator may have sent.
+    /// Markers that may not come from a coordinator.
     pub(super) fn asked_markers(&mut self, markers: &[MarkerAsked], open: &mut Open) {
         for asked in markers {
             let Some(id) = self.owners.get(&asked.producer.0).cloned() else {
                 continue;
             };
             if !self.shows(Inside::Partitions) {
-                // The epochs of coordinators, by which it is judged, are not seen.
+                // Checking it needs coordinator epochs, which are not recorded.
                 if self.ids.contains_key(&id) {
                     self.give_up(&id, Because::OperatorsMarker);
                 }

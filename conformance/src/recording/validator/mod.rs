@@ -23,7 +23,7 @@ pub use clients::Warning;
 pub use summary::{GivenUp, Refusal, Summary};
 use words::{answer_text, is_malformed, name, verdict_of};
 
-/// A run so far.
+/// Validates the events of one recording against the model.
 #[derive(Debug)]
 pub struct Validator {
     world: World,
@@ -57,13 +57,13 @@ struct Open {
 #[derive(Debug)]
 struct Part {
     id: String,
-    /// Whose, and where, as the response says it.
+    /// Its owner and partition in the response.
     of: Option<(String, Place)>,
     message: Message,
 }
 
 impl Validator {
-    /// Nothing has happened yet on a cluster with these rules.
+    /// A validator for a cluster with these rules.
     #[must_use]
     pub fn new(rules: Rules) -> Self {
         let scenario = Scenario {

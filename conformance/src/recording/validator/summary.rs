@@ -1,15 +1,15 @@
-//! What was judged of a run, and how that ended.
+//! The results of a validation.
 
 use std::fmt;
 
 use serde::Serialize;
 
-/// The first event that is no behaviour of the model.
+/// The first event that the model does not allow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Refusal {
     /// Which event, from 1.
     pub event: u64,
-    /// Why.
+    /// The reason.
     pub why: String,
 }
 
@@ -21,30 +21,29 @@ impl fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
-/// An id of which nothing is judged from some event on, until it gets its next identity.
+/// An ID that is not validated from some event until its next InitProducerId.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct GivenUp {
-    /// The transactional id.
+    /// The transactional ID.
     pub id: String,
-    /// The first event that was not judged, from 1.
+    /// The first event that was not checked, from 1.
     pub event: u64,
-    /// Why.
+    /// The reason.
     pub why: String,
 }
 
-/// What was judged.
+/// Validation statistics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Summary {
     /// Events.
     pub events: u64,
-    /// Answers, markers and steps of cores that the model was asked about.
+    /// Responses, markers and internal events checked against the model.
     pub judged: u64,
-    /// Answers of ids whose beginning was not seen.
+    /// Responses for IDs whose InitProducerId was not recorded.
     pub unseen: u64,
-    /// Transactional ids.
+    /// Transactional IDs.
     pub ids: usize,
-    /// Ids that were given up: too many things at once to tell them apart, or an operator's marker
-    /// in a run that does not show what the cores do.
+    /// IDs abandoned for too many states, or for an operator's marker in a recording without internal events.
     pub given_up: u64,
     /// Partitions.
     pub partitions: usize,

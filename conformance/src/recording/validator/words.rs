@@ -1,11 +1,11 @@
-//! What requests and answers are called, and what is read off them alone.
+//! Names and stateless checks of requests and responses.
 
 use super::Part;
 use crate::recording::event::{Asked, Verdict};
 use crate::recording::track::Said;
 use crate::suite::wire::ErrorCode;
 
-/// An InitProducerId that no broker may take: an empty id, or half an identity.
+/// An InitProducerId with an empty ID, or with only one of producer ID and epoch.
 pub(super) fn is_malformed(asked: &Asked) -> bool {
     match asked {
         Asked::InitProducerId { id, expected, .. } => {
@@ -16,13 +16,13 @@ pub(super) fn is_malformed(asked: &Asked) -> bool {
     }
 }
 
-/// What the answer says of a part.
+/// The error code for one part of a request.
 pub(super) fn verdict_of(verdicts: &[Verdict], part: &Part) -> i16 {
     let found = part.of.as_ref().and_then(|(of, place)| {
         let mut verdicts = verdicts.iter();
         verdicts.find(|it| it.of == *of && it.at == *place)
     });
-    // An answer that says nothing of it is none: NETWORK_EXCEPTION, as a client takes it.
+    // A missing entry counts as NETWORK_EXCEPTION, as in clients.
     found.map_or(13, |it| it.error)
 }
 

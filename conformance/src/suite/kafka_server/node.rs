@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::{StartError, kafka_folder, wait_for};
 
-/// Any valid id will do: a cluster lives in one directory.
+/// Any valid ID will do: a cluster lives in one directory.
 const CLUSTER_ID: &str = "ZmVuY2Vwb3N0LWp1ZGdlMQ";
 pub const READY_WITHIN: Duration = Duration::from_secs(60);
 const STOPPED_WITHIN: Duration = Duration::from_secs(20);
@@ -18,7 +18,7 @@ const STOPPED_WITHIN: Duration = Duration::from_secs(20);
 /// A node: where it listens and where its data is; its process while it runs.
 #[derive(Debug)]
 pub struct Node {
-    /// Node id, from 1; node 1 is the controller too.
+    /// Node ID, from 1; node 1 is the controller too.
     pub id: usize,
     /// Where its clients connect.
     pub address: SocketAddr,
@@ -28,7 +28,7 @@ pub struct Node {
     pub classpath: String,
     /// For the Java machine that runs it.
     pub java_options: &'static [&'static str],
-    /// The launcher, and the node's own process id.
+    /// The launcher, and the node's own process ID.
     pub process: Option<(Child, u32)>,
 }
 
@@ -85,7 +85,7 @@ impl Node {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
-            // Its own group: a terminal's Ctrl-C is for us, and we stop the node in good order.
+            // Its own group: a terminal's Ctrl-C is for us, and we stop the node gracefully.
             .process_group(0)
             .spawn()?;
         let mut line = String::new();
@@ -134,7 +134,7 @@ impl Node {
         Ok(())
     }
 
-    /// Ends the process in good order; at once where that takes over 20 seconds.
+    /// Ends the process gracefully; at once where that takes over 20 seconds.
     pub fn stop(&mut self) -> io::Result<()> {
         if self.process.is_none() {
             return Ok(());

@@ -1,10 +1,10 @@
-//! For spreadsheets and report cards.
+//! The CSV report.
 
 use std::fmt::Write;
 
 use crate::suite::result::Report;
 
-/// A head, then one line a case.
+/// A header, then one line per case.
 pub(super) fn render(report: &Report) -> String {
     let mut text = "id,name,level,requirement,verdict,seconds,steps,reason\n".to_owned();
     for case in &report.cases {

@@ -14,7 +14,7 @@ border-bottom:1px solid #ddd;vertical-align:top}pre{white-space:pre-wrap}\
 .pass{color:#1a7f37}.fail,.unexpected-pass{color:#cf222e;font-weight:bold}\
 .skip,.known,.inconclusive{color:#6e7781}</style></head><body>\n";
 
-/// The sums, a row a case, the stories below.
+/// The totals, a row per case, then the failed exchanges.
 pub(super) fn render(report: &Report) -> String {
     let mut text = HEAD.to_owned();
     let _ = writeln!(

@@ -1,4 +1,4 @@
-//! For machines.
+//! The JSON report.
 
 use crate::suite::result::Report;
 

@@ -1,4 +1,4 @@
-//! The forms hold what they must, whatever a broker writes into its answers.
+//! Reports stay well-formed whatever text a broker returns.
 
 use super::*;
 use crate::suite::result::{CaseResult, Verdict};
@@ -101,7 +101,7 @@ fn a_failure_is_told_with_what_was_allowed_and_how_to_see_it_again() {
     );
 }
 
-/// An exchange that was right is not told as if it had been the wrong one.
+/// A correct exchange is not shown as the failing one.
 #[test]
 fn what_was_allowed_stands_under_a_wrong_answer_alone() {
     let mut report = report();

@@ -6,7 +6,7 @@ use crate::suite::result::{CaseResult, Report, Verdict};
 use crate::suite::silence::GIVEN_UP;
 
 impl CaseResult {
-    /// One line: verdict, id, name, and why.
+    /// One line: verdict, ID, name, and why.
     #[must_use]
     pub fn line(&self) -> String {
         let mut line = format!("{:<15} {:<10} {}", self.verdict.name(), self.id, self.name);
@@ -17,8 +17,7 @@ impl CaseResult {
         line
     }
 
-    /// The whole story of a case that did not pass: every exchange, the one that decided last. What was allowed stands
-    /// under that one, where it was the broker that did otherwise.
+    /// Every exchange of a case that did not pass. If the last response was wrong, the allowed ones follow it.
     #[must_use]
     pub fn story(&self) -> String {
         let mut text = format!(
@@ -41,7 +40,7 @@ impl CaseResult {
         text
     }
 
-    /// Whether the case's story belongs to the report.
+    /// Whether the report includes the case's exchanges.
     #[must_use]
     pub const fn is_told(&self) -> bool {
         match self.verdict {
@@ -51,7 +50,7 @@ impl CaseResult {
     }
 }
 
-/// What the identities in the stories are.
+/// Explains the notation for producer IDs.
 pub(super) const LEGEND: &str = "(P,2) is a producer ID and epoch. P, Q and R are IDs in order of assignment; X was never assigned.\n";
 
 /// One line a case, then what [`Report::told`] has.
@@ -65,7 +64,7 @@ pub(super) fn render(report: &Report) -> String {
 }
 
 impl Report {
-    /// The stories of the cases that did not pass, the sums, what the run leaves behind, and whether it was given up.
+    /// The failed exchanges, the totals, leftover resources, and whether the run was abandoned.
     #[must_use]
     pub fn told(&self) -> String {
         let stories = self.cases.iter().filter(|case| case.is_told());
@@ -84,7 +83,7 @@ impl Report {
         text
     }
 
-    /// What the run leaves on the broker, a line each. There is no request that deletes a transactional id.
+    /// What the run leaves on the broker, a line each. There is no request that deletes a transactional ID.
     #[must_use]
     pub fn leftovers(&self) -> String {
         if self.cases.iter().all(|it| it.verdict == Verdict::Skip) {
@@ -99,7 +98,7 @@ impl Report {
         text
     }
 
-    /// The sums in one line.
+    /// The totals in one line.
     #[must_use]
     pub fn summary(&self) -> String {
         format!(

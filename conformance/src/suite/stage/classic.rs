@@ -1,4 +1,4 @@
-//! A member of the classic protocol that reads the case's topic, beside members of KIP-848.
+//! A classic consumer in a group with KIP-848 members.
 
 use std::time::Instant;
 
@@ -11,7 +11,7 @@ const MEMBER_ID_REQUIRED: i16 = 79;
 const REBALANCE_IN_PROGRESS: i16 = 27;
 
 impl Stage {
-    /// Somebody who is no member yet.
+    /// A client that has not joined yet.
     pub fn classic(&self, instance_id: Option<&str>) -> GroupMember {
         GroupMember {
             instance_id: instance_id.map(str::to_owned),
@@ -19,8 +19,8 @@ impl Stage {
         }
     }
 
-    /// JoinGroup and SyncGroup, again while the group moves on: the generation, and the partitions that the member then has. As
-    /// a leader it takes both.
+    /// Repeats JoinGroup and SyncGroup until the rebalance ends, giving the generation and assignment. As leader it takes both
+    /// partitions.
     pub fn reads(&mut self, member: &mut GroupMember, allowed: &str) -> Outcome {
         let found = loop {
             let found = self.joins_and_syncs(member)?;
@@ -37,7 +37,7 @@ impl Stage {
         self.expect(&request, &found, &[allowed], KIP)
     }
 
-    /// The same again and again, as the member does whose partitions others have yet to give up.
+    /// Repeats that while other members revoke their partitions.
     pub fn reads_until(&mut self, member: &mut GroupMember, expected: &str) -> Outcome {
         let since = Instant::now();
         loop {

@@ -1,4 +1,4 @@
-//! Clearing away what a case has created: on a shared broker nothing of it may be in anybody's way.
+//! Removes a case's resources, so that it is safe on a shared broker.
 
 use std::time::{Duration, Instant};
 
@@ -18,10 +18,9 @@ const GROUP_ID_NOT_FOUND: ErrorCode = ErrorCode(69);
 const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Stage {
-    /// Ends what the case left open, empties and deletes its group, deletes its topic. What could not be cleared away
-    /// is named with the reason; the verdict stands.
+    /// Aborts open transactions and deletes the group and topic. Failures are reported, but do not change the verdict.
     pub fn clear(&mut self) -> Vec<String> {
-        // A broker that stays halted would say so in the next case.
+        // If resuming fails, the next case shows it.
         let _ = self.let_go();
         self.put(Manner::Insisting);
         self.route.forget();
@@ -43,8 +42,7 @@ impl Stage {
         left
     }
 
-    /// InitProducerId fences and aborts, whatever epoch the coordinator is at, and is told to ask again until the abort
-    /// is complete.
+    /// InitProducerId fences and aborts at any epoch. It is retried until the abort completes.
     fn end_transaction(&mut self, id: &str) -> Result<(), Stop> {
         let can_describe = self.require(DESCRIBE_TRANSACTIONS, "", 0).is_ok();
         loop {

@@ -1,4 +1,4 @@
-//! Consumer groups of KIP-848: members that send nothing but heartbeats, and what they are told.
+//! KIP-848 members and their heartbeats.
 
 use std::time::{Duration, Instant};
 
@@ -7,58 +7,58 @@ use crate::suite::judge::Judge;
 use crate::suite::wire::{ConsumerBeat, CoordinatorKey, ErrorCode, GroupMember, HeldTopics};
 
 const KIP: &str = "KIP-848";
-/// How long what comes by and by is waited for. Apache Kafka assigns once a second at most.
+/// The timeout for convergence. Kafka computes at most one assignment per second.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A member of a consumer group, with what it was last told.
+/// A member, with its last epoch and assignment.
 #[derive(Clone, Debug)]
 pub struct Consumer {
     name: &'static str,
     instance_id: Option<&'static str>,
-    /// Its member id.
+    /// Its member ID.
     pub id: String,
     /// Its epoch.
     pub epoch: i32,
     held: HeldTopics,
 }
 
-/// What a heartbeat says about the partitions that its sender has.
+/// The owned partitions in a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Owned {
     /// Nothing has changed.
     Unsaid,
     /// None.
     Nothing,
-    /// Those that it was last told to have.
+    /// Its last assignment.
     Told,
     /// These of the case's topic.
     Only(&'static [i32]),
 }
 
-/// A heartbeat. Names of topics are what follows on the name of the case's topic.
+/// A heartbeat. Topic names are suffixes of the case's topic.
 #[derive(Clone, Copy, Debug)]
 pub struct Beat {
     /// Version of the request.
     pub version: i16,
     /// Another epoch than the member's.
     pub epoch: Option<i32>,
-    /// Another member id.
+    /// Another member ID.
     pub member_id: Option<&'static str>,
     /// Another group.
     pub group_id: Option<&'static str>,
-    /// Another instance id.
+    /// Another instance ID.
     pub instance_id: Option<&'static str>,
     /// Rack.
     pub rack_id: Option<&'static str>,
-    /// Milliseconds to give partitions up.
+    /// The rebalance timeout.
     pub rebalance_ms: i32,
     /// Topics by name.
     pub topics: Option<&'static [&'static str]>,
-    /// Topics by an expression.
+    /// The subscribed regex.
     pub regex: Option<&'static str>,
     /// Assignor.
     pub assignor: Option<&'static str>,
-    /// What it has.
+    /// The owned partitions.
     pub owned: Owned,
 }
 
@@ -86,7 +86,7 @@ pub const JOIN: Beat = Beat {
     ..KEEP
 };
 
-/// Says what it has.
+/// Reports the owned partitions.
 pub const HAS: Beat = Beat {
     owned: Owned::Told,
     ..KEEP
@@ -116,7 +116,7 @@ impl Consumer {
 }
 
 impl Stage {
-    /// Somebody who is no member yet.
+    /// A client that has not joined yet.
     pub fn consumer(&self, name: &'static str) -> Consumer {
         Consumer {
             name,
@@ -127,7 +127,7 @@ impl Stage {
         }
     }
 
-    /// The same with a static id.
+    /// The same with a instance ID.
     pub fn consumer_as(&self, name: &'static str, instance_id: &'static str) -> Consumer {
         Consumer {
             instance_id: Some(instance_id),
@@ -135,18 +135,18 @@ impl Stage {
         }
     }
 
-    /// A heartbeat, whose answer is one of these: the error, or the epoch and what the member is told to have.
+    /// Sends a heartbeat, expecting one of these errors, or epochs and assignments.
     pub fn pulse(&mut self, of: &mut Consumer, beat: Beat, allowed: &[&str]) -> Outcome {
         let found = self.send_pulse(of, beat)?;
         self.expect(&worded(of, beat), &found, allowed, KIP)
     }
 
-    /// Heartbeats that say what the member has, until it is where it is to be: its epoch and what it was told.
+    /// Acknowledges assignments until the member reaches this epoch and assignment.
     pub fn comes_to(&mut self, of: &mut Consumer, expected: &str) -> Outcome {
         self.comes_to_any(of, &[expected])
     }
 
-    /// The same where there is more than one way.
+    /// The same, with several allowed outcomes.
     pub fn comes_to_any(&mut self, of: &mut Consumer, allowed: &[&str]) -> Outcome {
         let since = Instant::now();
         loop {
@@ -165,8 +165,7 @@ impl Stage {
         }
     }
 
-    /// The next assignment is nearer, by the clock of our own broker where that can be moved on; false once the case's time
-    /// is over.
+    /// Waits, or advances our broker's clock, towards the next assignment. Returns false after the deadline.
     pub(super) fn a_little_later(&mut self) -> Result<bool, Stop> {
         if self.judge.as_ref().is_some_and(Judge::takes_orders) {
             self.pass_ms(250)?;
@@ -232,7 +231,7 @@ impl Stage {
         Ok(found)
     }
 
-    /// Partitions in words: those of the case's topic by their numbers, others with what follows on its name.
+    /// Formats partitions, with a topic suffix unless they are of the case's topic.
     fn named(&mut self, held: &HeldTopics) -> Result<String, Stop> {
         let mut words = Vec::new();
         for (id, partitions) in held {
@@ -252,8 +251,8 @@ impl Stage {
         Ok(words.join(" "))
     }
 
-    /// ConsumerGroupDescribe, again until it is so: the state, the group's epoch and that of its assignment, the assignor,
-    /// and for each member its epoch, what it has, and what it is to have where that differs.
+    /// Repeats ConsumerGroupDescribe until it shows this state, group and assignment epochs, assignor, and each member's epoch,
+    /// assignment and differing target.
     pub fn group_becomes(&mut self, expected: &str) -> Outcome {
         self.require(69, "ConsumerGroupDescribe", 1)?;
         let since = Instant::now();
@@ -298,7 +297,7 @@ impl Stage {
         Ok(members.join("; "))
     }
 
-    /// Whoever is still a member leaves.
+    /// Removes the remaining members.
     pub(super) fn dismiss_consumers(&mut self) -> Outcome {
         for (id, (name, instance_id)) in std::mem::take(&mut self.consumers) {
             let mut gone = Consumer {
@@ -309,7 +308,7 @@ impl Stage {
             // Some have left already.
             self.send_pulse(&mut gone, LEAVE)?;
         }
-        // Their answers have named them again.
+        // Their responses have named them again.
         self.consumers.clear();
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What is asked about a consumer group beside heartbeats: offsets, lists, deletions, and the topics that it reads.
+//! Other consumer group requests: offsets, listing, deletion and topic changes.
 
 use super::{AGAIN, Consumer, Outcome, Stage, TRANSIENT};
 use crate::suite::route::waited;
@@ -9,7 +9,7 @@ use crate::suite::wire::{
 const KIP: &str = "KIP-848";
 
 impl Stage {
-    /// The member, who brought no id, has one that the coordinator gave it.
+    /// Checks that the coordinator generated a member ID.
     pub fn was_given_an_id(&mut self, of: &Consumer) -> Outcome {
         let found = if of.id.is_empty() || of.id == self.consumer("a").id {
             "none"
@@ -52,7 +52,7 @@ impl Stage {
         self.expect(&request, &found, &[allowed], KIP)
     }
 
-    /// What ConsumerGroupDescribe says that the group's only member reads, and of which protocol it is.
+    /// The only member's subscription and protocol, from ConsumerGroupDescribe.
     pub fn member_reads(&mut self, allowed: &str) -> Outcome {
         let group = self.group.clone();
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
@@ -105,7 +105,7 @@ impl Stage {
         self.expect(&request, &error, &[allowed], "KIP-496")
     }
 
-    /// Creates a topic beside the case's, whose name is followed by this.
+    /// Creates another topic, with this suffix.
     pub fn create_topic(&mut self, name: &str, partitions: usize) -> Outcome {
         let name = format!("{}{name}", self.topic);
         let brokers = self.route.any()?.brokers()?;
@@ -136,8 +136,8 @@ impl Stage {
         self.expect("DeleteTopics", &error.to_string(), &["NONE"], KIP)
     }
 
-    /// Waits until the groups' coordinator knows the topics, which it may hear of later than whoever answers Metadata: until
-    /// somebody in another group of the same partition gets them.
+    /// The group coordinator's metadata may lag Metadata responses, so this waits until another group on the same partition is
+    /// assigned the topics.
     pub(super) fn await_topics(&mut self) -> Outcome {
         let topics = std::mem::take(&mut self.unseen_topics);
         if topics.is_empty() {

@@ -11,17 +11,17 @@ use crate::suite::wire;
 use crate::suite::wire::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
 
 impl Stage {
-    /// InitProducerId without an expected identity, in the highest plain version.
+    /// InitProducerId without an expected epoch, in the highest plain version.
     pub fn init(&mut self) -> Result<Option<Identity>, Stop> {
         self.init_version(4, None)
     }
 
-    /// InitProducerId with an expected identity (KIP-360).
+    /// InitProducerId with an expected epoch (KIP-360).
     pub fn init_expecting(&mut self, expected: Identity) -> Result<Option<Identity>, Stop> {
         self.init_version(4, Some(expected))
     }
 
-    /// InitProducerId; the identity is adopted and given where the answer is NONE.
+    /// InitProducerId. On success, adopts and returns the producer ID and epoch.
     pub fn init_version(
         &mut self,
         version: i16,
@@ -48,7 +48,7 @@ impl Stage {
         Ok(self.adopted(&real))
     }
 
-    /// The active id's request with nothing special about it.
+    /// The default request for the active ID.
     fn plain_init(&mut self) -> message::InitProducerId {
         message::InitProducerId {
             correlation: self.oracle.correlation(),
@@ -61,7 +61,7 @@ impl Stage {
         }
     }
 
-    /// InitProducerId v2 without a transactional id: what an idempotent producer asks.
+    /// InitProducerId v2 of an idempotent producer.
     pub fn init_idempotent(&mut self) -> Result<Identity, Stop> {
         self.require(22, "InitProducerId", 2)?;
         let message = Message::InitProducerId(message::InitProducerId {
@@ -91,8 +91,8 @@ impl Stage {
         }
     }
 
-    /// InitProducerId v6 with enable2Pc, keeping a prepared transaction or not (KIP-939). The case
-    /// is skipped where the broker does not have the flag, or a broker that somebody else has set up does not allow it.
+    /// InitProducerId v6 with enable2Pc, keeping a prepared transaction or not (KIP-939). The case is skipped where the broker
+    /// does not have the flag, or an external broker does not allow it.
     pub fn init_two_phase(&mut self, keep_prepared_txn: bool) -> Result<Option<Identity>, Stop> {
         self.require(22, "InitProducerId", 6)?;
         let message = Message::InitProducerId(message::InitProducerId {
@@ -161,7 +161,7 @@ impl Stage {
         Ok(())
     }
 
-    /// An InitProducerId whose refusal the model has no cell for.
+    /// An InitProducerId whose error the model does not cover.
     pub fn init_refused(
         &mut self,
         request: wire::InitProducerId<'_>,
@@ -277,7 +277,7 @@ impl Stage {
         Ok(())
     }
 
-    /// EndTxn; the identity of a v5 answer is adopted.
+    /// EndTxn. Adopts the producer ID and epoch of a v5 response.
     pub fn end(&mut self, version: i16, who: Identity, result: TransactionResult) -> Outcome {
         let version = self.require(26, "EndTxn", version)?;
         if version >= 5 && self.transaction_version < 1 {
@@ -314,7 +314,7 @@ impl Stage {
         Ok(())
     }
 
-    /// The identity of an answer, which the client goes on with.
+    /// Adopts the producer ID and epoch of a response.
     fn adopted(&mut self, real: &Real) -> Option<Identity> {
         if real.error != ErrorCode::NONE {
             return None;
@@ -325,8 +325,7 @@ impl Stage {
     }
 }
 
-/// Why a broker that answers an InitProducerId with enable2Pc so is not judged on two-phase commit. One that we have
-/// started has to allow it.
+/// The skip reason for this response to enable2Pc. A broker that the suite started must support it.
 pub fn lacks_two_phase(error: ErrorCode, is_ours: bool) -> Option<&'static str> {
     const UNSUPPORTED_VERSION: ErrorCode = ErrorCode(35);
     const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ErrorCode = ErrorCode(53);
@@ -339,7 +338,7 @@ pub fn lacks_two_phase(error: ErrorCode, is_ours: bool) -> Option<&'static str> 
     }
 }
 
-/// Kafka's word for the wire.
+/// Converts to the wire value.
 pub(super) fn on_wire(result: TransactionResult) -> wire::TransactionResult {
     match result {
         TransactionResult::Commit => wire::TransactionResult::Commit,
@@ -347,7 +346,7 @@ pub(super) fn on_wire(result: TransactionResult) -> wire::TransactionResult {
     }
 }
 
-/// Versions below `first` know no PRODUCER_FENCED and are told INVALID_PRODUCER_EPOCH.
+/// Versions below `first` know no PRODUCER_FENCED and get INVALID_PRODUCER_EPOCH.
 fn fenced_below(version: i16, first: i16) -> impl Fn(ModelError) -> ModelError {
     move |error| match error {
         ModelError::ProducerFenced if version < first => ModelError::InvalidProducerEpoch,

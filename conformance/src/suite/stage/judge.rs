@@ -1,4 +1,4 @@
-//! What only whoever started the broker can do to it: halt it, let it go on, kill it, restart it.
+//! Pauses, resumes, kills and restarts a broker that the suite started.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use crate::suite::loopback::Order;
 use crate::suite::route::waited;
 use crate::suite::wire::{CoordinatorKey, ErrorCode};
 
-/// How what a broker knows came to be what is on its disk.
+/// Why the broker reloaded its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restarted {
     /// It was killed.
     Killed,
-    /// It was stopped in good order.
+    /// It shut down cleanly.
     Stopped,
     /// Another replica has taken over.
     FailedOver,
@@ -25,11 +25,11 @@ impl Restarted {
     pub const ALL: [Self; 3] = [Self::Killed, Self::Stopped, Self::FailedOver];
 }
 
-/// Ids that are tried until one of them is coordinated by the first broker.
+/// IDs that are tried until one of them is coordinated by the first broker.
 const CANDIDATES: usize = 64;
 
 impl Stage {
-    /// Nothing more of the transaction-state log is replicated, so every transition stays pending.
+    /// Blocks replication of the transaction log, so every transition stays pending.
     pub fn hold_log(&mut self) -> Outcome {
         self.judge(Configuration::ReplicatedLog)?
             .halt()
@@ -39,8 +39,7 @@ impl Stage {
         Ok(())
     }
 
-    /// The leader of the case's partitions answers nothing, so a decided transaction stays in
-    /// Prepare*.
+    /// Pauses the partition leader, so that a transaction stays in Prepare*.
     pub fn hold_leader(&mut self) -> Outcome {
         self.judge(Configuration::TwoBrokers)?
             .halt()
@@ -51,7 +50,7 @@ impl Stage {
         Ok(())
     }
 
-    /// What was held goes on.
+    /// Resumes what was paused.
     pub fn let_go(&mut self) -> Outcome {
         if std::mem::take(&mut self.is_away)
             && let Some(judge) = &self.judge
@@ -71,8 +70,7 @@ impl Stage {
         Ok(())
     }
 
-    /// The broker ends, at once or in good order, and starts again on its data: its coordinator
-    /// loads the log, its partitions rebuild what they know of producers.
+    /// Restarts the broker, cleanly or not. The coordinator reloads its log, and partitions rebuild their producer state.
     pub fn restart_broker(&mut self, gently: bool) -> Outcome {
         let judge = self.judge(Configuration::OneNode)?;
         self.settle()?;
@@ -82,7 +80,7 @@ impl Stage {
         self.await_coordinator()
     }
 
-    /// What only our own broker can have done to it; the case ends here on any other.
+    /// Applies an order to the in-process broker. On any other broker the case ends here.
     pub fn operate(&mut self, order: Order) -> Outcome {
         let done = self.judge.as_ref().map(|judge| judge.operate(order));
         match done.transpose().map_err(unclear)? {
@@ -91,7 +89,7 @@ impl Stage {
         }
     }
 
-    /// So much time passes, and every sweep has run; less than that changes nothing.
+    /// Advances the clock and runs all periodic tasks.
     pub fn pass(&mut self, elapsed: Elapsed) -> Outcome {
         const SECOND: u64 = 1000;
         let limit = match elapsed {
@@ -105,12 +103,12 @@ impl Stage {
         self.settle()
     }
 
-    /// So many milliseconds pass, and every sweep has run: what the case says of it is all that happens.
+    /// The same in milliseconds, leaving the expected effects to the case.
     pub fn pass_ms(&mut self, millis: u64) -> Outcome {
         self.operate(Order::Pass(Duration::from_millis(millis)))
     }
 
-    /// So many milliseconds pass: by the clock of our own broker, which may stand still, and at any other by waiting.
+    /// Advances our broker's clock, or sleeps for any other broker.
     pub fn let_pass_ms(&mut self, millis: u64) -> Outcome {
         match self.pass_ms(millis) {
             Err(Stop::Skip(_)) => {
@@ -121,12 +119,12 @@ impl Stage {
         }
     }
 
-    /// Less than a minute passes, and every sweep has run: nothing changes.
+    /// Advances the clock by less than any timeout.
     pub fn pass_half_a_minute(&mut self) -> Outcome {
         self.operate(Order::Pass(Duration::from_secs(30)))
     }
 
-    /// Followers take over from every leader: whoever coordinates loads the log, and partitions have what was replicated.
+    /// Fails over every partition to a follower.
     pub fn fail_over(&mut self) -> Outcome {
         self.settle()?;
         self.operate(Order::FailOver)?;
@@ -135,7 +133,7 @@ impl Stage {
         self.await_coordinator()
     }
 
-    /// The broker starts again on a transaction log to which a later version has written.
+    /// The broker restarts on a transaction log to which a later version has written.
     pub fn restart_beside_foreign_records(&mut self) -> Outcome {
         self.settle()?;
         self.operate(Order::ForeignRecords)?;
@@ -144,7 +142,7 @@ impl Stage {
         self.await_coordinator()
     }
 
-    /// The coordinator starts again on a log whose ids are all at this epoch, and so are the clients.
+    /// Restarts the coordinator with all IDs and clients at this epoch.
     pub fn raise_epochs(&mut self, epoch: i16) -> Outcome {
         self.settle()?;
         self.operate(Order::RaiseEpochs(epoch))?;
@@ -156,14 +154,14 @@ impl Stage {
         self.await_coordinator()
     }
 
-    /// Whether a restart takes no time worth speaking of.
+    /// Whether restarts are immediate.
     pub fn restarts_at_once(&self) -> bool {
         self.judge.as_ref().is_some_and(|judge| {
             judge.takes_orders() && judge.configuration() == Configuration::OneNode
         })
     }
 
-    /// The same for a case of a group without transactions: the model's group is left as it is.
+    /// Restarts without changing the model's group, for cases without transactions.
     pub fn restart_for_members(&mut self, how: Restarted) -> Outcome {
         self.operate(match how {
             Restarted::Killed => Order::Restart { gently: false },
@@ -172,7 +170,7 @@ impl Stage {
         })
     }
 
-    /// Waits until the active id is answered for, so that a load is not taken for an answer.
+    /// Waits until the active ID's coordinator has loaded.
     fn await_coordinator(&mut self) -> Outcome {
         let id = self.id();
         loop {
@@ -191,7 +189,7 @@ impl Stage {
         }
     }
 
-    /// Renames the case's ids until the first broker, which is never halted, coordinates them.
+    /// Renames the case's IDs until the first broker, which is never paused, coordinates them.
     pub(super) fn choose_ids(&mut self) -> Outcome {
         for index in 0..self.ids.len() {
             let stem = self.ids[index].clone();

@@ -1,4 +1,4 @@
-//! What a partition says where the model's log is another one: after an unclean election, of batches of several records.
+//! Partition checks that the model does not cover: unclean elections and multi-record batches.
 
 use super::words::pair;
 use super::{Outcome, Stage};
@@ -8,12 +8,12 @@ const UNCLEAN: &str =
     "unclean.leader.election.enable: producer state is rebuilt from the remaining log";
 
 impl Stage {
-    /// Produce v11 of the client, and the offset or the refusal.
+    /// Produce v11, expecting an offset or an error.
     pub fn produce_again(&mut self, sequence: i32, allowed: &str) -> Outcome {
         self.produce_several(sequence, 1, allowed)
     }
 
-    /// The same with a batch of so many records.
+    /// The same with a batch of this many records.
     pub fn produce_several(&mut self, sequence: i32, records: usize, allowed: &str) -> Outcome {
         let (id, partition) = (self.id(), self.topic_partition());
         let mut batch = Batch::transactional(self.wire(self.me()), sequence, "again");
@@ -26,7 +26,7 @@ impl Stage {
         self.expect(&request, &found, &[allowed], UNCLEAN)
     }
 
-    /// The producers, the ends of the log for both kinds of readers, and the aborted transactions.
+    /// Checks the producers, the end offsets at both isolation levels, and the aborted transactions.
     pub fn look(&mut self, allowed: &str) -> Outcome {
         let partition = self.topic_partition();
         let leader = self.route.leader(&partition)?;

@@ -1,9 +1,7 @@
-//! Where a case plays: a broker on one side, the oracle on the other, and the record of what was
-//! asked, answered and allowed.
+//! The context of a running case: the broker, the oracle and the exchanges so far.
 //!
-//! A case speaks in the model's terms (identities, epochs, partitions 0 and 1); the stage puts each
-//! request on the wire and to the oracle, and stops the case at the first answer that is not
-//! allowed.
+//! A case uses the model's producer IDs, epochs and partitions. Each request goes to both the broker and the oracle, and the case
+//! stops at the first response that is not allowed.
 
 mod classic;
 mod clear;
@@ -51,43 +49,43 @@ pub use setup::Setting;
 pub use unread::Unread;
 use words::exchange;
 
-/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER:
-/// an honest broker may answer so at any moment, and the client asks again.
+/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER: a correct broker may return
+/// these at any time, and the client retries.
 pub(super) const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
 const AGAIN: Duration = Duration::from_millis(5);
-/// How long a request that cannot be answered is waited for: it has arrived by then.
+/// The time allowed for a blocked request to reach the broker.
 const UNANSWERED: Duration = Duration::from_millis(250);
 
 /// How a case ends before its last step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// An answer that the oracle does not allow.
+    /// A response that the oracle does not allow.
     Wrong(String),
     /// The broker lacks what the case needs.
     Skip(String),
-    /// Nothing can be said: a time ran out, or the model has no answer.
+    /// Inconclusive: a timeout, or the model has no response.
     Unclear(String),
-    /// No answer, or none that can be read.
+    /// The response is missing or malformed.
     Unread(Unread),
 }
 
-/// What a step of a case gives.
+/// The result of a step.
 pub type Outcome = Result<(), Stop>;
 
-/// A request, its answer, and what was allowed.
+/// A request, its response, and what was allowed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Exchange {
     /// The request, decoded.
     pub request: String,
-    /// The broker's answer, decoded.
+    /// The broker's response, decoded.
     pub answer: String,
-    /// Every answer that was allowed.
+    /// Every response that was allowed.
     pub allowed: Vec<String>,
     /// The decision-table cells of the model behind them, or the observation.
     pub rule: String,
 }
 
-/// What came back, in the wire's numbers.
+/// A response, with the wire's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Real {
     error: ErrorCode,
@@ -105,7 +103,7 @@ impl Real {
     }
 }
 
-/// The stage of one case.
+/// The context of one case.
 #[derive(Debug)]
 pub struct Stage {
     route: Route,
@@ -124,49 +122,49 @@ pub struct Stage {
     unseen_topics: Vec<String>,
     group: String,
     member: Option<GroupMember>,
-    /// The names of members, by their ids.
+    /// The names of members, by their IDs.
     party: BTreeMap<String, &'static str>,
-    /// Who asked to join beside the member.
+    /// A second joining member.
     second: Option<GroupMember>,
-    /// Name and static id of members of the consumer group, by their ids.
+    /// Name and instance ID of members of the consumer group, by their IDs.
     consumers: BTreeMap<String, (&'static str, Option<&'static str>)>,
-    /// The names of topics, by their ids.
+    /// The names of topics, by their IDs.
     topic_names: BTreeMap<uuid::Uuid, String>,
     payload: u8,
     held: bool,
-    /// A marker of a later coordinator or of the last epoch was sent: the real coordinator's may be refused from there on.
+    /// A marker of a later coordinator or of the last epoch was sent: the real coordinator's may be rejected from there on.
     outbid: bool,
     exchanges: Vec<Exchange>,
-    /// One whose answer could not be read.
+    /// The exchange whose response was missing or malformed.
     unread: Option<Exchange>,
     cells: BTreeSet<Cell>,
     manner: Manner,
     judge: Option<Judge>,
-    /// The judge's second broker is halted.
+    /// The second broker is paused.
     halted: bool,
-    /// The coordinator of the judge's only broker has moved away.
+    /// The only broker's coordinator is unloaded.
     is_away: bool,
-    /// Connections whose last request is answered once what is held goes on.
+    /// Connections whose last request is blocked.
     unanswered: Vec<Route>,
-    /// Connections that stay open for their own sake.
+    /// Other connections to keep open.
     aside: Vec<Route>,
 }
 
-/// How the next requests are put.
+/// How requests are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Manner {
-    /// To whoever is responsible, again while the answer is "ask again" and another is possible.
+    /// To the right broker, retrying retriable errors while another response is possible.
     Insisting,
-    /// Once: whatever is allowed is an answer.
+    /// Once, accepting any allowed response.
     Once,
-    /// To a broker that does not coordinate the id, or no longer.
+    /// To a broker that does not coordinate the ID, or no longer.
     Elsewhere,
-    /// On a connection of its own, and the answer is not waited for: the broker cannot give it.
+    /// On a separate connection, without awaiting the blocked response.
     Unanswered,
 }
 
 impl Stage {
-    /// A stage with names of its own; nothing is created yet.
+    /// A context with unique names. Nothing is created yet.
     pub fn new(setting: &Setting, case: &str) -> Self {
         let name = setting.name(case);
         let deadline = Instant::now() + setting.case_limit;
@@ -203,7 +201,7 @@ impl Stage {
         }
     }
 
-    /// How requests are put from here on.
+    /// Sets how later requests are sent.
     pub fn put(&mut self, manner: Manner) {
         self.manner = manner;
         self.route.elsewhere = manner == Manner::Elsewhere && !self.is_away;
@@ -215,13 +213,13 @@ impl Stage {
         &self.cells
     }
 
-    /// The model's side, for whoever chooses the next request by it.
+    /// The oracle, for cases that choose requests from its state.
     #[must_use]
     pub const fn oracle(&self) -> &Oracle {
         &self.oracle
     }
 
-    /// What has been asked and answered so far.
+    /// The exchanges so far.
     pub fn into_exchanges(self) -> Vec<Exchange> {
         self.exchanges
     }
@@ -238,13 +236,13 @@ impl Stage {
         if self.is_tv2() { 5 } else { 4 }
     }
 
-    /// The identity that the active id's client holds.
+    /// The producer ID and epoch that the active ID's client holds.
     #[must_use]
     pub fn me(&self) -> Identity {
         self.identities[self.active].unwrap_or(Identity::new(STRANGER, ProducerEpoch::FIRST))
     }
 
-    /// The identity that the active id's coordinator holds, as far as the model knows.
+    /// The producer ID and epoch that the active ID's coordinator holds, as far as the model knows.
     #[must_use]
     pub fn stored(&self) -> Identity {
         let stored = self
@@ -254,25 +252,25 @@ impl Stage {
         stored.map_or_else(|| self.me(), |metadata| metadata.identity())
     }
 
-    /// Whether the cluster takes the requests of TV2.
+    /// Whether the cluster supports TV2 requests.
     #[must_use]
     pub const fn takes_tv2(&self) -> bool {
         self.transaction_version >= 1
     }
 
-    /// The client's producer id at another epoch.
+    /// The client's producer ID at another epoch.
     #[must_use]
     pub fn at(&self, epoch: i16) -> Identity {
         Identity::new(self.me().producer_id, ProducerEpoch(epoch))
     }
 
-    /// A producer id that nobody was given, at the client's epoch.
+    /// An unassigned producer ID, at the client's epoch.
     #[must_use]
     pub fn stranger(&self) -> Identity {
         Identity::new(STRANGER, self.me().producer_epoch)
     }
 
-    /// Goes on with the other transactional id.
+    /// Switches to the other transactional ID.
     pub fn switch(&mut self) {
         self.active = 1 - self.active;
     }
@@ -302,7 +300,7 @@ impl Stage {
         })
     }
 
-    /// An identity as it goes on the wire.
+    /// The wire values of a model producer ID and epoch.
     fn wire(&self, identity: Identity) -> Producer {
         Producer {
             id: self
@@ -313,8 +311,8 @@ impl Stage {
         }
     }
 
-    /// Puts `message` to the oracle and, by `send`, to the broker, until the answer is no mere
-    /// "ask again". `seen` says how an error of the model reads on the wire in this version.
+    /// Sends `message` to the oracle and, through `send`, to the broker, retrying retriable errors. `seen` maps the model's errors
+    /// to this version's codes.
     fn ask(
         &mut self,
         request: &str,
@@ -387,7 +385,7 @@ impl Stage {
         }
     }
 
-    /// Sends a request that the broker cannot answer now, on a connection of its own.
+    /// Sends a request that will block, on a separate connection.
     fn leave_unanswered(
         &mut self,
         request: &str,
@@ -426,7 +424,7 @@ impl Stage {
                 identity.producer_epoch.0 == real.producer.epoch
                     && self.oracle.agrees(identity.producer_id, real.producer.id)
             }
-            // Beside a refusal stands whatever the schema's defaults are: nobody reads it.
+            // Clients ignore the other fields of an error response.
             None => real.error != ErrorCode::NONE || real.producer == Producer::NONE,
         };
         let offset = answer
@@ -435,7 +433,7 @@ impl Stage {
         seen(answer.error).number() == real.error.0 && identity && offset
     }
 
-    /// A step that the model has no cell for: the answer is one of those written in the case.
+    /// A step that the model has no cell for: the response is one of those written in the case.
     pub fn expect(
         &mut self,
         request: &str,
@@ -457,9 +455,9 @@ impl Stage {
     }
 }
 
-/// A producer id of the model that no coordinator gives.
+/// A producer ID of the model that no coordinator gives.
 const STRANGER: ProducerId = ProducerId(200);
-/// As it stands on the wire: far above any block of producer ids.
+/// As it stands on the wire: far above any block of producer IDs.
 const STRANGER_ON_THE_WIRE: i64 = i64::MAX / 2;
 
 /// What the runner fixes for every case.

@@ -9,7 +9,7 @@ use super::{Outcome, Real, Stage, Stop};
 use crate::suite::route::waited;
 use crate::suite::wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit};
 
-/// How long the second member's JoinGroup is waited for: it has arrived by then.
+/// The time allowed for the second member's JoinGroup to reach the broker.
 const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300);
 const MEMBER_ID_REQUIRED: ErrorCode = ErrorCode(79);
 
@@ -46,11 +46,11 @@ impl Stage {
         Ok(generation)
     }
 
-    /// A second member asks to join: the group waits for the first one, which says nothing.
+    /// A second member joins, and the rebalance waits for the first.
     pub fn begin_rebalance(&mut self) -> Outcome {
         let group = self.group.clone();
         let key = CoordinatorKey::Group(&group);
-        // What is answered is asked with the case's patience.
+        // This request does not block, so it uses the normal timeout.
         let asked = self.route.coordinator(key)?.join_group(&group, "", None)?;
         self.second = Some(asked.member.clone());
         let mut aside = self.route.aside(SECOND_MEMBER);
@@ -153,8 +153,7 @@ impl Stage {
         Ok(())
     }
 
-    /// A TxnOffsetCommit whose verdict on the group the model has no cell for. It must not be
-    /// accepted by the broker in a way that stages anything.
+    /// A TxnOffsetCommit whose group validation the model does not cover. It must store no offset.
     pub fn stage_refused(
         &mut self,
         version: i16,
@@ -215,7 +214,7 @@ impl Stage {
         Ok(())
     }
 
-    /// OffsetFetch v7, judged by what the model's group holds.
+    /// OffsetFetch v7, checked against the model's group.
     pub fn fetch_offset(&mut self, require_stable: bool) -> Outcome {
         self.require(9, "OffsetFetch", 7)?;
         let (group, partition) = (self.group.clone(), self.topic_partition());

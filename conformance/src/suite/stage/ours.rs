@@ -1,4 +1,4 @@
-//! Requests that only cases of our own broker make: limits, damage, refusals of a failing disk.
+//! Requests of the Fencepost-specific cases: limits, corruption and disk failures.
 
 use bytes::{Bytes, BytesMut};
 
@@ -10,7 +10,7 @@ use crate::suite::wire::{
     TransactionToAdd, TxnOffsetCommit,
 };
 
-/// Where the fields of a batch lie that are damaged here.
+/// The positions of the batch fields that are corrupted here.
 const ATTRIBUTES: usize = 21;
 const LAST_OFFSET_DELTA: usize = 23;
 const PRODUCER_ID: usize = 43;
@@ -19,7 +19,7 @@ const RECORD_COUNT: usize = 57;
 const CRC: usize = 17;
 const CONTROL: i16 = 0x20;
 
-/// A request that is answered without a look at the model.
+/// A request whose response is not checked against the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
     /// InitProducerId v4.
@@ -61,9 +61,9 @@ pub enum Damage {
     Control,
     /// A producer without a sequence.
     NoSequence,
-    /// Transactional, but of nobody.
+    /// Transactional, but without a producer ID.
     NoProducer,
-    /// No transactional id beside a transactional batch.
+    /// No transactional ID beside a transactional batch.
     NoId,
 }
 
@@ -91,7 +91,7 @@ impl Damage {
 }
 
 impl Stage {
-    /// A batch of the client that is damaged; it leaves no trace.
+    /// Sends a malformed batch, which must have no effect.
     pub fn produce_damaged(&mut self, damage: Damage, allowed: &str) -> Outcome {
         let (id, partition) = (self.id(), self.topic_partition());
         let batch = Batch::transactional(self.wire(self.me()), 0, "damaged");
@@ -104,7 +104,7 @@ impl Stage {
         self.expect(&request, &error, &[allowed], "Kafka's record validation")
     }
 
-    /// The disk fails the client's next batch: it is refused and leaves no trace.
+    /// Fails the next batch's append, which must be rejected without effect.
     pub fn produce_to_a_failing_disk(&mut self, sequence: i32) -> Outcome {
         self.operate(Order::FailWrite)?;
         let (id, partition) = (self.id(), self.topic_partition());
@@ -124,7 +124,7 @@ impl Stage {
         )
     }
 
-    /// The disk fails the client's next offset: it is refused and leaves no trace.
+    /// Fails the next offset's append, which must be rejected without effect.
     pub fn stage_on_a_failing_disk(&mut self, version: i16, allowed: &str) -> Outcome {
         self.operate(Order::FailWrite)?;
         let (id, group, producer) = (self.id(), self.group.clone(), self.wire(self.me()));
@@ -160,7 +160,7 @@ impl Stage {
         Ok(())
     }
 
-    /// A member with a static id joins and is the group's only member.
+    /// A member with a instance ID joins and is the group's only member.
     pub fn join_as(&mut self, instance: Option<&str>) -> Result<GroupMember, Stop> {
         let group = self.group.clone();
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
@@ -177,7 +177,7 @@ impl Stage {
         Ok(answer.member)
     }
 
-    /// JoinGroup of whoever this is: the answer's error and member.
+    /// JoinGroup with any member ID.
     pub fn ask_to_join(
         &mut self,
         member_id: &str,
@@ -219,7 +219,7 @@ impl Stage {
         )
     }
 
-    /// OffsetCommit with so many letters beside the offset.
+    /// OffsetCommit with metadata of this length.
     pub fn commit_beside(&mut self, letters: usize, offset: u8, allowed: &str) -> Outcome {
         let (group, at) = (self.group.clone(), self.topic_partition());
         let (nobody, words) = (GroupMember::unknown(), "x".repeat(letters));
@@ -234,14 +234,14 @@ impl Stage {
         Ok(())
     }
 
-    /// AddPartitionsToTxn of a partition that there is and one that there is not.
+    /// AddPartitionsToTxn with one existing and one unknown partition.
     pub fn add_with_unknown(&mut self, allowed: &str) -> Outcome {
         let (id, producer) = (self.id(), self.wire(self.me()));
         let known = self.topic_partition();
         let unknown = TopicPartition::new(&self.topic, 7);
         let coordinator = self.route.coordinator(CoordinatorKey::Transaction(&id))?;
         let mut errors = coordinator.add_partitions_to_txn(3, &id, producer, &[known, unknown])?;
-        // A broker answers in any order.
+        // The order of results is unspecified.
         errors.sort_by_key(|(at, _)| at.partition);
         let found: Vec<String> = errors
             .iter()
@@ -251,7 +251,7 @@ impl Stage {
         self.expect(request, &found.join("; "), &[allowed], "KIP-98")
     }
 
-    /// A request of the client's that is answered so, whatever the model holds.
+    /// Expects this response, regardless of the model.
     pub fn answered(&mut self, api: Refused, allowed: &str) -> Outcome {
         let (id, producer, group) = (self.id(), self.wire(self.me()), self.group.clone());
         let partition = self.topic_partition();
@@ -321,7 +321,7 @@ impl Stage {
         )
     }
 
-    /// InitProducerId without an id: so many are given one after the other, from the one after `last` on without a gap.
+    /// Requests idempotent producer IDs, which must be consecutive after `last`.
     pub fn take_producer_ids(&mut self, mut last: Option<i64>, count: usize) -> Outcome {
         let mut gaps = 0;
         for _ in 0..count {
@@ -354,7 +354,7 @@ impl Stage {
         }
     }
 
-    /// InitProducerId without an id, until the block is used up: how it is refused then, and the last one before.
+    /// Requests idempotent producer IDs until the block is exhausted, checking the last ID and the error.
     pub fn use_up_producer_ids(&mut self, allowed: &str) -> Result<Option<i64>, Stop> {
         const MOST: usize = 5_000;
         let plain = crate::suite::wire::InitProducerId {
@@ -381,7 +381,7 @@ impl Stage {
         Ok(last)
     }
 
-    /// InitProducerId v6 with enable2Pc of whoever may not.
+    /// An unauthorized InitProducerId v6 with enable2Pc.
     pub fn init_two_phase_refused(&mut self, allowed: &str) -> Outcome {
         let id = self.id();
         let flags = crate::suite::wire::InitProducerId {
@@ -410,14 +410,14 @@ impl Stage {
         )
     }
 
-    /// The timer has aborted the active id's transaction by now.
+    /// The timer has aborted the active ID's transaction by now.
     pub fn after_the_time_out(&mut self) -> Outcome {
         self.oracle.time_out(self.model_id());
         self.oracle.settle();
         Ok(())
     }
 
-    /// A member's sign of life.
+    /// Heartbeat.
     pub fn beat(&mut self, member: &GroupMember, allowed: &str) -> Outcome {
         let group = self.group.clone();
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
@@ -443,8 +443,7 @@ impl Stage {
         self.expect(&request, &lines.join("; "), &[allowed], CLASSIC)
     }
 
-    /// Fetches the active partition from its start with a limit of so many batches of the size of its first one: so
-    /// many come, and one where not even one fits.
+    /// Fetches the active partition with a byte limit of this many batches. At least one must be returned.
     pub fn read_limited(&mut self, from: i64, batches: usize, expected: usize) -> Outcome {
         let partition = self.topic_partition();
         let leader = self.route.leader(&partition)?;
@@ -459,20 +458,20 @@ impl Stage {
         self.expect(&request, &found, &[&expected], "KIP-74")
     }
 
-    /// When the active id's transaction began, in milliseconds since 1970.
+    /// When the active ID's transaction began, in milliseconds since 1970.
     pub fn began(&mut self) -> Result<i64, Stop> {
         let id = self.id();
         Ok(self.route.any()?.describe_transaction(&id)?.start_time_ms)
     }
 
-    /// DescribeTransactions of some other id.
+    /// DescribeTransactions of some other ID.
     pub fn described(&mut self, id: &str, allowed: &str) -> Outcome {
         let error = self.route.any()?.describe_transaction(id)?.error;
         let request = format!("DescribeTransactions of {id:?}");
         self.expect(&request, &error.to_string(), &[allowed], "KIP-664")
     }
 
-    /// InitProducerId of an id of so many letters.
+    /// InitProducerId with a transactional ID of this length.
     pub fn init_long(&mut self, letters: usize, allowed: &str) -> Outcome {
         let id = "x".repeat(letters);
         let request = crate::suite::wire::InitProducerId::plain(&id);

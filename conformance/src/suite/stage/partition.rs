@@ -157,7 +157,7 @@ impl Stage {
         Ok(())
     }
 
-    /// A marker of [`FAR`]'s epoch has been accepted: what is decided from here on stays decided.
+    /// After a marker at [`FAR`]'s epoch, prepared transactions cannot complete.
     pub fn now_held(&mut self) {
         self.held = true;
     }
@@ -166,7 +166,7 @@ impl Stage {
     pub fn delete_topic(&mut self) -> Outcome {
         const UNKNOWN: ErrorCode = ErrorCode(3);
         let partition = self.topic_partition();
-        // The leader as it was: it is the one that is asked about what is gone.
+        // Cache the leader, for later requests about the deleted topic.
         self.route.leader(&partition)?;
         let error = self.route.any()?.delete_topic(&partition.topic)?;
         self.expect(
@@ -190,7 +190,7 @@ impl Stage {
     }
 }
 
-/// Versions below `first` know no TRANSACTION_ABORTABLE and are told INVALID_TXN_STATE.
+/// Versions below `first` know no TRANSACTION_ABORTABLE and get INVALID_TXN_STATE.
 pub(super) fn abortable_since(version: i16, first: i16) -> impl Fn(ModelError) -> ModelError {
     move |error| match error {
         ModelError::TransactionAbortable if version < first => ModelError::InvalidTxnState,

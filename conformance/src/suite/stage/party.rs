@@ -7,7 +7,7 @@ use crate::suite::route::{Route, waited};
 use crate::suite::wire::{CoordinatorKey, ErrorCode, GroupMember, Terms};
 
 const CLASSIC: &str = "the classic group protocol";
-/// How long a request of a member is waited for at a broker that does not say how many it has: it has arrived by then.
+/// The time allowed for a request to reach a broker that does not report its pending requests.
 const ARRIVED: std::time::Duration = std::time::Duration::from_millis(300);
 
 /// A member of the case's group, with its connection.
@@ -16,19 +16,19 @@ pub struct Seat {
     name: &'static str,
     terms: Terms,
     route: Route,
-    /// Who it is by now.
+    /// Its current member ID and generation.
     pub member: GroupMember,
 }
 
 impl Seat {
-    /// What it asks for from here on.
+    /// Changes its JoinGroup parameters.
     pub fn change(&mut self, terms: Terms) {
         self.terms = terms;
     }
 }
 
 impl Stage {
-    /// Somebody who is no member yet.
+    /// A client that has not joined yet.
     pub fn seat(&mut self, name: &'static str, terms: Terms) -> Seat {
         Seat {
             name,
@@ -41,7 +41,7 @@ impl Stage {
         }
     }
 
-    /// JoinGroup without a member id: only an id is given, and whoever it is comes again with it.
+    /// JoinGroup without a member ID, which only obtains one.
     pub fn ask_for_id(&mut self, seat: &mut Seat) -> Outcome {
         let answer = self.joining(seat)?;
         let found = answer.error.to_string();
@@ -51,13 +51,13 @@ impl Stage {
         self.expect(&request, &found, &["MEMBER_ID_REQUIRED"], "KIP-394")
     }
 
-    /// The same of somebody whose id is not good any more.
+    /// The same for a member whose ID is no longer valid.
     pub fn ask_for_id_again(&mut self, seat: &mut Seat) -> Outcome {
         seat.member.member_id.clear();
         self.ask_for_id(seat)
     }
 
-    /// JoinGroup, which is not answered before the others have joined.
+    /// Sends JoinGroup without awaiting the response.
     pub fn send_join(&mut self, seat: &mut Seat) -> Outcome {
         let group = self.group.clone();
         let id = seat.member.member_id.clone();
@@ -66,7 +66,7 @@ impl Stage {
         Ok(())
     }
 
-    /// The answer to JoinGroup: error, generation, protocol, and for the leader everybody's name and metadata.
+    /// The response to JoinGroup: error, generation, protocol, and for the leader each member's name and metadata.
     pub fn joined(&mut self, seat: &mut Seat, allowed: &str) -> Outcome {
         let group = self.group.clone();
         let wire = seat.route.coordinator(CoordinatorKey::Group(&group))?;
@@ -100,7 +100,7 @@ impl Stage {
         self.expect(&request, &found, &[allowed], CLASSIC)
     }
 
-    /// The same of a static member that has restarted, which is told who it was before as the leader.
+    /// The same for a restarted static member, whose previous ID is reported as the leader.
     pub fn joined_after(&mut self, seat: &mut Seat, old: &Seat, allowed: &str) -> Outcome {
         self.joined(seat, allowed)?;
         let differs = seat.member.member_id != old.member.member_id;
@@ -112,13 +112,13 @@ impl Stage {
         )
     }
 
-    /// JoinGroup that is answered at once.
+    /// A JoinGroup that completes immediately.
     pub fn join_at_once(&mut self, seat: &mut Seat, allowed: &str) -> Outcome {
         self.send_join(seat)?;
         self.joined(seat, allowed)
     }
 
-    /// SyncGroup, from a leader with what everybody is assigned, which waits until the leader has assigned.
+    /// Sends SyncGroup without awaiting the response. A leader includes the assignments.
     pub fn send_sync(&mut self, seat: &mut Seat, assigned: &[(&Seat, &'static str)]) -> Outcome {
         let assignments: Vec<(String, Bytes)> = assigned.iter().map(one).collect();
         self.send_assignments(seat, &assignments)
@@ -139,7 +139,7 @@ impl Stage {
         self.send_assignments(seat, &assignments)
     }
 
-    /// The answer to SyncGroup: error and assignment.
+    /// The response to SyncGroup: error and assignment.
     pub fn synced(&mut self, seat: &mut Seat, allowed: &str) -> Outcome {
         let group = self.group.clone();
         let wire = seat.route.coordinator(CoordinatorKey::Group(&group))?;
@@ -153,7 +153,7 @@ impl Stage {
         self.expect(&request, &found, &[allowed], CLASSIC)
     }
 
-    /// So many requests have arrived and wait.
+    /// Waits until this many requests are pending.
     pub fn waiting(&mut self, expected: usize) -> Outcome {
         let Some(judge) = self.judge.clone() else {
             return Err(Stop::Skip(
@@ -175,7 +175,7 @@ impl Stage {
         }
     }
 
-    /// So many requests wait, now that all have arrived.
+    /// Checks that this many requests are still pending.
     pub fn still_waiting(&mut self, expected: usize) -> Outcome {
         let Some(judge) = self.judge.clone() else {
             return Err(Stop::Skip(

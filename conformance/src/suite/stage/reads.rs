@@ -1,4 +1,4 @@
-//! What readers and the describing requests see, against what the model holds.
+//! Compares Fetch and describe responses with the model's state.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +12,11 @@ use crate::suite::wire::{
     BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition, WireError,
 };
 
-/// Answers of a Fetch loop before it is given up: far above what a case writes.
+/// Bounds a Fetch loop, far above what a case needs.
 const MAX_FETCHES: usize = 200;
 
 impl Stage {
-    /// Compares an answer with what each state of the oracle would show.
+    /// Compares a response with what each state of the oracle would show.
     pub(super) fn compare(
         &mut self,
         request: &str,
@@ -64,8 +64,7 @@ impl Stage {
         self.compare(&request, &answer, |state| partition_text(state, at), rule)
     }
 
-    /// DescribeTransactions of the active id; nothing where the broker does not have it, for most
-    /// cases only look at it in passing.
+    /// DescribeTransactions of the active ID. It is skipped if unsupported, because most cases do not depend on it.
     pub fn describe(&mut self) -> Outcome {
         if self.require(65, "DescribeTransactions", 0).is_err() {
             return Ok(());
@@ -132,7 +131,7 @@ impl Stage {
         self.compare("DescribeProducers v0", &answer.join("; "), shows, "KIP-664")
     }
 
-    /// ListTransactions with filters, narrowed to the active id: its state, or nothing.
+    /// ListTransactions with filters, narrowed to the active ID: its state, or nothing.
     pub fn list(
         &mut self,
         states: &[&str],
@@ -177,7 +176,7 @@ struct Fetched {
     batches: Vec<BatchView>,
 }
 
-/// Fetches to the end: a broker may stop an answer at any batch.
+/// Fetches to the end: a broker may stop a response at any batch.
 fn fetch_all(
     leader: &mut Connection,
     partition: &TopicPartition,
@@ -229,8 +228,7 @@ fn log_text(batches: &[BatchView], name: impl Fn(i64) -> String) -> String {
     format!("[{}]", words.join(" "))
 }
 
-/// The list, without what lies past the last stable offset: a broker may list some of that too,
-/// and no reader comes there with this answer.
+/// The aborted list below the last stable offset. Brokers may list later entries, which consumers never reach.
 fn aborted_text(aborted: &[(i64, i64)], stable: i64, name: impl Fn(i64) -> String) -> String {
     let mut words: Vec<String> = aborted
         .iter()
@@ -272,7 +270,7 @@ fn delivered(fetched: &Fetched) -> Vec<String> {
     values
 }
 
-/// The model's partition in the same words.
+/// The model's partition in the same format.
 fn partition_text(state: &State, at: usize) -> String {
     let partition = &state.partitions[at];
     let stable = partition.last_stable_offset();

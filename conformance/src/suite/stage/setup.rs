@@ -1,4 +1,4 @@
-//! Setting the scene.
+//! Sets up a case's topic and transaction state.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,26 +17,26 @@ use crate::suite::wire::{
 /// What every case of a run has in common.
 #[derive(Clone, Debug)]
 pub struct Setting {
-    /// The broker that was named.
+    /// The bootstrap broker.
     pub bootstrap: Endpoint,
     /// For each read and write.
     pub timeout: Duration,
     /// For a whole case.
     pub case_limit: Duration,
-    /// Before every name.
+    /// The prefix of resource names.
     pub prefix: String,
-    /// What the broker speaks.
+    /// The supported API versions.
     pub apis: BTreeMap<i16, VersionRange>,
     /// The cluster's finalized level.
     pub transaction_version: i16,
     /// The model's rules.
     pub rules: Rules,
-    /// The judge, where we started the broker ourselves.
+    /// Process control, if the suite started the broker.
     pub judge: Option<Judge>,
 }
 
 impl Setting {
-    /// What every name of a case begins with.
+    /// The prefix of resource names.
     pub fn name(&self, case: &str) -> String {
         format!("{}-{}", self.prefix, case.replace('/', "-"))
     }
@@ -52,7 +52,7 @@ impl Stage {
     pub fn open(&mut self) -> Outcome {
         self.oracle.name(STRANGER, STRANGER_ON_THE_WIRE);
         let brokers = self.route.any()?.brokers()?;
-        // The broker that is halted leads the partitions where that is what is held.
+        // To block markers, the broker that will be paused must lead the partitions.
         let configuration = self.judge.as_ref().map(Judge::configuration);
         let chosen = match configuration {
             Some(Configuration::TwoBrokers) => brokers.iter().max_by_key(|broker| broker.id),
@@ -72,7 +72,7 @@ impl Stage {
         {
             let spec = TopicSpec {
                 replicas: vec![first.id; 2],
-                // Our records are of 1970, and retention looks at that every five minutes.
+                // The records have timestamp 0, so retention would delete them.
                 configs: vec![("retention.ms".to_owned(), "-1".to_owned())],
                 ..TopicSpec::one_partition(&self.topic)
             };
@@ -81,8 +81,7 @@ impl Stage {
                 return Err(Stop::Unclear(format!("CreateTopics: {error}")));
             }
         } else {
-            // A broker that creates topics when it is asked about them gives its own number of
-            // partitions; without the second one the wait below ends the case.
+            // Auto-creation uses the broker's default partition count. With only one partition, the wait below ends the case.
             self.route.any()?.ask_for_topic(&self.topic)?;
         }
         for partition in 0..2 {
@@ -102,13 +101,13 @@ impl Stage {
         Ok(())
     }
 
-    /// The id is Empty, its client at `epoch`.
+    /// The ID is Empty, its client at `epoch`.
     pub fn empty(&mut self, epoch: i16) -> Outcome {
         while self.init()?.is_none_or(|it| it.producer_epoch.0 < epoch) {}
         Ok(())
     }
 
-    /// The id is Ongoing at `epoch`, with one record in the active partition.
+    /// The ID is Ongoing at `epoch`, with one record in the active partition.
     pub fn ongoing(&mut self, epoch: i16) -> Outcome {
         self.empty(epoch)?;
         self.begin()
@@ -127,10 +126,10 @@ impl Stage {
         self.settle()
     }
 
-    /// Waits until the broker has nothing left to do for either id.
+    /// Waits until the broker has nothing left to do for either ID.
     pub fn settle(&mut self) -> Outcome {
         if self.require(DESCRIBE_TRANSACTIONS, "", 0).is_err() {
-            // What cannot be seen may still be under way: the oracle allows for both.
+            // Unobservable steps may still be pending; the oracle allows for that.
             self.route.pause(Duration::from_millis(200));
             return Ok(());
         }
@@ -151,14 +150,14 @@ impl Stage {
         self.settle()
     }
 
-    /// Sees to it that there is a broker that does not coordinate the active id: another one, or the only one, whose
-    /// coordinator moves away. Skips the case where nobody can tell it to.
+    /// Finds a broker that does not coordinate the active ID, or unloads the only broker's coordinator. Skips the case if neither
+    /// is possible.
     pub fn second_broker(&mut self) -> Outcome {
         if self.route.any()?.brokers()?.len() > 1 {
             return Ok(());
         }
         let id = self.id();
-        // Nobody finds one that is away.
+        // FindCoordinator fails once it is unloaded.
         self.route.coordinator(CoordinatorKey::Transaction(&id))?;
         let moved = self.judge.as_ref().map(|judge| judge.coordinate(false));
         self.is_away = moved.transpose().map_err(unclear)?.unwrap_or(false);
@@ -192,7 +191,7 @@ impl Stage {
         }
     }
 
-    /// Waits; the case ends here where its time is over.
+    /// Sleeps, ending the case at its deadline.
     pub fn pass_time(&mut self, time: Duration) -> Outcome {
         if self.route.pause(time) {
             Ok(())
@@ -201,7 +200,7 @@ impl Stage {
         }
     }
 
-    /// Waits until the sweep has aborted what the active id has open.
+    /// Waits until the active ID's transaction times out.
     pub fn await_time_out(&mut self) -> Outcome {
         let id = self.id();
         loop {
@@ -218,7 +217,7 @@ impl Stage {
         Ok(())
     }
 
-    /// The active id's client goes on with this producer id.
+    /// Sets the active client's producer ID.
     pub(super) fn adopt(&mut self, id: ProducerId, epoch: i16) {
         self.identities[self.active] = Some(fencepost_spec::types::Identity::new(
             id,

@@ -1,4 +1,4 @@
-//! Decisions whose markers are not written yet.
+//! Prepared transactions whose markers are not written yet.
 
 use std::time::{Duration, Instant};
 
@@ -7,11 +7,11 @@ use crate::oracle::Held;
 use crate::suite::loopback::Order;
 use crate::suite::wire::CoordinatorKey;
 
-/// How long a decision may stay undone: the broker tries again ten times a second.
+/// The timeout for completion. The broker retries every 100 ms.
 const COMPLETE_WITHIN: Duration = Duration::from_secs(2);
 
 impl Stage {
-    /// Our own broker sends no marker from here on.
+    /// Blocks our broker's markers.
     pub fn send_no_markers(&mut self) -> Outcome {
         self.operate(Order::HoldMarkers)?;
         self.oracle.hold(Held::Markers);
@@ -19,14 +19,14 @@ impl Stage {
         Ok(())
     }
 
-    /// It sends them again, and those that it has not sent.
+    /// Releases them.
     pub fn send_markers(&mut self) -> Outcome {
         self.operate(Order::LetGo)?;
         self.go_on();
         Ok(())
     }
 
-    /// It is killed and starts again from its records, and sends what its records ask for.
+    /// Kills and restarts the broker, which resends markers from its log.
     pub fn restart_undone(&mut self) -> Outcome {
         self.restart_broker(false)?;
         self.go_on();
@@ -38,7 +38,7 @@ impl Stage {
         self.held = false;
     }
 
-    /// What the active id has decided is complete, soon.
+    /// Waits for the active ID's transaction to complete.
     pub fn completes(&mut self) -> Outcome {
         let id = self.id();
         let deadline = Instant::now() + COMPLETE_WITHIN;

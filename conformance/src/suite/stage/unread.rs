@@ -1,4 +1,4 @@
-//! Requests that got no answer, or none that can be read: the last exchange of their case.
+//! Missing and malformed responses, which end a case.
 
 use std::fmt;
 use std::io::ErrorKind::{ConnectionRefused, PermissionDenied, TimedOut, WouldBlock};
@@ -10,33 +10,33 @@ use super::{Exchange, Outcome, Stage, Stop};
 use crate::oracle::Allowed;
 use crate::suite::wire::WireError;
 
-/// What came in place of an answer.
+/// A missing or malformed response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unread {
     kind: Kind,
-    /// To which request, once the stage has said so, and what came.
+    /// The failure, with its request once that is known.
     text: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
-    /// Nothing for as long as an answer is waited for.
+    /// A read timed out.
     Silence,
-    /// Nothing in the end, though others were asked meanwhile, or nobody who takes a connection.
+    /// Retries timed out, or no broker accepted a connection.
     InVain,
-    /// Bytes that are no answer, or the connection's end.
+    /// Malformed bytes, or a closed connection.
     Garbage,
     /// The request could not be written.
     Unsent,
 }
 
 impl Unread {
-    /// Whether the broker said nothing, which the next case may have to wait for just as long.
+    /// Whether the broker was unresponsive, so that the next case may time out too.
     pub fn is_silence(&self) -> bool {
         matches!(self.kind, Kind::Silence | Kind::InVain)
     }
 
-    /// The same as a verdict on the broker.
+    /// Converts the failure to a verdict.
     pub fn judged(self) -> Stop {
         match self.kind {
             Kind::Garbage => Stop::Wrong(self.text),
@@ -54,7 +54,7 @@ impl fmt::Display for Unread {
 impl From<WireError> for Unread {
     fn from(error: WireError) -> Self {
         let (kind, text) = match error {
-            // The socket's own words for a read that took too long say nothing to anybody.
+            // The operating system's message for a read timeout is unhelpful.
             WireError::Io(error)
                 if error.kind() == WouldBlock
                     || error.kind() == TimedOut && error.raw_os_error().is_some() =>
@@ -84,7 +84,7 @@ impl From<WireError> for Stop {
 }
 
 impl Stage {
-    /// Keeps what was asked, and what would have been allowed, for [`Self::ended`].
+    /// Saves the request and its allowed responses for [`Self::ended`].
     pub(super) fn unread(
         &mut self,
         request: &str,
@@ -96,8 +96,7 @@ impl Stage {
         error.into()
     }
 
-    /// How the case ended. A request whose answer could not be read is its last exchange: what the model was asked
-    /// about too, or else what the connection was last asked.
+    /// The case's outcome. A request without a readable response becomes its last exchange.
     pub fn ended(&mut self, outcome: Outcome) -> Option<Stop> {
         let mut unread = match outcome {
             Ok(()) => return None,
@@ -109,7 +108,7 @@ impl Stage {
             unread.text = format!("no response within {seconds} s");
         }
         let exchange = match (self.unread.take(), self.route.asked()) {
-            // On the way to whoever is responsible somebody else may have been asked, and be to blame.
+            // A routing request may have failed before the intended one was sent.
             (Some(meant), Some(asked)) if !meant.request.starts_with(name(&asked)) => Exchange {
                 request: format!("{asked}, for {}", meant.request),
                 ..Exchange::default()

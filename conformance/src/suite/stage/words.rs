@@ -1,4 +1,4 @@
-//! Requests, answers and allowed sets in a person's words.
+//! Formats requests and responses for reports.
 
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::types::{Identity, ProducerId};
@@ -8,7 +8,7 @@ use crate::oracle::{Allowed, ModelAnswer};
 use crate::suite::wire::{ErrorCode, Producer};
 
 impl Stage {
-    /// An answer of the broker, with producer ids by their letters.
+    /// A response of the broker, with producer IDs by their letters.
     pub(super) fn shown(&self, real: &Real) -> String {
         let mut text = real.error.to_string();
         if real.error == ErrorCode::NONE && real.producer != Producer::NONE {
@@ -57,7 +57,7 @@ pub(super) fn exchange(
     }
 }
 
-/// P, Q, R for producer ids in the order in which they are given.
+/// P, Q, R for producer IDs in the order in which they are given.
 pub(super) fn letter(id: ProducerId) -> String {
     const LETTERS: [&str; 6] = ["P", "Q", "R", "S", "T", "U"];
     match LETTERS.get(usize::from(id.0).wrapping_sub(1)) {
@@ -66,7 +66,7 @@ pub(super) fn letter(id: ProducerId) -> String {
     }
 }
 
-/// An identity: (P,1).
+/// A producer ID and epoch: (P,1).
 pub(super) fn pair(identity: Identity) -> String {
     format!(
         "({},{})",

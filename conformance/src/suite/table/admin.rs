@@ -1,4 +1,4 @@
-//! The describing requests (KIP-664).
+//! The describe and list APIs (KIP-664).
 
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use fencepost_spec::types::TransactionResult;
 const KIP_98: &str = "KIP-98: EndTxn";
 const KIP_890: &str = "KIP-890 part 2: EndTxn v5";
 
-/// One verb with every epoch around the stored one, the right one last.
+/// Sends one result at each epoch around the stored one, the valid epoch last.
 fn every_epoch(s: &mut Stage, version: i16, verb: TransactionResult) -> Outcome {
     let stored = s.me().producer_epoch.0;
     s.end(version, s.stranger(), verb)?;
@@ -51,7 +51,7 @@ const fn opposite(result: TransactionResult) -> TransactionResult {
     }
 }
 
-/// A decision is held back, and every verb is asked over it.
+/// Sends requests while a commit or abort is pending.
 fn pending(s: &mut Stage, version: i16, done: TransactionResult) -> Outcome {
     s.ongoing(2)?;
     s.hold_markers()?;

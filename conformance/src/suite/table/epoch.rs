@@ -1,4 +1,4 @@
-//! The end of a producer id's epochs.
+//! Epoch exhaustion.
 
 use super::*;
 use crate::suite::stage::{Abort, Commit};

@@ -1,11 +1,11 @@
-//! Zombies: an older instance of an id can do nothing once a newer one was given its epoch.
+//! Zombies: an older instance of an ID can do nothing once a newer one was given its epoch.
 
 use super::*;
 use crate::suite::stage::{Abort, Commit, Outcome, Stage};
 
 const KIP_98: &str = "KIP-98: zombie fencing";
 
-/// An instance with an open transaction is replaced; the identity of the zombie.
+/// An instance with an open transaction is replaced; the producer ID and epoch of the zombie.
 fn replaced(s: &mut Stage) -> Result<fencepost_spec::types::Identity, crate::suite::stage::Stop> {
     s.ongoing(0)?;
     let zombie = s.me();

@@ -1,5 +1,4 @@
-//! What takes a broker that we started: its partition leader halted, or itself killed and started
-//! again. They come last, since a coordinator that has loaded has a new epoch.
+//! Cases that pause or restart the broker. They run last, because a reload changes the coordinator epoch.
 
 use super::*;
 use crate::suite::judge::Configuration;
@@ -42,8 +41,7 @@ const RESTARTED_V5: &[Need] = &[
     Need::Judge(Configuration::OneNode),
 ];
 
-/// A decision whose marker cannot be written yet: everything is asked over it, then it is carried
-/// out, and the retry is recognised.
+/// Sends requests while a marker is blocked, then completes the transaction and retries EndTxn.
 fn over_halted(s: &mut Stage, version: i16, done: TransactionResult) -> Outcome {
     s.ongoing(1)?;
     s.hold_leader()?;

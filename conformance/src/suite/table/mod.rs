@@ -1,4 +1,4 @@
-//! The cases, area by area. Ids are for ever: a case that goes leaves its number unused.
+//! The cases, by area. IDs are permanent and never reused.
 
 mod admin;
 mod end;
@@ -19,7 +19,7 @@ mod visible;
 use super::case::{Body, Case, Level, Need, Requirement};
 use super::stage::{Outcome, Stage};
 
-/// Every case, in the order of the areas and of the ids.
+/// Every case, in the order of the areas and of the IDs.
 #[must_use]
 pub fn all() -> Vec<Case> {
     [
@@ -103,9 +103,9 @@ const DESCRIBE_0: Need = api(65, "DescribeTransactions", 0);
 const TV1: Need = Need::TransactionVersion(1);
 const TV2: Need = Need::TransactionVersion(2);
 
-/// What a transaction of one record takes.
+/// What a transaction of one record needs.
 const ONE_TRANSACTION: &[Need] = &[INIT_4, ADD_3, PRODUCE_11, END_4];
-/// What a transaction of one record takes under TV2.
+/// What a transaction of one record needs under TV2.
 const ONE_TV2: &[Need] = &[INIT_4, PRODUCE_12, END_5, TV2];
-/// What EndTxn v5 takes where the partition is added by the client.
+/// What EndTxn v5 needs where the partition is added by the client.
 const ONE_V5: &[Need] = &[INIT_4, ADD_3, PRODUCE_11, END_5, TV1];

@@ -7,7 +7,7 @@ use fencepost_spec::types::TransactionResult;
 
 const KIP_447: &str = "KIP-447: group metadata in TxnOffsetCommit";
 
-/// Staged over a committed offset, then ended: what both kinds of OffsetFetch see on the way.
+/// Checks stable and plain OffsetFetch while a transaction replaces a committed offset.
 fn staged_then(s: &mut Stage, result: TransactionResult) -> Outcome {
     s.empty(1)?;
     s.commit_plainly(3)?;

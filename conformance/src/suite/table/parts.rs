@@ -16,7 +16,7 @@ fn identities(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
     s.describe()
 }
 
-/// The current identity and the one before it, after a transaction ended.
+/// The current producer ID and epoch and the one before it, after a transaction ended.
 fn after(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
     for result in [Commit, Abort] {
         s.complete(1, result, 4)?;
@@ -29,7 +29,7 @@ fn after(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
     Ok(())
 }
 
-/// Stands for a producer id that nobody was given.
+/// An unassigned producer ID.
 const STRANGER: i16 = -2;
 
 fn who(s: &Stage, epoch: i16) -> fencepost_spec::types::Identity {
@@ -56,7 +56,7 @@ fn offsets(s: &mut Stage, epoch: i16) -> Outcome {
     s.add_offsets(3, who(s, epoch))
 }
 
-/// A decision is held back, and asked over.
+/// Sends requests while a commit or abort is pending.
 fn pending(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
     s.ongoing(1)?;
     s.hold_markers()?;

@@ -1,4 +1,4 @@
-//! What read_committed consumers are given.
+//! Visibility for read_committed consumers.
 
 use super::*;
 use crate::suite::stage::{Abort, Commit, Outcome, Stage};
@@ -15,7 +15,7 @@ fn one(s: &mut Stage, result: TransactionResult) -> Outcome {
     s.read()
 }
 
-/// Two transactions on one partition: the first id opens first, the second ends first.
+/// Two transactions on one partition: the first ID opens first, the second ends first.
 fn overlapping(s: &mut Stage, first: TransactionResult, second: TransactionResult) -> Outcome {
     let plain = s.init_idempotent()?;
     s.ongoing(0)?;
@@ -35,7 +35,7 @@ fn overlapping(s: &mut Stage, first: TransactionResult, second: TransactionResul
     s.read()
 }
 
-/// Three transactions of one id, one after the other.
+/// Three transactions of one ID, one after the other.
 fn in_a_row(s: &mut Stage, results: [TransactionResult; 3]) -> Outcome {
     s.empty(0)?;
     let (mut sequence, version) = (0, s.end_version());

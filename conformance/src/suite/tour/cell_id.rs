@@ -1,4 +1,4 @@
-//! The id of a cell's case: made of the cell itself, so that it stays.
+//! A tour case's ID, derived from its cell so that it is stable.
 
 use fencepost_spec::coverage::{Cell, CellState};
 

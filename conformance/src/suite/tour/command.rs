@@ -1,5 +1,4 @@
-//! A step of a tour: a request with the model's values, or what is done to the broker. One line of text each, with the words
-//! of a trace.
+//! A tour step: a request with the model's values, or a fault. Each is one line in trace syntax.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,10 +7,10 @@ use fencepost_spec::types::{
     Identity, ProducerEpoch, ProducerId, TransactionResult, TransactionVersion,
 };
 
-/// Who a request names, and which data partition it is about.
+/// A request's producer and data partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
-    /// Producer id and epoch.
+    /// Producer ID and epoch.
     pub who: Identity,
     /// Data partition 0 or 1.
     pub partition: u8,
@@ -20,9 +19,9 @@ pub struct Place {
 /// One step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Command {
-    /// InitProducerId, expecting an identity or none.
+    /// InitProducerId, optionally with an expected producer ID and epoch.
     Init(Option<Identity>),
-    /// InitProducerId without a transactional id.
+    /// InitProducerId without a transactional ID.
     InitIdempotent,
     /// InitProducerId with a timeout above what the broker allows.
     InitTooLong,
@@ -48,15 +47,15 @@ pub enum Command {
     Marker(TransactionVersion, TransactionResult, Place, u8),
     /// A member joins the group.
     Join,
-    /// A second member asks to join, and the group waits for the first one.
+    /// A second member joins, and the rebalance waits for the first.
     Rebalance,
-    /// The other transactional id is asked about from here on.
+    /// Switches to the other transactional ID.
     Switch,
     /// The topic is deleted.
     DeleteTopic,
-    /// Nothing more of the transaction-state log is replicated.
+    /// Blocks replication of the transaction log.
     HoldLog,
-    /// The next request is not answered: it waits for the log.
+    /// The next request blocks on the log.
     Unanswered,
     /// The next request goes to a broker that does not coordinate.
     Elsewhere,
@@ -114,7 +113,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// A line that is no step.
+/// A malformed step.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid tour step: {0:?}")]
 pub struct UnreadableCommand(pub String);
@@ -126,7 +125,7 @@ impl FromStr for Command {
         let line = line.trim();
         Words(line)
             .command()
-            // Nothing is left over, and nothing stands elsewhere.
+            // Rejects extra or reordered fields.
             .filter(|command| command.to_string() == line)
             .ok_or_else(|| UnreadableCommand(line.to_owned()))
     }

@@ -1,4 +1,4 @@
-//! Takes one step of a tour on the stage: on the wire and at the oracle.
+//! Runs one tour step on the broker and the oracle.
 
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 
@@ -7,7 +7,7 @@ use crate::suite::stage::{Manner, MarkerForm, Outcome, Stage};
 
 /// Above `transaction.max.timeout.ms` wherever that can be set.
 const TOO_LONG: i32 = i32::MAX;
-/// The offset that tours stage.
+/// The offset that tours commit.
 pub const OFFSET: u8 = 7;
 
 impl Stage {

@@ -1,9 +1,8 @@
-//! The transition tour: for each cell of the decision tables (request, state, answer) the shortest
-//! way there, generated from the model and driven over the wire, with every step on the way judged.
+//! The transition tour: the shortest path to each decision-table cell (request, state, response), generated from the model and
+//! checked step by step over the wire.
 //!
-//! The ways stand in `tour/tv1.txt` and `tour/tv2.txt`, one for each cell and each level of
-//! `transaction.version`; `FENCEPOST_RECORD=1 cargo test tour` writes them anew from the model. What
-//! no client can drive is in [`UNDRIVEN`], with the reason.
+//! The paths are in `tour/tv1.txt` and `tour/tv2.txt`; `FENCEPOST_RECORD=1 cargo test tour` regenerates them. [`UNDRIVEN`] lists
+//! the cells that no client can reach.
 
 mod cell_id;
 mod command;
@@ -19,7 +18,7 @@ pub use ways::{cases, is_toured};
 
 use super::stage::FAR_EPOCH as FAR;
 
-/// How much a way asks of the broker: nothing, a mark that stays until a reload, a held broker.
+/// A path's cost: harmless, leaves state until a reload, or pauses a broker.
 fn trouble(way: &[Command]) -> u8 {
     if way.contains(&Command::HoldLog) {
         2
@@ -30,8 +29,7 @@ fn trouble(way: &[Command]) -> u8 {
     }
 }
 
-/// A marker of a coordinator epoch that no coordinator reaches: the partition refuses the real
-/// one's markers from there on.
+/// A marker of a coordinator epoch that no coordinator reaches: the partition rejects the real one's markers from there on.
 fn is_far_marker(command: &Command) -> bool {
     matches!(command, Command::Marker(_, _, _, epoch) if *epoch == FAR)
 }

@@ -11,14 +11,14 @@ pub struct Undriven {
     pub requests: &'static [CellRequest],
     /// The states; none stands for every state.
     pub states: &'static [CellState],
-    /// The answers; none stands for every answer.
+    /// The responses; none stands for every response.
     pub answers: &'static [ErrorCode],
-    /// Why.
+    /// The reason.
     pub reason: &'static str,
 }
 
 impl Undriven {
-    /// Whether it speaks of this cell.
+    /// Whether it covers this cell.
     #[must_use]
     pub fn covers(&self, cell: &Cell) -> bool {
         (self.requests.is_empty() || self.requests.contains(&cell.request))

@@ -1,4 +1,4 @@
-//! The saved ways, as cases.
+//! The saved paths, as cases.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -16,7 +16,7 @@ use crate::suite::stage::{Manner, Outcome, Stage, Stop};
 const TV1: &str = include_str!("tv1.txt");
 const TV2: &str = include_str!("tv2.txt");
 
-/// A cell of the tour, and the way to it under each level.
+/// A cell of the tour, and the path to it under each level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tour {
     id: String,
@@ -29,12 +29,12 @@ pub struct Tour {
 
 static TOURS: LazyLock<Vec<Tour>> = LazyLock::new(read_tours);
 
-/// The cases of the tour, by id.
+/// The cases of the tour, by ID.
 pub fn cases() -> Vec<Case> {
     TOURS.iter().map(case).collect()
 }
 
-/// Whether the tour of a level comes to a cell.
+/// Whether the tour reaches a cell at this level.
 #[must_use]
 pub fn is_toured(version: TransactionVersion, cell: &Cell) -> bool {
     let id = cell_id(cell);
@@ -61,7 +61,7 @@ fn case(tour: &'static Tour) -> Case {
 }
 
 impl Script for Tour {
-    /// Goes the way on a stage; the last answer must come from the cell.
+    /// Runs the path. Its last response must come from the cell.
     fn play(&self, stage: &mut Stage) -> Outcome {
         let version = if stage.is_tv2() {
             TransactionVersion::Tv2
@@ -165,7 +165,7 @@ fn read(text: &str) -> Result<BTreeMap<String, Vec<Command>>, UnreadableCommand>
     Ok(ways)
 }
 
-/// What the broker must speak for the steps of either way.
+/// What the broker must speak for the steps of either path.
 fn needs(tv1: &[Command], tv2: &[Command]) -> Vec<Need> {
     let mut needs = Vec::new();
     if tv1.is_empty() {
@@ -242,7 +242,7 @@ mod tests {
         text
     }
 
-    /// Every saved way comes to its cell in the model. `FENCEPOST_RECORD=1` writes both files anew.
+    /// Every saved path reaches its cell in the model. `FENCEPOST_RECORD=1` regenerates both files.
     #[test]
     fn the_tour_comes_to_its_cells() {
         for (level, saved) in [(1, TV1), (2, TV2)] {

@@ -1,5 +1,5 @@
-//! Record batches (magic 2), written with any producer id, epoch and sequence, and read back from
-//! raw log bytes with every length checked.
+//! Record batches (magic 2), written with any producer ID, epoch and sequence, and read back from raw log bytes with every length
+//! checked.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -17,7 +17,7 @@ const COMPRESSION: i16 = 0x07;
 /// A batch to produce: records without headers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Batch {
-    /// Producer id and epoch in the batch header; [`Producer::NONE`] for a plain batch.
+    /// Producer ID and epoch in the batch header; [`Producer::NONE`] for a plain batch.
     pub producer: Producer,
     /// Sequence number of the first record, -1 for none.
     pub base_sequence: i32,
@@ -102,7 +102,7 @@ fn put_varint(buffer: &mut BytesMut, value: i64) {
     buffer.put_u8(rest as u8);
 }
 
-/// A batch as it stands in a log.
+/// A stored batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BatchView {
     /// Offset of the first record.
@@ -111,7 +111,7 @@ pub struct BatchView {
     pub last_offset: i64,
     /// Leader epoch under which it was appended.
     pub partition_leader_epoch: i32,
-    /// Producer id and epoch, [`Producer::NONE`] for a plain batch.
+    /// Producer ID and epoch, [`Producer::NONE`] for a plain batch.
     pub producer: Producer,
     /// Sequence number of the first record, -1 for none.
     pub base_sequence: i32,
@@ -124,12 +124,12 @@ pub struct BatchView {
     pub records: Vec<RecordView>,
 }
 
-/// What is made of a compressed batch.
+/// How to handle a compressed batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Compressed {
-    /// It cannot be read.
+    /// Return an error.
     Refused,
-    /// Its header is read: who wrote it, how many records, with which sequences.
+    /// Read only its header.
     HeaderOnly,
 }
 
@@ -163,7 +163,7 @@ pub fn read_batches(log: &Bytes) -> Result<Vec<BatchView>, WireError> {
     read_all(log, Compressed::Refused)
 }
 
-/// As [`read_batches`], but a compressed batch stands without its records.
+/// As [`read_batches`], but a compressed batch is returned without its records.
 ///
 /// # Errors
 /// As [`read_batches`], compressed batches excepted.

@@ -17,10 +17,10 @@ use super::sasl::Session;
 use super::shapes::response_shape;
 use super::stream::{Stream, invalid_length};
 
-/// The largest answer that is read, in bytes: far above anything a test asks for.
+/// The largest response that is read, in bytes: far above anything a test asks for.
 const MAX_FRAME: usize = 64 * 1024 * 1024;
 
-/// What is known of a request before its body: enough to frame it and to read its answer's header.
+/// What is known of a request before its body: enough to frame it and to read its response's header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Frame {
     /// Kafka's API key, for example 22 for InitProducerId.
@@ -29,12 +29,12 @@ pub struct Frame {
     pub api_version: i16,
     /// 1 for a plain request header, 2 for a flexible one (tagged fields).
     pub request_header: i16,
-    /// 0 for a plain answer header, 1 for a flexible one.
+    /// 0 for a plain response header, 1 for a flexible one.
     pub response_header: i16,
 }
 
-/// A connection to one broker. Requests may be sent ahead of their answers ([`Self::send`],
-/// [`Self::receive`]); answers come in the order of the requests.
+/// A connection to one broker. Requests may be sent ahead of their responses ([`Self::send`], [`Self::receive`]); responses come
+/// in the order of the requests.
 #[derive(Debug)]
 pub struct Connection {
     stream: Stream,
@@ -56,8 +56,7 @@ impl Connection {
         Self::connect(&address.into(), timeout)
     }
 
-    /// As [`Self::open`], under a client id of the caller's choice. Kafka lets `__admin_client`
-    /// write to internal topics.
+    /// As [`Self::open`], under a client ID of the caller's choice. Kafka lets `__admin_client` write to internal topics.
     ///
     /// # Errors
     /// As [`Self::open`].
@@ -89,11 +88,10 @@ impl Connection {
         })
     }
 
-    /// Sends one of the protocol crate's requests and waits for its answer.
+    /// Sends one of the protocol crate's requests and waits for its response.
     ///
     /// # Errors
-    /// [`WireError::Unencodable`] for a field or version that the crate refuses, else as
-    /// [`Self::receive`].
+    /// [`WireError::Unencodable`] for a field or version that the crate rejects, else as [`Self::receive`].
     pub fn call<R: Request>(
         &mut self,
         version: i16,
@@ -140,7 +138,7 @@ impl Connection {
         )))
     }
 
-    /// Sends one of the protocol crate's requests and waits for the body of its answer.
+    /// Sends one of the protocol crate's requests and waits for the body of its response.
     pub(super) fn ask<R: Request>(
         &mut self,
         version: i16,
@@ -150,7 +148,7 @@ impl Connection {
         self.receive(frame_of::<R>(version))
     }
 
-    /// Sends one of the protocol crate's requests, whose answer [`Self::take`] reads.
+    /// Sends one of the protocol crate's requests, whose response [`Self::take`] reads.
     pub(super) fn put<R: Request>(&mut self, version: i16, request: &R) -> Result<(), WireError> {
         let mut body = BytesMut::new();
         request
@@ -159,13 +157,13 @@ impl Connection {
         self.send(frame_of::<R>(version), &body)
     }
 
-    /// Waits for the answer to the oldest request, which [`Self::put`] has sent.
+    /// Waits for the response to the oldest request, which [`Self::put`] has sent.
     pub(super) fn take<R: Request>(&mut self, version: i16) -> Result<R::Response, WireError> {
         let answer = self.receive(frame_of::<R>(version))?;
         read::<R>(version, answer)
     }
 
-    /// Sends a hand-coded body and waits for the body of its answer.
+    /// Sends a hand-coded body and waits for the body of its response.
     ///
     /// # Errors
     /// As [`Self::send`] and [`Self::receive`].
@@ -174,10 +172,10 @@ impl Connection {
         self.receive(frame)
     }
 
-    /// Puts a request on the wire without waiting for its answer.
+    /// Puts a request on the wire without waiting for its response.
     ///
     /// # Errors
-    /// [`WireError::Io`] where the socket refuses it.
+    /// [`WireError::Io`] where the socket rejects it.
     pub fn send(&mut self, frame: Frame, body: &[u8]) -> Result<(), WireError> {
         self.asked = Some(frame);
         if !self.is_owed_an_answer() {
@@ -202,11 +200,11 @@ impl Connection {
         Ok(())
     }
 
-    /// Reads the answer to the oldest request that has none yet, without its header.
+    /// Reads the response to the oldest request that has none yet, without its header.
     ///
     /// # Errors
-    /// [`WireError::Io`] on a timeout or a closed connection, [`WireError::Malformed`] on a frame
-    /// length below its header's or above 64 MiB, or another request's correlation id.
+    /// [`WireError::Io`] on a timeout or a closed connection, [`WireError::Malformed`] on a frame length below its header's or
+    /// above 64 MiB, or another request's correlation ID.
     pub fn receive(&mut self, frame: Frame) -> Result<Bytes, WireError> {
         let mut length = [0; 4];
         (&self.stream).read_exact(&mut length)?;
@@ -233,14 +231,14 @@ impl Connection {
     }
 }
 
-/// The body of an answer, checked and decoded. Bytes after its end are dropped, as clients do.
+/// The body of a response, checked and decoded. Bytes after its end are dropped, as clients do.
 pub(super) fn read<R: Request>(version: i16, answer: Bytes) -> Result<R::Response, WireError> {
     let shape = response_shape(R::KEY, version).ok_or_else(|| {
         WireError::Unencodable(format!("no answer shape for api {} v{version}", R::KEY))
     })?;
     let parts = preflight::parts(shape, version, &answer)?;
     let mut whole = if R::KEY == FetchRequest::KEY && parts.fields < parts.end {
-        // The crate refuses a tagged field of later versions, which is there to be ignored.
+        // The crate rejects tagged fields of later versions, which clients must ignore.
         let mut plain = BytesMut::from(&answer[..parts.fields]);
         plain.put_u8(0);
         plain.freeze()
@@ -280,13 +278,13 @@ impl Connection {
         ))
     }
 
-    /// Whether an answer is still to come.
+    /// Whether a response is still to come.
     #[must_use]
     pub const fn is_owed_an_answer(&self) -> bool {
         self.next_expected_id != self.next_correlation_id
     }
 
-    /// Waits up to `timeout` for the oldest answer that is still to come, and throws it away.
+    /// Discards the oldest outstanding response, waiting up to `timeout`.
     ///
     /// # Errors
     /// As [`Self::receive`].

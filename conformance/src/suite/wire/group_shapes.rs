@@ -1,4 +1,4 @@
-//! The shapes of answers about groups, beside those of [`super::shapes`].
+//! The shapes of responses about groups, beside those of [`super::shapes`].
 
 use super::preflight::Kind::{Array, Blob, Fixed, Struct, Text, Texts, Values};
 use super::preflight::{Field, Shape};
@@ -11,7 +11,7 @@ const TEXT: Field = Field::always(Text);
 const BLOB: Field = Field::always(Blob);
 const NUMBERS: Field = Field::always(Values(4));
 
-/// The answer's shape for an API key; nothing where this client does not speak it.
+/// The response's shape for an API key; nothing where this client does not support it.
 pub(super) fn response_shape(api_key: i16) -> Option<&'static Shape> {
     Some(match api_key {
         9 => &OFFSET_FETCH,

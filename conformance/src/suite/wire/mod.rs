@@ -1,9 +1,7 @@
-//! A raw Kafka client: it sends exactly the request it is told to send, with right or wrong
-//! producer ids, epochs, sequences and generations, and gives back what the broker answered.
+//! A raw Kafka client. It sends any request, valid or not, and returns the broker's response unchanged.
 //!
-//! It keeps no client state, retries nothing and hides no error code. Numbers stand here as they
-//! stand on the wire (`-1` for none): this is the codec. One [`Connection`] is one TCP connection;
-//! a test opens as many as its story has actors.
+//! It keeps no client state and never retries. Values are as on the wire (`-1` for none). Each [`Connection`] is one TCP
+//! connection.
 
 mod batch;
 mod client_config;

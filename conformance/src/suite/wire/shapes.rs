@@ -1,5 +1,5 @@
-//! The shape of every answer that this client reads, for [`super::preflight`]. From Kafka's
-//! message schemas; only lengths and counts matter, so numbers stand as their size in bytes.
+//! The shape of every response that this client reads, for [`super::preflight`]. From Kafka's message schemas; only lengths and
+//! counts matter, so numbers stand as their size in bytes.
 
 use super::preflight::Kind::{Array, Blob, Fixed, Struct, Tagged, Text, Texts, Values};
 use super::preflight::{Field, Shape};
@@ -12,7 +12,7 @@ const INT64: Field = Field::always(Fixed(8));
 const TEXT: Field = Field::always(Text);
 const BLOB: Field = Field::always(Blob);
 
-/// The answer's shape for an API key; nothing where this client does not speak it.
+/// The response's shape for an API key; nothing where this client does not support it.
 pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
     Some(match api_key {
         0 => &PRODUCE,

@@ -7,12 +7,12 @@ use super::WireError;
 use super::requests::{Producer, TopicPartition};
 use super::{Reader, malformed};
 
-/// The value of a transactional id's record, in its own numbers (-1 for none).
+/// The value of a transactional ID's record, in its own numbers (-1 for none).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionLogValue {
     /// 0 or 1; 1 has the fields after `start_timestamp`.
     pub version: i16,
-    /// Producer id and epoch.
+    /// Producer ID and epoch.
     pub producer: Producer,
     /// Transaction timeout in milliseconds.
     pub timeout_ms: i32,
@@ -29,7 +29,7 @@ pub struct TransactionLogValue {
     pub tags: Vec<(u32, Bytes)>,
 }
 
-/// The key of a transactional id's record (version 0).
+/// The key of a transactional ID's record (version 0).
 #[must_use]
 pub fn transaction_log_key(transactional_id: &str) -> Bytes {
     let mut key = BytesMut::new();

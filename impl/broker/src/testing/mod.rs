@@ -1,7 +1,6 @@
-//! A broker inside a test: it starts in milliseconds, has a clock of its own, and refuses on demand.
+//! An in-process broker for tests, with fault injection and an adjustable clock. It starts in milliseconds.
 //!
-//! Point your own client at [`TestBroker::address`]. A small producer and a reader come with it, so that a few lines tell a
-//! transaction's story:
+//! Point your own client at [`TestBroker::address`], or use the built-in producer and consumer:
 //!
 //! ```
 //! use fencepost_broker::testing::{Api, ErrorCode, TestBroker};
@@ -68,7 +67,7 @@ pub use orders::Orders;
 pub use producer::Producer;
 pub use reader::Record;
 
-/// A broker that forgets everything as it is dropped.
+/// An in-memory broker that stops when it is dropped.
 #[derive(Debug)]
 pub struct TestBroker {
     server: Server,
@@ -76,11 +75,11 @@ pub struct TestBroker {
 }
 
 impl TestBroker {
-    /// On a free port of 127.0.0.1, at `transaction.version` 2. As Kafka's does, the coordinator answers the first
-    /// InitProducerId with COORDINATOR_LOAD_IN_PROGRESS: it has no producer ids yet.
+    /// Starts on a free port of 127.0.0.1, at `transaction.version` 2. As in Kafka, the first InitProducerId gets
+    /// COORDINATOR_LOAD_IN_PROGRESS, because no producer ID block is allocated yet.
     ///
     /// # Errors
-    /// Where no port can be had.
+    /// If no port can be bound.
     pub fn start() -> Result<Self, Error> {
         Self::start_at(TransactionVersion::V2)
     }
@@ -94,7 +93,7 @@ impl TestBroker {
         let server = Server::start(ServerConfig::new(any), None, |address, clock| {
             let advertised = (address.ip().to_string(), address.port());
             let mut config = NodeConfig::new(advertised, transaction_version);
-            // A test waits for nobody who might yet join.
+            // Tests should not wait for the initial rebalance delay.
             config.group.initial_rebalance_delay_ms = 0;
             config.consumer_groups.assignment_interval_ms = 0;
             Ok::<_, Error>(Node::new(config, clock, Box::new(Unwatched)))
@@ -105,7 +104,7 @@ impl TestBroker {
         })
     }
 
-    /// Where it listens: the `bootstrap.servers` of any client.
+    /// The address for a client's `bootstrap.servers`.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.server.address()
@@ -120,12 +119,12 @@ impl TestBroker {
     /// Creates a topic.
     ///
     /// # Errors
-    /// The broker's refusal.
+    /// If the broker rejects the request.
     pub fn create_topic(&self, name: &str, partitions: i32) -> Result<(), Error> {
         self.control().create_topic(name, partitions)
     }
 
-    /// A producer with this transactional id, which has its identity: earlier ones are fenced.
+    /// Initialises a producer with this transactional ID, fencing earlier ones.
     ///
     /// # Errors
     /// As [`Producer::begin`].
@@ -136,7 +135,7 @@ impl TestBroker {
     /// The values of a partition that a read_committed consumer gets.
     ///
     /// # Errors
-    /// The broker's refusal.
+    /// If the broker rejects the request.
     pub fn read_committed(&self, topic: &str, partition: i32) -> Result<Vec<String>, Error> {
         reader::read(
             self.address(),
@@ -148,7 +147,7 @@ impl TestBroker {
     /// The values of a partition, those of open and aborted transactions too.
     ///
     /// # Errors
-    /// The broker's refusal.
+    /// If the broker rejects the request.
     pub fn read_uncommitted(&self, topic: &str, partition: i32) -> Result<Vec<String>, Error> {
         reader::read(
             self.address(),
@@ -157,66 +156,66 @@ impl TestBroker {
         )
     }
 
-    /// The next request of this kind is refused with this error, and does nothing.
+    /// Rejects the next request of this API with this error, without applying it.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn refuse_next(&self, api: Api, code: ErrorCode) -> Result<(), Error> {
         self.refuse(Refusal::next(api, code))
     }
 
-    /// Requests are refused as it says.
+    /// Rejects requests as specified.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn refuse(&self, refusal: Refusal) -> Result<(), Error> {
         Ok(self.server.refuse(refusal)?)
     }
 
-    /// The next request of this kind is carried out, and its answer is lost with the connection.
+    /// Applies the next request of this API, then closes the connection without a response.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn lose_next_answer(&self, api: Api) -> Result<(), Error> {
         self.refuse(Refusal::lost_answer(api))
     }
 
-    /// Nobody coordinates transactions until [`Self::coordinator_back`]: whoever looks for the coordinator finds none.
+    /// Makes the transaction coordinator unavailable until [`Self::coordinator_back`].
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn coordinator_away(&self) -> Result<(), Error> {
         Ok(self.server.coordinator()(false)?)
     }
 
-    /// This broker coordinates transactions again, with what it knew.
+    /// Makes the transaction coordinator available again, with its state.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn coordinator_back(&self) -> Result<(), Error> {
         Ok(self.server.coordinator()(true)?)
     }
 
-    /// So much time passes at once: transactions time out, members' sessions end.
+    /// Advances the broker's clock, so that transactions and sessions can time out.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn pass(&self, time: Duration) -> Result<(), Error> {
         self.operate(Order::Pass(time))
     }
 
-    /// The coordinator moves: another one takes over from the log, and whoever waits for an answer sees its connection end.
+    /// Fails over the coordinator, which reloads its log. Connections with pending requests are closed.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn move_coordinator(&self) -> Result<(), Error> {
         self.operate(Order::FailOver)
     }
 
-    /// Anything else that no client can do.
+    /// Injects any other fault.
     ///
     /// # Errors
-    /// Where the broker has ended.
+    /// If the broker has stopped.
     pub fn operate(&self, order: Order) -> Result<(), Error> {
         Ok(self.server.operate(order)?)
     }

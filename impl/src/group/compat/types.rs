@@ -18,9 +18,9 @@ pub enum Input {
     TxnOffsetCommit(TxnOffsetCommit),
     /// See [`Event::CoordinatorAnswered`].
     CoordinatorAnswered {
-        /// The request that was asked about.
+        /// The request that awaits verification.
         request: RequestId,
-        /// Its answer, in the coordinator's own words.
+        /// The coordinator's result, untranslated.
         answer: Result<(), ErrorCode>,
     },
     /// See [`Event::OffsetCommit`].
@@ -39,7 +39,7 @@ pub enum Input {
     LeaveGroup(LeaveGroup),
     /// See [`Event::Replicated`].
     Replicated {
-        /// The offset after the last such record.
+        /// The new high watermark.
         up_to: Offset,
     },
     /// See [`Event::AppendFailed`].
@@ -49,22 +49,22 @@ pub enum Input {
     },
     /// See [`Event::BecomeLeader`].
     BecomeLeader {
-        /// The leadership.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
     /// See [`Event::Load`].
     Load {
-        /// The leadership to load for.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
     /// See [`Event::BecomeFollower`].
     BecomeFollower {
-        /// The leadership.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch,
     },
     /// See [`Event::Truncate`].
     Truncate {
-        /// The first offset that goes.
+        /// The first offset to remove.
         to: Offset,
     },
     /// See [`Event::Replicate`].
@@ -85,14 +85,14 @@ pub enum Effect {
     Append(RecordBatch),
     /// See [`Output::Truncate`].
     Truncate {
-        /// The first offset that goes.
+        /// The first offset to remove.
         to: Offset,
     },
     /// See [`Output::AskCoordinator`].
     AskCoordinator {
-        /// The request that waits for it.
+        /// The request that awaits verification.
         request: RequestId,
-        /// Whose transaction.
+        /// The transactional ID.
         transactional_id: TransactionalId,
         /// The producer of the write.
         producer: ProducerIdAndEpoch,
@@ -101,19 +101,19 @@ pub enum Effect {
     },
     /// See [`Output::Reply`].
     Reply {
-        /// Which.
+        /// The request.
         request: RequestId,
-        /// With what.
+        /// The response.
         answer: Answer,
     },
 }
 
-/// What OffsetDelete leads to.
+/// The result of OffsetDelete.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DeletedOffsets {
-    /// What must be done before the answer.
+    /// The effects to carry out before responding.
     pub effects: Vec<Effect>,
-    /// What each partition is answered, in the order of the request.
+    /// Each partition's result, in request order.
     pub results: Vec<(TopicPartition, Result<(), GroupError>)>,
 }
 

@@ -1,5 +1,5 @@
-//! Members of the classic protocol in a group of KIP-848: JoinGroup is a step towards what the coordinator has assigned,
-//! SyncGroup asks what that is, and Heartbeat whether there is a next step. Nobody leads, and nobody waits for the others.
+//! Classic members in a KIP-848 group. JoinGroup takes a reconciliation step, SyncGroup returns the assignment, and Heartbeat
+//! reports whether to rejoin. There is no leader and no group-wide barrier.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::records::subscription::Subscription;
 use crate::types::{GenerationId, GroupId, GroupInstanceId, MemberId, Timestamp};
 
 impl GroupCoordinator {
-    /// Whether a member of the classic protocol that comes to this group finds one of KIP-848.
+    /// Whether a classic member's requests go to a KIP-848 group.
     pub(in crate::group) fn has_consumers(&self, id: &GroupId) -> bool {
         let group = self.consumers.get(id);
         self.serving().is_ok() && group.is_some_and(|it| !it.members.is_empty())
@@ -53,8 +53,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// A static member that has gone back to the classic protocol may have been the last one of the other. The group goes back
-    /// first then, and the member joins that.
+    /// A static member that returns as classic may replace the last KIP-848 member. The group is then downgraded before it joins.
     fn joined_as_classic(
         &mut self,
         join: &JoinGroup,
@@ -81,7 +80,7 @@ impl GroupCoordinator {
         Ok(Some(effects))
     }
 
-    /// Whether the group takes this member, whoever it is.
+    /// The checks that do not depend on the member ID.
     fn check_classic(&self, join: &JoinGroup) -> Result<Subscription, ErrorCode> {
         let allowed = self.config.min_session_timeout_ms..=self.config.max_session_timeout_ms;
         if !allowed.contains(&join.session_timeout_ms) {
@@ -119,7 +118,7 @@ impl GroupCoordinator {
         let mut member = group.reconcile(&id, Some(&owned), reads_others, &topics, now);
         let after = |millis: i32| Some(now.plus_millis(i64::from(millis)));
         member.session_deadline = after(join.session_timeout_ms);
-        // Until it has asked for its assignment.
+        // The deadline for its SyncGroup.
         member.rebalance_deadline = after(join.rebalance_timeout_ms);
         let joined = Joined {
             generation: GenerationId::new(member.epoch()),
@@ -188,7 +187,7 @@ impl GroupCoordinator {
         effects
     }
 
-    /// Whether the member is to join again.
+    /// Whether the member must rejoin.
     fn called(
         &mut self,
         beat: &Heartbeat,
@@ -198,8 +197,8 @@ impl GroupCoordinator {
         let mut group = group.cloned().ok_or(ErrorCode::UnknownMemberId)?;
         group.check_classic(&beat.member_id, beat.instance_id.as_ref(), beat.generation)?;
         let topics = self.topics.clone().unwrap_or_default();
-        // Apache Kafka leaves this to members of KIP-848. Where `upgrade` keeps a group in which there is none any more, nobody
-        // would get the partitions of a member that has left.
+        // Kafka leaves this to KIP-848 heartbeats. Under the `upgrade` policy no such member may remain, and a departed member's
+        // partitions would stay unassigned.
         group.catch_up(false, &topics, &self.config_of(&beat.group), now);
         let is_called = group.is_behind(&beat.member_id, &topics);
         if let Some(member) = group.members.get_mut(&beat.member_id) {
@@ -212,7 +211,7 @@ impl GroupCoordinator {
         Ok((effects, is_called))
     }
 
-    /// The protocol that a member of the classic protocol takes for the chosen one, if it is of this generation.
+    /// The protocol reported to a classic member of this generation.
     #[must_use]
     pub fn protocol_of_classic(
         &self,
@@ -227,7 +226,7 @@ impl GroupCoordinator {
 }
 
 impl ConsumerGroup {
-    /// Whether a member shares a protocol with all classic ones, so that the group could go back.
+    /// Whether a member shares a protocol with all classic ones, so that the group can be downgraded.
     fn understands(&self, join: &JoinGroup) -> bool {
         let known_to_all = |name: &String| {
             let mut classic = self.members.values().filter_map(|it| it.classic.as_ref());
@@ -237,7 +236,7 @@ impl ConsumerGroup {
             && join.protocols.iter().any(|(name, _)| known_to_all(name))
     }
 
-    /// The member's place. Ids are not kept for whoever has yet to come with them: any id is good.
+    /// Finds or creates the member. Pending member IDs are not tracked, so any ID is accepted.
     fn admit_classic(&mut self, join: &JoinGroup) -> Result<MemberId, ErrorCode> {
         let instance = join.instance_id.as_ref();
         let holder = instance.and_then(|it| self.static_member(it)).cloned();
@@ -258,8 +257,7 @@ impl ConsumerGroup {
         Ok(id)
     }
 
-    /// As a heartbeat of KIP-848 does, but for expressions: whoever reads by one comes by itself, and only its heartbeats can
-    /// tell what new topics match.
+    /// Updates the group as a KIP-848 heartbeat does, except for regexes, which only their subscribers' heartbeats resolve.
     fn catch_up(
         &mut self,
         reads_others: bool,
@@ -298,7 +296,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Whether a classic member has a next step to take.
+    /// Whether a classic member has a reconciliation step to take.
     fn is_behind(&self, id: &MemberId, topics: &Topics) -> bool {
         let Some(member) = self.members.get(id) else {
             return false;
@@ -326,13 +324,13 @@ impl ConsumerGroup {
 }
 
 impl ConsumerMember {
-    /// Of its protocols the first one is taken: all that is done with it is to tell what the member reads.
+    /// The member's first protocol, which only supplies its subscription.
     fn classic_protocol(&self) -> Option<&str> {
         let (name, _) = self.classic.as_ref()?.protocols.first()?;
         Some(name)
     }
 
-    /// Takes over what JoinGroup says. Answers whether the member reads other topics.
+    /// Applies a JoinGroup request, and returns whether the subscription changed.
     fn update_classic(&mut self, join: &JoinGroup, subscription: Subscription) -> bool {
         let before = std::mem::take(&mut self.value);
         self.value = Arc::new(MemberValue {
@@ -356,7 +354,7 @@ impl ConsumerMember {
         self.session_deadline = deadline.or(self.session_deadline);
     }
 
-    /// It is told to join again, and has its rebalance timeout for that from the first time on.
+    /// The member must rejoin. Its rebalance timeout starts at the first notification.
     fn is_called(&mut self, now: Timestamp) {
         let timeout_ms = i64::from(self.value.rebalance_timeout_ms);
         self.rebalance_deadline

@@ -6,8 +6,8 @@ use crate::group::{GroupCoordinator, MemberIdentity, OffsetToCommit, Output, Top
 use crate::types::{GenerationId, GroupId, MemberId, Timestamp};
 
 impl ConsumerGroup {
-    /// Whether a member may move these offsets. One with an epoch that has passed may, as long as it has had the partitions
-    /// since then: KIP-1251. Source: `ConsumerGroup.validateOffsetCommit`.
+    /// Validates a commit. An older member epoch is valid for partitions owned since that epoch (KIP-1251). Source:
+    /// `ConsumerGroup.validateOffsetCommit`.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, or ILLEGAL_GENERATION for an invalid epoch, which OffsetCommit maps to STALE_MEMBER_EPOCH for
@@ -40,8 +40,7 @@ impl ConsumerGroup {
 }
 
 impl GroupCoordinator {
-    /// A member of the classic protocol joins where no members of KIP-848 are: their group becomes one of that protocol, and
-    /// keeps its offsets.
+    /// Converts an empty KIP-848 group for a joining classic member, keeping its offsets.
     pub(in crate::group) fn make_classic(
         &mut self,
         id: &GroupId,
@@ -50,7 +49,7 @@ impl GroupCoordinator {
         self.write_consumer_group(id, None, now)
     }
 
-    /// Whether this is a group of KIP-848. Its members commit with version 9 of OffsetCommit or later.
+    /// Whether this is a KIP-848 group, whose members need OffsetCommit version 9 or later.
     #[must_use]
     pub fn is_consumer_group(&self, id: &GroupId) -> bool {
         self.consumers.get(id).is_some()

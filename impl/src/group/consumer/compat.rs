@@ -6,12 +6,12 @@ use super::HeartbeatAnswer;
 use crate::group::{Effect, Topics};
 use crate::types::TopicName;
 
-/// What a heartbeat leads to.
+/// The result of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct HeartbeatTurn {
-    /// What must be done before the answer.
+    /// The effects to carry out before responding.
     pub effects: Vec<Effect>,
-    /// The answer.
+    /// The response.
     pub answer: HeartbeatAnswer,
 }
 

@@ -1,4 +1,4 @@
-//! LeaveGroup takes members out of consumer groups too: that is how operators do it. KIP-345.
+//! LeaveGroup for consumer groups, with which operators remove members (KIP-345).
 
 use super::ConsumerGroup;
 use crate::error_code::ErrorCode;
@@ -6,8 +6,7 @@ use crate::group::{Answer, GroupCoordinator, LeaveGroup, Output};
 use crate::types::{MemberId, Timestamp};
 
 impl ConsumerGroup {
-    /// Whom the request means: a member by its id, or by its static id alone. Source:
-    /// `GroupMetadataManager.classicGroupLeaveToConsumerGroup`.
+    /// Finds the member by member ID, or by instance ID alone. Source: `GroupMetadataManager.classicGroupLeaveToConsumerGroup`.
     fn who_leaves(&self, leave: &LeaveGroup) -> Result<MemberId, ErrorCode> {
         let Some(instance_id) = &leave.instance_id else {
             let known = self.members.get_key_value(&leave.member_id);

@@ -20,13 +20,13 @@ pub enum ConsumerGroupError {
     /// The group is classic and cannot be upgraded.
     #[error("the group uses the classic protocol: {0}")]
     SpeaksClassic(&'static str),
-    /// The group has as many members as it may.
+    /// The group has reached its maximum size.
     #[error("the group has reached its maximum size")]
     GroupMaxSizeReached,
     /// The member must revoke all partitions and rejoin.
     #[error("the member epoch is fenced: the member must revoke its partitions and rejoin")]
     FencedMemberEpoch,
-    /// Another member has the static ID, and has not left.
+    /// Another member has the instance ID, and has not left.
     #[error("the instance ID is in use by another member")]
     UnreleasedInstanceId,
     /// The assignor is not supported.

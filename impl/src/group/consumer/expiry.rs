@@ -67,7 +67,7 @@ impl GroupCoordinator {
         }
         let mut effects = Vec::new();
         for (id, members) in late {
-            // Where nothing can be appended now, they go next time.
+            // If the append fails, the next check retries.
             let dropped = self.drop_consumers(&id, &members, now);
             effects.extend(dropped.unwrap_or_default());
         }

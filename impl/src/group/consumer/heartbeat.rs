@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat: a member joins, says what it reads and what it has, and leaves, and is told what it is to have.
+//! ConsumerGroupHeartbeat: joining, leaving, subscription changes and assignment delivery.
 
 use std::sync::Arc;
 
@@ -60,7 +60,7 @@ impl GroupCoordinator {
             Some(member) if beat.epoch == AWAY => {
                 let current = Arc::make_mut(&mut member.current);
                 current.epoch = AWAY;
-                // Whoever comes back for it commits at any epoch what it had before.
+                // Its replacement may commit these partitions at any epoch.
                 let held = current.assigned.values_mut();
                 held.flat_map(|it| it.values_mut())
                     .for_each(|since| *since = 0);
@@ -81,7 +81,7 @@ impl GroupCoordinator {
 }
 
 impl ConsumerGroup {
-    /// The next value of the group, and what the member is told. Source: `GroupMetadataManager.consumerGroupHeartbeat`.
+    /// The next value of the group, and the response. Source: `GroupMetadataManager.consumerGroupHeartbeat`.
     fn beat(
         &mut self,
         beat: &ConsumerHeartbeat,
@@ -124,7 +124,7 @@ impl ConsumerGroup {
     ) {
         let made_at = self.assignment.made_at;
         let is_due = made_at.is_none_or(|at| {
-            // Where the clock was set back, it is as good as long ago.
+            // If the clock stepped back, the interval counts as elapsed.
             !(0..config.assignment_interval_ms).contains(&now.millis_since(at))
         });
         if self.assignment.epoch < self.value.epoch && is_due {
@@ -132,7 +132,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Who the member is. One that joins gets its place, and a static one that comes back the place that it had.
+    /// Finds or creates the member. A returning static member replaces its previous instance.
     fn admit(
         &mut self,
         beat: &ConsumerHeartbeat,
@@ -164,7 +164,7 @@ impl ConsumerGroup {
             return Ok(id);
         };
         let held = self.members.get(&holder);
-        // A classic member leaves nothing free: it comes back, by either protocol, and takes its place.
+        // A classic member never releases its instance ID, and can be replaced under either protocol.
         if held.is_some_and(|it| it.current.epoch != AWAY && !it.speaks_classic()) {
             return Err(ConsumerGroupError::UnreleasedInstanceId);
         }
@@ -172,7 +172,7 @@ impl ConsumerGroup {
         Ok(id)
     }
 
-    /// A static member has come back with another id, and has what it had before.
+    /// Transfers a static member's state to its new member ID.
     pub(super) fn replace(&mut self, holder: &MemberId, id: &MemberId) {
         let held = self.members.remove(holder).unwrap_or_default();
         let returned = ConsumerMember {
@@ -186,7 +186,7 @@ impl ConsumerGroup {
         self.members.insert(id.clone(), returned);
     }
 
-    /// The member that a heartbeat comes from, which is not its first.
+    /// Finds the member of a heartbeat that is not a join.
     fn find(&self, beat: &ConsumerHeartbeat) -> Result<MemberId, ConsumerGroupError> {
         if let Some(instance_id) = &beat.instance_id {
             let holder = self.static_member(instance_id);
@@ -202,7 +202,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// The member after its next step towards what it is to have.
+    /// The member after one reconciliation step.
     pub(super) fn reconcile(
         &self,
         id: &MemberId,
@@ -234,7 +234,7 @@ impl ConsumerGroup {
         member
     }
 
-    /// Takes members out. Who is left goes to the next assignment with its next heartbeat.
+    /// Removes members. The others reconcile at their next heartbeat.
     pub(super) fn drop_members(&mut self, ids: &[MemberId]) {
         for id in ids {
             self.members.remove(id);
@@ -249,7 +249,7 @@ impl ConsumerGroup {
 }
 
 impl ConsumerMember {
-    /// A member with the epoch before comes again because an answer was lost, unless it has what it is not to have.
+    /// The previous epoch is accepted as a retry, unless the member owns partitions outside its assignment.
     fn check_epoch(&self, beat: &ConsumerHeartbeat) -> Result<(), ConsumerGroupError> {
         let is_known = |owned: &TopicPartitions| {
             owned.iter().all(|(topic, partitions)| {
@@ -269,7 +269,7 @@ impl ConsumerMember {
         }
     }
 
-    /// Takes over what the heartbeat says. Answers whether the member reads other topics.
+    /// Applies a heartbeat, and returns whether the subscription changed.
     fn update(&mut self, beat: &ConsumerHeartbeat) -> bool {
         self.classic = None;
         if !beat.updates(&self.value) {

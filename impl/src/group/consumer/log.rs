@@ -1,4 +1,4 @@
-//! Consumer groups in the log: what differs between two values of a group is written, and read again after an election.
+//! Persists consumer groups as the difference between successive values, and replays them after an election.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -23,13 +23,13 @@ use crate::types::{GroupId, MemberId, Offset, Timestamp};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(in crate::group) struct ConsumerGroups {
     groups: OrdMap<GroupId, ConsumerGroup>,
-    /// What groups were before appends that may yet be taken back, in the order of the log.
+    /// The groups before each unreplicated append, in log order, for rollback.
     earlier: VecDeque<Earlier>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Earlier {
-    /// Where the log ended with the append.
+    /// The log end offset after the append.
     end: Offset,
     id: GroupId,
     group: Option<ConsumerGroup>,
@@ -54,7 +54,7 @@ impl ConsumerGroups {
         }
     }
 
-    /// Changes what is not written: deadlines.
+    /// For deadlines, which are not persisted.
     pub(super) fn get_mut(&mut self, id: &GroupId) -> Option<&mut ConsumerGroup> {
         self.groups.get_mut(id)
     }
@@ -64,7 +64,7 @@ impl ConsumerGroups {
         while self.earlier.pop_front_if(is_safe).is_some() {}
     }
 
-    /// What was appended from there on is taken back. Answers whose.
+    /// Rolls back later appends, and returns the affected groups.
     pub(in crate::group) fn truncate(&mut self, log_end: Offset) -> BTreeSet<GroupId> {
         let mut all = BTreeSet::new();
         while let Some(undone) = self.earlier.pop_back_if(|it| it.end > log_end) {
@@ -74,14 +74,14 @@ impl ConsumerGroups {
         all
     }
 
-    /// From this batch on, which ends here, the group is this.
+    /// Sets the group's value as of the batch that ends at this offset.
     pub(super) fn written(&mut self, id: &GroupId, next: Option<ConsumerGroup>, end: Offset) {
         let group = self.set(id, next);
         let id = id.clone();
         self.earlier.push_back(Earlier { end, id, group });
     }
 
-    /// Follows the record of who a member is.
+    /// Replays a member metadata record.
     pub(in crate::group) fn follow_member(
         &mut self,
         group: GroupId,
@@ -94,7 +94,7 @@ impl ConsumerGroups {
         member.classic = classic;
     }
 
-    /// Follows a record that is read from the log. They come in any order that compaction leaves.
+    /// Replays a record. After compaction, records may appear in any order.
     pub(in crate::group) fn follow(
         &mut self,
         key: ConsumerGroupKey,
@@ -114,7 +114,7 @@ impl ConsumerGroups {
             }
             (_, ConsumerGroupValue::Group(it)) => group.value = it,
             (_, ConsumerGroupValue::Assignment(it)) => group.assignment = it,
-            // A value is read by its key, and that of a member by itself: it has two parts.
+            // The key determines the value's type. Member records have two parts and are replayed separately.
             (
                 _,
                 ConsumerGroupValue::Member(_)
@@ -124,13 +124,13 @@ impl ConsumerGroups {
         }
     }
 
-    /// All records of a member go at once, and so do all of a group: the first to go takes the others along.
+    /// A member's or group's records are deleted together, so the first tombstone removes them all.
     fn forget(&mut self, key: &ConsumerGroupKey) {
         match key {
             ConsumerGroupKey::Group(id) => {
                 self.groups.remove(id);
             }
-            // The group's own tombstone is beside it.
+            // The group's tombstone is in the same batch.
             ConsumerGroupKey::Assignment(_) => {}
             ConsumerGroupKey::Member(group, member)
             | ConsumerGroupKey::Target(group, member)
@@ -142,7 +142,7 @@ impl ConsumerGroups {
         }
     }
 
-    /// The whole log was read. The members' sessions begin again now.
+    /// Completes loading and starts the session timeouts.
     pub(in crate::group) fn finish(
         &mut self,
         session_timeout_ms: impl Fn(&GroupId) -> i32,
@@ -167,7 +167,7 @@ impl ConsumerGroups {
 }
 
 impl GroupCoordinator {
-    /// Writes what differs, and makes it so.
+    /// Appends the difference and applies it.
     pub(in crate::group) fn write_consumer_group(
         &mut self,
         id: &GroupId,
@@ -184,7 +184,7 @@ impl GroupCoordinator {
         Ok(vec![Output::Append(batch)])
     }
 
-    /// Appends records of groups in one batch: no crash leaves some of them.
+    /// Appends group records atomically, in one batch.
     pub(super) fn append_groups(
         &mut self,
         records: Vec<NewRecord>,
@@ -209,7 +209,7 @@ pub(super) fn records(changes: Vec<Change>, now: Timestamp) -> Result<Vec<NewRec
     records.map_err(|_| ErrorCode::InvalidRequest)
 }
 
-/// The records that lead from one value of a group to the next. Members that go come first, so that no partition ever has two.
+/// The records that turn one value of a group into the next. Removals come first, so no partition ever has two owners.
 pub(super) fn changes(
     id: &GroupId,
     before: Option<&ConsumerGroup>,

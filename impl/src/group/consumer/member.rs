@@ -31,11 +31,11 @@ pub struct ConsumerMember {
 pub(super) struct Goal<'a> {
     /// The epoch of the group's assignment.
     pub(super) epoch: i32,
-    /// The topics that the member reads.
+    /// The subscribed topics.
     pub(super) topics: &'a BTreeSet<TopicId>,
     /// The owned partitions, if the member reported them.
     pub(super) owned: Option<&'a TopicPartitions>,
-    /// Whether it reads other topics than before.
+    /// Whether the subscription changed.
     pub(super) reads_others: bool,
     /// Whether another member has this partition.
     pub(super) is_taken: &'a dyn Fn(&TopicId, i32) -> bool,
@@ -59,7 +59,7 @@ impl ConsumerMember {
         self.held_since(topic, partition).is_some()
     }
 
-    /// Since which epoch it has this partition.
+    /// The epoch at which this partition was assigned to it.
     pub(super) fn held_since(&self, topic: &TopicId, partition: i32) -> Option<i32> {
         let held = [&self.current.assigned, &self.current.revoking].into_iter();
         let mut held = held.filter_map(|it| it.get(topic)?.get(&partition));

@@ -1,4 +1,4 @@
-//! Which protocol a group with members may change to, and the change itself. KIP-848.
+//! Migration of a non-empty group between the classic and KIP-848 protocols.
 
 use super::log::{changes, records};
 use super::{ConsumerGroup, ConsumerGroupError};
@@ -15,19 +15,19 @@ use crate::types::{GroupId, MemberId, Timestamp};
 /// joining member's protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MigrationPolicy {
-    /// Either.
+    /// Upgrades and downgrades.
     #[default]
     Bidirectional,
-    /// That of KIP-848.
+    /// Only from classic to KIP-848.
     Upgrade,
-    /// The classic one.
+    /// Only from KIP-848 to classic.
     Downgrade,
-    /// Neither, and members of the two share no group.
+    /// No migration and no mixed groups.
     Disabled,
 }
 
 impl MigrationPolicy {
-    /// All of them.
+    /// Every policy.
     pub const ALL: [Self; 4] = [
         Self::Bidirectional,
         Self::Upgrade,
@@ -46,14 +46,14 @@ impl MigrationPolicy {
         }
     }
 
-    /// The one with this name, in letters of either case.
+    /// Looks up a policy by name, ignoring case.
     #[must_use]
     pub fn of(name: &str) -> Option<Self> {
         let mut all = Self::ALL.into_iter();
         all.find(|it| it.name().eq_ignore_ascii_case(name))
     }
 
-    /// Whether members of KIP-848 may join a group of the classic protocol.
+    /// Whether KIP-848 members may join a classic group.
     pub(super) const fn upgrades(self) -> bool {
         match self {
             Self::Bidirectional | Self::Upgrade => true,
@@ -69,7 +69,7 @@ impl MigrationPolicy {
         }
     }
 
-    /// Whether members of the classic protocol may join a group of KIP-848. Only `disabled` forbids it, as in Kafka.
+    /// Whether classic members may join a KIP-848 group. Only `disabled` forbids it, as in Kafka.
     pub(super) const fn takes_classic(self) -> bool {
         match self {
             Self::Bidirectional | Self::Upgrade | Self::Downgrade => true,
@@ -166,7 +166,7 @@ impl GroupCoordinator {
         Some(classic).filter(|_| config.migration.downgrades() && fits)
     }
 
-    /// A group of KIP-848 is one of the classic protocol from here on. Its members join again, and one of them assigns.
+    /// Converts a KIP-848 group to a classic one, and starts a rebalance.
     pub(super) fn downgrade(
         &mut self,
         id: &GroupId,

@@ -1,7 +1,6 @@
-//! Groups of KIP-848, whose members send nothing but heartbeats: the coordinator assigns the partitions, and each member goes
-//! from what it has to what it is to have by itself.
+//! KIP-848 consumer groups. The coordinator computes a target assignment, and each member converges to it through heartbeats.
 //!
-//! A group is a value. A heartbeat makes the next value of it, and what differs between the two is what is written.
+//! A group is a value. A heartbeat computes the next value, and the difference is appended to the log.
 
 mod assignor;
 mod classic;
@@ -48,19 +47,19 @@ pub(super) use log::ConsumerGroups;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ConsumerGroupConfig {
-    /// Milliseconds without a heartbeat after which a member is dropped: `group.consumer.session.timeout.ms`.
+    /// `group.consumer.session.timeout.ms`.
     pub session_timeout_ms: i32,
-    /// How often members are told to send one: `group.consumer.heartbeat.interval.ms`.
+    /// `group.consumer.heartbeat.interval.ms`.
     pub heartbeat_interval_ms: i32,
-    /// Most members of a group: `group.consumer.max.size`.
+    /// `group.consumer.max.size`.
     pub max_size: usize,
     /// Milliseconds between two assignments of a group: `group.consumer.assignment.interval.ms`.
     pub assignment_interval_ms: i64,
-    /// Those that members may ask for, the default first: `group.consumer.assignors`.
+    /// `group.consumer.assignors`; the first is the default.
     pub assignors: Vec<Assignor>,
-    /// Which protocol a group with members may change to: `group.consumer.migration.policy`.
+    /// `group.consumer.migration.policy`.
     pub migration: MigrationPolicy,
-    /// Most members of a group that goes back to the classic protocol: `group.max.size`.
+    /// `group.max.size`, which limits downgrades.
     pub classic_max_size: usize,
 }
 
@@ -84,15 +83,15 @@ pub struct ConsumerGroup {
     pub(super) value: GroupValue,
     pub(super) assignment: AssignmentValue,
     pub(super) members: OrdMap<MemberId, ConsumerMember>,
-    /// The topics for which the members' subscriptions were last looked at.
+    /// The topic metadata at the last subscription refresh.
     seen: Option<Topics>,
-    /// The topics whose names match the members' expressions.
+    /// The topics whose names match the members' regexes.
     matched: subscription::Matched,
 }
 
 impl ConsumerGroup {
-    /// One without members. Its first epoch is 1, so that a member which reads nothing does not have the epoch of one that
-    /// joins.
+    /// An empty group. Its epoch starts at 1, because a member with an empty subscription must not get epoch 0, which means a
+    /// join.
     fn new() -> Self {
         let value = GroupValue {
             epoch: 1,
@@ -110,7 +109,7 @@ impl ConsumerGroup {
         self.value.epoch
     }
 
-    /// Its members, by id.
+    /// Its members, by ID.
     pub fn members(&self) -> impl ExactSizeIterator<Item = (&MemberId, &ConsumerMember)> {
         self.members.iter()
     }
@@ -124,13 +123,13 @@ impl ConsumerGroup {
         }
     }
 
-    /// The member with this id.
+    /// The member with this ID.
     #[must_use]
     pub fn member(&self, id: &MemberId) -> Option<&ConsumerMember> {
         self.members.get(id)
     }
 
-    /// The member that holds a static id.
+    /// The member that holds a instance ID.
     #[must_use]
     pub fn static_member(&self, instance_id: &GroupInstanceId) -> Option<&MemberId> {
         let holds =

@@ -20,11 +20,11 @@ pub struct ConsumerHeartbeat {
     pub group: GroupId,
     /// The member; empty if it has no ID yet.
     pub member_id: MemberId,
-    /// The ID that a member gets which has none. From version 1 on members bring their own.
+    /// The ID for a member that has none. From version 1, clients generate their own.
     pub fresh_member_id: Option<MemberId>,
     /// The member epoch: 0 joins, -1 leaves, and -2 is a static member's temporary leave.
     pub epoch: i32,
-    /// Its static ID.
+    /// Its instance ID.
     pub instance_id: Option<GroupInstanceId>,
     /// Its rack.
     pub rack_id: Option<String>,
@@ -34,11 +34,11 @@ pub struct ConsumerHeartbeat {
     pub client_host: String,
     /// The rebalance timeout, in milliseconds.
     pub rebalance_timeout_ms: Option<i32>,
-    /// The topics that it reads by name.
+    /// The subscribed topic names.
     pub topics: Option<BTreeSet<TopicName>>,
-    /// An expression for the names of topics that it reads; empty for none.
+    /// The subscribed regex; empty for none.
     pub topic_regex: Option<String>,
-    /// The assignor that it would like.
+    /// Its preferred assignor.
     pub assignor: Option<String>,
     /// Its owned partitions.
     pub owned: Option<TopicPartitions>,

@@ -1,4 +1,4 @@
-//! Which topics a consumer group reads: by name, or by an expression for names.
+//! A consumer group's subscriptions, by topic name or regex.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub type ResolvedRegexes = BTreeMap<String, Arc<BTreeSet<TopicName>>>;
 pub(super) type Matched = OrdMap<String, Arc<BTreeSet<TopicName>>>;
 
 impl ConsumerMember {
-    /// The names of the topics that it reads, and that match its expression.
+    /// The topics subscribed by name or regex.
     pub(super) fn topic_names<'a>(
         &'a self,
         matched: &'a Matched,
@@ -82,7 +82,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// The topics that the member reads and that exist.
+    /// The member's subscribed topics that exist.
     pub(super) fn topics_of(&self, member: &ConsumerMember, topics: &Topics) -> BTreeSet<TopicId> {
         let names = member.topic_names(&self.matched);
         names
@@ -90,7 +90,7 @@ impl ConsumerGroup {
             .collect()
     }
 
-    /// The names of the topics that its members read. None where an expression has not been looked at yet.
+    /// All subscribed topic names, or `None` while a regex is unresolved.
     pub(in crate::group) fn topic_names(&self) -> Option<BTreeSet<TopicName>> {
         let mut names = BTreeSet::new();
         for member in self.members.values() {
@@ -103,8 +103,7 @@ impl ConsumerGroup {
         Some(names)
     }
 
-    /// A number that changes when the topics do: FNV-1a of all names, IDs and partition counts. Kafka has its own, which is
-    /// compared with nothing else either.
+    /// An FNV-1a hash of the topics' names, IDs and partition counts. It is opaque, so it need not match Kafka's.
     fn topics_hash(&self, topics: &Topics) -> i64 {
         let members = self.members.values();
         let names: BTreeSet<&TopicName> = members

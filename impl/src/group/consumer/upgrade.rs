@@ -18,10 +18,10 @@ use crate::types::{GenerationId, Timestamp};
 const UNREADABLE: &str = "its members' subscriptions or assignments cannot be parsed";
 
 impl ConsumerGroup {
-    /// The same members with the same partitions, at an epoch that is the generation.
+    /// Converts the members with their assignments. The generation becomes the epoch.
     ///
     /// # Errors
-    /// Why it cannot be one.
+    /// Why the group cannot be upgraded.
     pub(super) fn of_classic(
         classic: &Group,
         topics: &Topics,

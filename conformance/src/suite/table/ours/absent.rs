@@ -1,4 +1,4 @@
-//! Groups that go on without somebody: who was only given an id, a static member that is away, who has yet to join again.
+//! Rebalances with pending, absent static and not yet rejoined members.
 
 use super::party::{PLAIN, STATIC, alone, assigned};
 use super::{Case, ours};
@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = &[
             )?;
             s.joined(&mut a, "generation 2 by range, b leads []")?;
             assigned(s, &mut b, &mut a)?;
-            // The leader leaves: of those who stay one leads.
+            // The leader leaves, and a remaining member takes over.
             s.leave_as(&b.member, "NONE")?;
             s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
             s.join_at_once(&mut a, "generation 3 by range, a leads [a (a range)]")?;

@@ -11,7 +11,7 @@ const DISK: &str = "a failed append has no effect";
 
 const LOG: &str = "TransactionStateManager: error mapping for failed appends";
 
-/// What the log says, and what a client is told.
+/// Each append error, and the error that the client gets.
 const REFUSALS: [(ErrorCode, &str); 9] = [
     (
         ErrorCode::UnknownTopicOrPartition,

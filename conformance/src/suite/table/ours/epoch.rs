@@ -1,4 +1,4 @@
-//! Epochs: what is answered where they run out. The log says that an id is there, as if its sessions had come and gone.
+//! Epoch exhaustion, starting from a seeded transaction log.
 
 use super::{Case, ours};
 use crate::suite::stage::{Abort, Commit, Manner};
@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = &[
                     Some(epoch) => drop(s.init_expecting(s.at(epoch))?),
                 }
                 s.describe()?;
-                // Of the id before only the last epoch may come again, not one that is by chance that of the id in use.
+                // The previous producer ID is valid only at its last epoch, not at the new ID's epoch.
                 s.init_expecting(earlier)?;
                 s.describe()?;
             }
@@ -132,7 +132,7 @@ pub(super) const CASES: &[Case] = &[
             s.init()?;
             s.raise_epochs(LAST)?;
             s.begin()?;
-            // The first sweep after a restart may find no producer id at hand.
+            // The first timeout check after a restart may have no producer ID block.
             s.pass_ms(60_001)?;
             s.await_time_out()?;
             s.init()?;

@@ -84,7 +84,7 @@ pub(super) const CASES: &[Case] = &[
             };
             s.empty(1)?;
             s.add_offsets(3, s.me())?;
-            // Nobody makes a group by naming a member of it.
+            // Joining with a member ID does not create a group.
             s.ask_to_join("somebody", None, ("range", 30_000), "UNKNOWN_MEMBER_ID")?;
             s.commit_as(&named, 9, "ILLEGAL_GENERATION")?;
             s.stage_refused(3, named.clone(), &["ILLEGAL_GENERATION"], "KIP-447")?;

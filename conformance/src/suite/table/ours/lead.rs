@@ -1,4 +1,4 @@
-//! Leading: elections that the broker hears of, and which partition of a log an id belongs to.
+//! Coordinator elections, and the mapping of IDs to log partitions.
 
 use super::{Case, ours};
 use crate::suite::loopback::Order;
@@ -45,7 +45,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             s.empty(1)?;
             s.operate(Order::Unload)?;
-            // What the leadership before has read is nothing to this one.
+            // A load for the previous epoch is ignored.
             s.operate(Order::LoadLate)?;
             for api in [
                 Refused::Init,

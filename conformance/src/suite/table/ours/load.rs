@@ -1,4 +1,4 @@
-//! Load: what a restart, gentle or not, reads back from the records.
+//! Recovery after clean and unclean restarts.
 
 use super::{Case, of_generation, ours};
 use crate::suite::loopback::Order;

@@ -1,6 +1,5 @@
-//! What takes our own broker: its clock is moved on, its disk fails, it starts again in the middle. They are asked by the
-//! profile of mutants only, so they are in no list of what a foreign broker is asked. What takes none of that any broker can be
-//! asked by name.
+//! Fencepost-specific cases, which advance the clock, fail the disk or restart the broker. They are unlisted and run in the
+//! mutation profile. Those that need no such control run on any broker when selected by name.
 
 mod absent;
 mod consumer;
@@ -19,7 +18,7 @@ use super::{Case, Level, Need, Outcome, Stage, core};
 use crate::suite::judge::Configuration;
 use crate::suite::wire::GroupMember;
 
-/// Every one of them, in the order of the areas and of the ids.
+/// Every one of them, in the order of the areas and of the IDs.
 pub(in crate::suite) fn all() -> Vec<Case> {
     let mut cases = [
         time::CASES,

@@ -1,4 +1,4 @@
-//! Groups of several members: who waits for whom, for how long, and who leads.
+//! Rebalances, timeouts and leadership in multi-member groups.
 
 use super::{Case, ours};
 use crate::suite::loopback::Order;
@@ -7,14 +7,14 @@ use crate::suite::wire::Terms;
 
 const CLASSIC: &str = "GroupMetadataManager: the classic group protocol";
 
-/// A session of 10 seconds, a minute to join again.
+/// A 10 s session timeout and a 60 s rebalance timeout.
 pub(super) const PLAIN: Terms = Terms {
     instance_id: None,
     session_ms: 10_000,
     rebalance_ms: 60_000,
     protocols: &["range"],
 };
-/// The same with half a minute of silence.
+/// The same with a 30 s session timeout.
 const PATIENT: Terms = Terms {
     session_ms: 30_000,
     ..PLAIN
@@ -40,7 +40,7 @@ pub(super) const STATIC: Terms = Terms {
     ..PLAIN
 };
 
-/// Somebody is the only member of the first generation.
+/// Forms generation 1 with a single member.
 pub(super) fn alone(s: &mut Stage, terms: Terms) -> Result<Seat, crate::suite::stage::Stop> {
     let mut a = s.seat("a", terms);
     if a.member.instance_id.is_none() {
@@ -61,7 +61,7 @@ pub(super) fn alone(s: &mut Stage, terms: Terms) -> Result<Seat, crate::suite::s
     Ok(a)
 }
 
-/// A second member joins, the first one comes again: both are members of the second generation, which is not assigned.
+/// Forms generation 2 with a second member, without an assignment.
 fn joined_by(s: &mut Stage, a: &mut Seat, terms: Terms) -> Result<Seat, crate::suite::stage::Stop> {
     let mut b = s.seat("b", terms);
     s.ask_for_id(&mut b)?;
@@ -122,7 +122,7 @@ pub(super) const CASES: &[Case] = &[
             )?;
             assigned(s, &mut a, &mut b)?;
             s.commit_as(&b.member, 3, "NONE")?;
-            // A follower is told again, a leader wants to assign again.
+            // A follower gets the same response; a leader triggers a rebalance.
             s.join_at_once(&mut b, "generation 2 by range, a leads []")?;
             s.send_sync(&mut b, &[])?;
             s.synced(&mut b, "assigned \"right\"")?;
@@ -278,7 +278,7 @@ pub(super) const CASES: &[Case] = &[
             s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
             s.beat(&b.member, "UNKNOWN_MEMBER_ID")?;
             s.join_at_once(&mut a, "generation 3 by range, a leads [a (a range)]")?;
-            // A generation that nobody syncs with ends like its members.
+            // Members that never send SyncGroup expire.
             s.pass_ms(30_000)?;
             s.beat(&a.member, "UNKNOWN_MEMBER_ID")
         },
@@ -380,12 +380,12 @@ pub(super) const CASES: &[Case] = &[
             )?;
             s.joined(&mut b, "generation 3 by range, a leads []")?;
             assigned(s, &mut a, &mut b)?;
-            // A third one knows none of what both know.
+            // A third member shares no protocol with both.
             let mut c = s.seat("c", STICKY);
             s.join_at_once(&mut c, "INCONSISTENT_GROUP_PROTOCOL")?;
             c.change(NOTHING);
             s.join_at_once(&mut c, "INCONSISTENT_GROUP_PROTOCOL")?;
-            // Nor do members of both leave it behind.
+            // An existing member cannot drop the common protocol either.
             a.change(STICKY);
             s.join_at_once(&mut a, "INCONSISTENT_GROUP_PROTOCOL")?;
             s.beat(&a.member, "NONE")

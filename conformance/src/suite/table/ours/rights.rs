@@ -1,4 +1,4 @@
-//! Rights: what a caller is refused.
+//! Authorization.
 
 use super::{Case, ours};
 use crate::suite::loopback::{Order, Rights};

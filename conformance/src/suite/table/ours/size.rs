@@ -1,4 +1,4 @@
-//! Size: what requests, batches and answers may hold.
+//! Size limits of requests, batches and responses.
 
 use super::{Case, ours};
 use crate::suite::loopback::{Blocks, Order};
@@ -55,10 +55,10 @@ pub(super) const CASES: &[Case] = &[
             s.compare_all()?;
             s.partition = 0;
             s.produce(11, s.me(), 0)?;
-            // Not before: Kafka 4.4 asks about the batch first, and then takes nothing after the sequence that it lacked.
+            // This must come late: Kafka 4.4 verifies the batch first, and then rejects every sequence above its missing one.
             s.produce_damaged(Damage::NoSequence, "INVALID_RECORD")?;
             s.produce(11, s.me(), 1)?;
-            // What names no producer is nobody's transaction.
+            // A batch without a producer ID is non-transactional.
             s.produce_damaged(Damage::NoProducer, "NONE")
         },
     ),

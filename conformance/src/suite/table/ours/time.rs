@@ -1,4 +1,4 @@
-//! Time: what the broker does when its clock is moved on, to the millisecond.
+//! Timeouts and expiry, to the millisecond.
 
 use super::{Case, ours};
 use crate::oracle::Elapsed;
@@ -131,7 +131,7 @@ pub(super) const CASES: &[Case] = &[
             s.list(&[], true, -1, "NONE [Ongoing]")?;
             s.list(&[], false, -1, "NONE []")?;
             s.list(&["Empty"], true, -1, "NONE []")?;
-            // What never began counts as begun at -1.
+            // An ID without a transaction has start time -1.
             let began = s.began()?;
             s.switch();
             s.empty(1)?;
@@ -222,7 +222,7 @@ pub(super) const CASES: &[Case] = &[
             s.stage_offset(3, s.me(), 4)?;
             s.end(s.end_version(), s.me(), Commit)?;
             s.settle()?;
-            // The group's only member is dropped for its silence.
+            // The only member's session expires.
             s.pass_ms(FIVE_DAYS_MS)?;
             s.restart_broker(false)?;
             s.pass_ms(FIVE_DAYS_MS)?;

@@ -1,4 +1,4 @@
-//! Decisions that are logged and not done yet: whatever comes between, they are done.
+//! Prepared transactions complete despite faults.
 
 use std::time::Duration;
 

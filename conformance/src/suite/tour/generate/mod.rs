@@ -1,5 +1,5 @@
-//! Makes the tours: a walk over the model from a fresh broker, breadth first, that keeps the
-//! shortest way to each cell. Ways that leave a trace behind or need a held broker count as longer.
+//! Generates the shortest path to each cell by breadth-first search of the model. Paths that leave state behind or pause a broker
+//! count as longer.
 
 mod moves;
 mod node;
@@ -16,13 +16,13 @@ use node::Node;
 
 /// Requests before the one that meets the cell.
 const MAX_PREFIX: usize = 6;
-/// Places on the way that are looked at.
+/// The limit on search nodes.
 const MAX_NODES: usize = 3_000;
 
 /// How a cell is reached, the cell's own request last.
 pub type Ways = BTreeMap<String, Vec<Command>>;
 
-/// The shortest way to each cell under `rules`.
+/// The shortest path to each cell under `rules`.
 pub fn generate(rules: &Rules) -> Ways {
     let mut ways = Ways::new();
     let mut seen = HashSet::new();
@@ -63,7 +63,7 @@ fn keep(ways: &mut Ways, cell: &Cell, path: &[Command], probe: &[Command]) {
     }
 }
 
-/// The cell that the last request of a way meets; none where the model does not go that way.
+/// The cell that a path's last request reaches; `None` if the model rejects the path.
 pub fn met(rules: &Rules, way: &[Command]) -> Option<String> {
     let mut node = Node::start(rules);
     let mut together = Vec::new();

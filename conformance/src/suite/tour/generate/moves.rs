@@ -1,4 +1,4 @@
-//! Where one can go from a place, and what can be asked there.
+//! The steps and probe requests of a search node.
 
 use fencepost_spec::types::*;
 
@@ -81,7 +81,7 @@ impl Node {
             .collect()
     }
 
-    /// Every request, with every neighbouring identity.
+    /// Every request, with every neighbouring producer ID and epoch.
     pub(super) fn probes(&self) -> Vec<Vec<Command>> {
         let mut probes = vec![
             Command::Init(None),

@@ -1,4 +1,4 @@
-//! A place on the way: the broker as the model has it, and its clients.
+//! A search node: the model's broker and its clients.
 
 use fencepost_spec::coordinator::{Stage, Then};
 use fencepost_spec::coverage::{Cell, CellRequest, CellState};
@@ -9,11 +9,11 @@ use fencepost_spec::types::*;
 use crate::oracle::{Held, Oracle};
 use crate::suite::tour::command::{Command, Place};
 
-/// A place.
+/// A search node.
 #[derive(Clone)]
 pub(super) struct Node {
     pub(super) oracle: Oracle,
-    /// The identity of each id's client, and which id is asked about.
+    /// Each client's producer ID and epoch, and the active ID.
     pub(super) clients: [Option<Identity>; 2],
     pub(super) active: usize,
     pub(super) joined: bool,
@@ -67,8 +67,7 @@ impl Node {
             .map_or(0, |batch| batch.sequence.0 + 1)
     }
 
-    /// The place after `commands`, and the cell that the last of them meets; none where the model
-    /// does not answer, or may answer in more than one way.
+    /// The node after `commands`, and the last one's cell; `None` unless the model has exactly one response.
     pub(super) fn take(&self, commands: &[Command]) -> Option<(Self, Cell)> {
         let mut node = self.clone();
         let (mut unanswered, mut elsewhere) = (false, false);
@@ -102,8 +101,8 @@ impl Node {
         met.filter(|_| one).map(|cell| (node, cell))
     }
 
-    /// Whether a pending transition is the same thing in the model and in Kafka. Two are not
-    /// (docs/DEVIATIONS.md): a new id without its first record, and a TV1 fence before its record.
+    /// Whether a pending transition is the same thing in the model and in Kafka. Two are not (docs/DEVIATIONS.md): a new ID
+    /// without its first record, and a TV1 fence before its record.
     fn is_comparable(&self) -> bool {
         let Some(state) = self.oracle.any_state() else {
             return false;

@@ -16,11 +16,11 @@ use crate::suite::wire::Connection;
 /// One transaction of a broker's batched request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionToAdd<'a> {
-    /// Transactional id.
+    /// Transactional ID.
     pub transactional_id: &'a str,
-    /// Producer id and epoch.
+    /// Producer ID and epoch.
     pub producer: Producer,
-    /// Only ask whether the partitions belong to the transaction; add nothing.
+    /// Verify the partitions without adding them.
     pub verify_only: bool,
     /// The partitions.
     pub partitions: Vec<TopicPartition>,
@@ -47,8 +47,7 @@ impl Connection {
         Ok(errors(answer.results_by_topic_v3_and_below))
     }
 
-    /// The broker form, v4 and v5: the top-level error (15 etc. where none can be judged), then
-    /// each transaction's answers in the order of the broker.
+    /// The broker form, v4 and v5. Returns the top-level error, then each transaction's results in the broker's order.
     ///
     /// # Errors
     /// As [`Connection::call`].

@@ -1,4 +1,4 @@
-//! ApiVersions: what a broker speaks, and the cluster's feature levels.
+//! ApiVersions: the supported APIs, and the cluster's feature levels.
 
 use std::collections::BTreeMap;
 
@@ -19,10 +19,10 @@ pub struct VersionRange {
     pub max: i16,
 }
 
-/// What a broker says of itself.
+/// An ApiVersions response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiVersionsAnswer {
-    /// Refusal, if any.
+    /// Error code.
     pub error: ErrorCode,
     /// Versions by API key.
     pub apis: BTreeMap<i16, VersionRange>,
@@ -53,7 +53,7 @@ impl Connection {
         Ok(self)
     }
 
-    /// ApiVersions v3; v0 of a broker that refuses v3 (KIP-511: it does so in the format of v0).
+    /// ApiVersions v3; v0 of a broker that rejects v3 (KIP-511: it does so in the format of v0).
     ///
     /// # Errors
     /// As [`Connection::call`].

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::{ErrorCode, WireError, only, text, topic_name};
 use crate::suite::wire::{Connection, Reader, malformed};
 
-/// Partitions by topic id.
+/// Partitions by topic ID.
 pub type HeldTopics = BTreeMap<Uuid, Vec<i32>>;
 
 /// A heartbeat; what is `None` goes as null, which says that nothing has changed.
@@ -21,15 +21,15 @@ pub type HeldTopics = BTreeMap<Uuid, Vec<i32>>;
 pub struct ConsumerBeat {
     /// Group.
     pub group_id: String,
-    /// Member id.
+    /// Member ID.
     pub member_id: String,
     /// Member epoch: 0 joins, -1 leaves, -2 leaves for a while.
     pub epoch: i32,
-    /// Static member's instance id.
+    /// Static member's instance ID.
     pub instance_id: Option<String>,
     /// Rack.
     pub rack_id: Option<String>,
-    /// Milliseconds to give partitions up, -1 for no change.
+    /// The rebalance timeout, -1 for no change.
     pub rebalance_timeout_ms: i32,
     /// Topics by name.
     pub topics: Option<Vec<String>>,
@@ -37,27 +37,27 @@ pub struct ConsumerBeat {
     pub topic_regex: Option<String>,
     /// The server's assignor.
     pub assignor: Option<String>,
-    /// What the member has.
+    /// The owned partitions.
     pub owned: Option<HeldTopics>,
 }
 
-/// The answer to it.
+/// The response to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerAnswer {
-    /// Refusal.
+    /// Error code.
     pub error: ErrorCode,
-    /// The member's id, where the answer has one.
+    /// The member's ID, where the response has one.
     pub member_id: Option<String>,
     /// The member's epoch.
     pub epoch: i32,
-    /// What it is to have, where the broker says so.
+    /// Its assignment, if the response has one.
     pub assignment: Option<HeldTopics>,
 }
 
-/// A consumer group as ConsumerGroupDescribe tells it.
+/// A consumer group as ConsumerGroupDescribe reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerDescription {
-    /// Refusal.
+    /// Error code.
     pub error: ErrorCode,
     /// State.
     pub state: String,
@@ -65,16 +65,16 @@ pub struct ConsumerDescription {
     pub epochs: (i32, i32),
     /// Assignor.
     pub assignor: String,
-    /// Members, in the answer's order.
+    /// Members, in the response's order.
     pub members: Vec<ConsumerMemberLine>,
 }
 
-/// A member as ConsumerGroupDescribe tells it.
+/// A member as ConsumerGroupDescribe reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerMemberLine {
-    /// Member id.
+    /// Member ID.
     pub id: String,
-    /// Static member's instance id.
+    /// Static member's instance ID.
     pub instance_id: Option<String>,
     /// Member epoch.
     pub epoch: i32,
@@ -82,9 +82,9 @@ pub struct ConsumerMemberLine {
     pub topics: Vec<String>,
     /// Topics by a regular expression.
     pub topic_regex: Option<String>,
-    /// What it has.
+    /// Its current assignment.
     pub assignment: HeldTopics,
-    /// What it is to have.
+    /// Its target assignment.
     pub target: HeldTopics,
     /// 1 for a member of this protocol, 0 for one of the classic one, -1 where it is not said (version 0).
     pub kind: i8,
@@ -167,7 +167,7 @@ fn line(member: Member) -> ConsumerMemberLine {
     }
 }
 
-/// By hand: the walk over lengths knows no structure that may be null.
+/// Decoded manually, because the length check does not support nullable structs.
 fn read_answer(bytes: Bytes) -> Result<ConsumerAnswer, WireError> {
     let mut from = Reader::new(bytes);
     from.i32()?;

@@ -1,4 +1,4 @@
-//! DescribeTransactions and DescribeProducers (KIP-664): what coordinator and partition believe.
+//! DescribeTransactions and DescribeProducers (KIP-664).
 
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::describe_transactions_response::TransactionState;
@@ -7,14 +7,14 @@ use kafka_protocol::messages::{DescribeProducersRequest, DescribeTransactionsReq
 use super::{ErrorCode, Producer, TopicPartition, WireError, only, topic_name, transactional_id};
 use crate::suite::wire::Connection;
 
-/// A transactional id, as its coordinator describes it.
+/// A transactional ID, as its coordinator describes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionDescription {
-    /// Refusal, for example TRANSACTIONAL_ID_NOT_FOUND.
+    /// Error code, for example TRANSACTIONAL_ID_NOT_FOUND.
     pub error: ErrorCode,
     /// Kafka's name of the state, for example `Ongoing`.
     pub state: String,
-    /// Producer id and epoch that the coordinator holds.
+    /// Producer ID and epoch that the coordinator holds.
     pub producer: Producer,
     /// Transaction timeout in milliseconds.
     pub timeout_ms: i32,
@@ -27,7 +27,7 @@ pub struct TransactionDescription {
 /// A producer, as a partition leader describes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ActiveProducer {
-    /// Producer id and epoch that the partition holds.
+    /// Producer ID and epoch that the partition holds.
     pub producer: Producer,
     /// Last sequence, -1 for none.
     pub last_sequence: i32,
@@ -38,7 +38,7 @@ pub struct ActiveProducer {
 }
 
 impl Connection {
-    /// DescribeTransactions v0 for one id.
+    /// DescribeTransactions v0 for one ID.
     ///
     /// # Errors
     /// As [`Connection::call`].
@@ -65,7 +65,7 @@ impl Connection {
         Ok(states.iter().map(entry).collect())
     }
 
-    /// DescribeProducers v0 for one partition, sorted by producer id.
+    /// DescribeProducers v0 for one partition, sorted by producer ID.
     ///
     /// # Errors
     /// As [`Connection::call`]; [`WireError::Malformed`] on an epoch outside 16 bits.

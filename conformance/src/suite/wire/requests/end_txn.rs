@@ -1,11 +1,11 @@
-//! EndTxn: commit or abort. From v5 on (TV2) the answer carries the next identity.
+//! EndTxn: commit or abort. From v5 on (TV2) the response carries the next producer ID and epoch.
 
 use kafka_protocol::messages::{EndTxnRequest, ProducerId};
 
 use super::{ErrorCode, Producer, WireError, transactional_id};
 use crate::suite::wire::Connection;
 
-/// What is to become of a transaction.
+/// Commit or abort.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TransactionResult {
     /// `committed` is true.
@@ -14,12 +14,12 @@ pub enum TransactionResult {
     Abort,
 }
 
-/// The answer to EndTxn.
+/// The response to EndTxn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EndTxnAnswer {
-    /// Refusal, if any.
+    /// Error code.
     pub error: ErrorCode,
-    /// The identity to go on with (v5), [`Producer::NONE`] below v5 and on a refusal.
+    /// The next producer ID and epoch; [`Producer::NONE`] below v5 and after an error.
     pub producer: Producer,
 }
 

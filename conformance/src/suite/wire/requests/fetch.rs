@@ -8,7 +8,7 @@ use kafka_protocol::messages::{BrokerId, FetchRequest};
 use super::{ErrorCode, TopicPartition, WireError, only, topic_name};
 use crate::suite::wire::{BatchView, Connection, read_batches};
 
-/// Which records a reader asks for.
+/// `isolation.level`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum IsolationLevel {
     /// Everything below the high watermark.
@@ -28,18 +28,18 @@ impl IsolationLevel {
     }
 }
 
-/// The answer for the one partition.
+/// The response for the one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FetchAnswer {
-    /// Refusal, if any.
+    /// Error code.
     pub error: ErrorCode,
-    /// High watermark, -1 on a refusal.
+    /// High watermark, -1 after an error.
     pub high_watermark: i64,
     /// Last stable offset, -1 where the broker gives none.
     pub last_stable_offset: i64,
-    /// First offset that the log still has.
+    /// Log start offset.
     pub log_start_offset: i64,
-    /// Aborted transactions as (producer id, first offset); null (none) for read_uncommitted.
+    /// Aborted transactions as (producer ID, first offset); null (none) for read_uncommitted.
     pub aborted: Option<Vec<(i64, i64)>>,
     /// The batches, control batches included.
     pub batches: Vec<BatchView>,
@@ -61,7 +61,7 @@ impl Connection {
         Ok(answer)
     }
 
-    /// The same up to so many bytes; how many came, too.
+    /// The same with a byte limit. Also returns the number of bytes fetched.
     ///
     /// # Errors
     /// As [`Connection::fetch`].
@@ -89,7 +89,7 @@ impl Connection {
         Ok((answer, records.len()))
     }
 
-    /// The batches as they stand in the log, from the one with `offset` on: whatever they hold, and however they are compressed.
+    /// The raw batches, from the one that contains `offset`.
     ///
     /// # Errors
     /// As [`Connection::call`].

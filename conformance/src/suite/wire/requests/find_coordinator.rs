@@ -1,25 +1,25 @@
-//! FindCoordinator: the broker that keeps a group or a transactional id.
+//! FindCoordinator: the broker that keeps a group or a transactional ID.
 
 use kafka_protocol::messages::FindCoordinatorRequest;
 
 use super::{ErrorCode, WireError, text};
 use crate::suite::wire::Connection;
 
-/// What a coordinator is asked for.
+/// The key to look up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CoordinatorKey<'a> {
     /// A consumer group (key type 0).
     Group(&'a str),
-    /// A transactional id (key type 1).
+    /// A transactional ID (key type 1).
     Transaction(&'a str),
 }
 
 /// The coordinator, or why there is none yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CoordinatorAnswer {
-    /// Refusal; COORDINATOR_NOT_AVAILABLE while the internal topic is being created.
+    /// Error code; COORDINATOR_NOT_AVAILABLE while the internal topic is being created.
     pub error: ErrorCode,
-    /// Broker id, -1 for none.
+    /// Broker ID, -1 for none.
     pub node_id: i32,
     /// Host that it advertises.
     pub host: String,

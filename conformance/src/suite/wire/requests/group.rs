@@ -13,14 +13,14 @@ use crate::suite::wire::Connection;
 
 const SESSION_TIMEOUT_MS: i32 = 30_000;
 
-/// The answer to JoinGroup.
+/// The response to JoinGroup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinGroupAnswer {
-    /// Refusal; MEMBER_ID_REQUIRED on the first try without a member id.
+    /// Error code; MEMBER_ID_REQUIRED on the first try without a member ID.
     pub error: ErrorCode,
-    /// The member's id and generation.
+    /// The member's ID and generation.
     pub member: GroupMember,
-    /// Member id of the leader.
+    /// Member ID of the leader.
     pub leader: String,
 }
 

@@ -1,4 +1,4 @@
-//! ListGroups v5, DescribeGroups v6 and OffsetDelete: what operators ask about groups of any protocol.
+//! ListGroups v5, DescribeGroups v6 and OffsetDelete.
 
 use kafka_protocol::messages::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
@@ -10,10 +10,10 @@ use kafka_protocol::messages::{
 use super::{ErrorCode, TopicPartition, WireError, only, text, topic_name};
 use crate::suite::wire::Connection;
 
-/// A group as ListGroups v5 tells it.
+/// A group as ListGroups v5 reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedGroup {
-    /// Id.
+    /// ID.
     pub id: String,
     /// Protocol type, `consumer` for consumers of both protocols.
     pub protocol_type: String,

@@ -6,7 +6,7 @@ use super::{ErrorCode, WireError, only, text};
 use crate::suite::wire::Connection;
 
 impl Connection {
-    /// The ids of every group that the broker coordinates, sorted (ListGroups v2).
+    /// The IDs of every group that the broker coordinates, sorted (ListGroups v2).
     ///
     /// # Errors
     /// As [`Connection::call`].

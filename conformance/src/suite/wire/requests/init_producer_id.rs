@@ -6,10 +6,10 @@ use kafka_protocol::messages::{InitProducerIdRequest, ProducerId};
 use super::{ErrorCode, Producer, WireError, transactional_id};
 use crate::suite::wire::{Connection, Frame};
 
-/// A request for a producer id and epoch.
+/// A request for a producer ID and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InitProducerId<'a> {
-    /// Transactional id, none for an idempotent producer.
+    /// Transactional ID, none for an idempotent producer.
     pub transactional_id: Option<&'a str>,
     /// Transaction timeout in milliseconds.
     pub timeout_ms: i32,
@@ -42,12 +42,12 @@ impl<'a> InitProducerId<'a> {
     }
 }
 
-/// The answer to InitProducerId.
+/// The response to InitProducerId.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InitProducerIdAnswer {
-    /// Refusal, if any.
+    /// Error code.
     pub error: ErrorCode,
-    /// What the client is to use from now on.
+    /// The new producer ID and epoch.
     pub producer: Producer,
     /// The transaction that is still open (v6), [`Producer::NONE`] otherwise.
     pub ongoing: Producer,
@@ -85,7 +85,7 @@ impl Connection {
         })
     }
 
-    /// KIP-939: two flags after the epoch, the open transaction's pair after the answer's epoch.
+    /// KIP-939: two flags after the epoch, the open transaction's pair after the response's epoch.
     fn init_producer_id_by_hand(
         &mut self,
         version: i16,
@@ -128,8 +128,7 @@ fn get_producer(answer: &mut impl Buf) -> Producer {
     }
 }
 
-/// A compact nullable string: varint of length + 1, 0 for null. Two bytes of length are enough
-/// for every id that a broker accepts.
+/// A compact nullable string: varint of length + 1, 0 for null. Two bytes of length are enough for every ID that a broker accepts.
 fn put_compact_nullable(body: &mut BytesMut, value: Option<&str>) -> Result<(), WireError> {
     let length = value.map_or(0, |value| value.len() + 1);
     match length {

@@ -21,8 +21,7 @@ impl Connection {
         self.offset_at(partition, LATEST, isolation)
     }
 
-    /// ListOffsets v6 for the first record of this time (milliseconds since 1970) or later, -1 where there is none. The time -2
-    /// is that of the first offset that the log still has.
+    /// ListOffsets v6: the first offset at or after this timestamp, or -1. Timestamp -2 gives the log start offset.
     ///
     /// # Errors
     /// As [`Connection::call`].

@@ -1,4 +1,4 @@
-//! ListTransactions (KIP-664): all transactional ids of a broker.
+//! ListTransactions (KIP-664): all transactional IDs of a broker.
 
 use kafka_protocol::messages::{ListTransactionsRequest, ProducerId};
 
@@ -8,17 +8,17 @@ use crate::suite::wire::Connection;
 /// One line of the list.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ListedTransaction {
-    /// Transactional id.
+    /// Transactional ID.
     pub transactional_id: String,
-    /// Producer id that the coordinator holds.
+    /// Producer ID that the coordinator holds.
     pub producer_id: i64,
     /// Kafka's name of the state.
     pub state: String,
 }
 
 impl Connection {
-    /// ListTransactions v1, sorted by id. Empty filters ask for everything; `min_duration_ms`
-    /// keeps transactions that are open for longer, -1 asks for all.
+    /// ListTransactions v1, sorted by ID. Empty filters ask for everything; `min_duration_ms` keeps transactions that are open for
+    /// longer, -1 asks for all.
     ///
     /// # Errors
     /// As [`Connection::call`].

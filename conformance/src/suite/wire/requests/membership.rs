@@ -1,4 +1,4 @@
-//! JoinGroup and SyncGroup of members that wait for each other: sent first, answered later.
+//! JoinGroup and SyncGroup with separate send and receive, for members that wait for each other.
 
 use bytes::Bytes;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -12,33 +12,33 @@ use crate::suite::wire::Connection;
 const JOIN_GROUP: i16 = 5;
 const SYNC_GROUP: i16 = 3;
 
-/// What a member asks for when it joins.
+/// A member's JoinGroup parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Terms {
-    /// Static member's instance id.
+    /// Static member's instance ID.
     pub instance_id: Option<&'static str>,
-    /// Milliseconds without a sign of life after which it is dropped.
+    /// The session timeout.
     pub session_ms: i32,
-    /// Milliseconds that it may take to join again.
+    /// The rebalance timeout.
     pub rebalance_ms: i32,
     /// The protocols that it knows, best first.
     pub protocols: &'static [&'static str],
 }
 
-/// The answer to JoinGroup, with all that a leader is told.
+/// A JoinGroup response, including the leader's member list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GenerationAnswer {
-    /// Refusal.
+    /// Error code.
     pub error: ErrorCode,
-    /// The generation, -1 beside a refusal.
+    /// The generation, -1 after an error.
     pub generation_id: i32,
     /// The chosen protocol.
     pub protocol: String,
-    /// Member id of the leader.
+    /// Member ID of the leader.
     pub leader: String,
-    /// The member's own id.
+    /// The member's own ID.
     pub member_id: String,
-    /// For the leader: each member's id, instance id and metadata.
+    /// For the leader: each member's ID, instance ID and metadata.
     pub members: Vec<(String, Option<String>, Bytes)>,
 }
 
@@ -70,7 +70,7 @@ impl Connection {
         self.put(JOIN_GROUP, &request)
     }
 
-    /// Waits for the answer to it.
+    /// Waits for the response to it.
     ///
     /// # Errors
     /// As [`Connection::receive`].
@@ -92,7 +92,7 @@ impl Connection {
         })
     }
 
-    /// Sends SyncGroup v3 with what each member is assigned: from a leader everybody's, from others nothing.
+    /// Sends SyncGroup v3. Only a leader includes assignments.
     ///
     /// # Errors
     /// As [`Connection::send`].
@@ -116,7 +116,7 @@ impl Connection {
         self.put(SYNC_GROUP, &request)
     }
 
-    /// Waits for the answer to it: the member's assignment.
+    /// Waits for the response to it: the member's assignment.
     ///
     /// # Errors
     /// As [`Connection::receive`].

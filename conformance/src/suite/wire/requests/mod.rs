@@ -1,4 +1,4 @@
-//! One request a file: what is sent, what comes back, in Kafka's words.
+//! Typed requests and responses, one API per file.
 
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
@@ -48,10 +48,10 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::{ErrorCode, WireError};
 
-/// A producer id with an epoch, as they stand on the wire.
+/// A producer ID with an epoch, as they stand on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Producer {
-    /// Producer id, -1 for none.
+    /// Producer ID, -1 for none.
     pub id: i64,
     /// Producer epoch, -1 for none.
     pub epoch: i16,
@@ -61,7 +61,7 @@ impl Producer {
     /// No producer: (-1, -1).
     pub const NONE: Self = Self { id: -1, epoch: -1 };
 
-    /// The same producer id at `epoch`.
+    /// The same producer ID at `epoch`.
     #[must_use]
     pub const fn at(self, epoch: i16) -> Self {
         Self { id: self.id, epoch }
@@ -106,7 +106,7 @@ fn transactional_id(value: &str) -> TransactionalId {
     TransactionalId(text(value))
 }
 
-/// The only element of an answer's array, where one was asked for.
+/// The only element of a response's array, where one was asked for.
 fn only<T>(items: Vec<T>, what: &str) -> Result<T, WireError> {
     let count = items.len();
     let mut items = items.into_iter();

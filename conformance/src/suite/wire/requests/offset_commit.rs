@@ -37,7 +37,7 @@ impl Connection {
         self.commit_offset(version, group_id, member, committed, "")
     }
 
-    /// The same with the client's own words beside the offset.
+    /// The same with offset metadata.
     ///
     /// # Errors
     /// As [`Connection::call`].

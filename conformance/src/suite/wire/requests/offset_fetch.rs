@@ -11,7 +11,7 @@ use crate::suite::wire::Connection;
 /// A group's committed offset for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CommittedOffset {
-    /// Refusal of the partition, or of the whole request where that was refused.
+    /// The top-level error, or else the partition's.
     pub error: ErrorCode,
     /// The offset, -1 for none.
     pub offset: i64,
@@ -50,7 +50,7 @@ impl Connection {
         })
     }
 
-    /// OffsetFetch v9 for one partition, of a member of a consumer group in its epoch, or of nobody.
+    /// OffsetFetch v9 for one partition, optionally with a member ID and epoch.
     ///
     /// # Errors
     /// As [`Connection::call`].
@@ -83,7 +83,7 @@ impl Connection {
         })
     }
 
-    /// OffsetFetch v7 without naming partitions: every offset of the group, in the answer's order.
+    /// OffsetFetch v7 without naming partitions: every offset of the group, in the response's order.
     ///
     /// # Errors
     /// As [`Connection::call`].

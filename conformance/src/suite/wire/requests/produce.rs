@@ -7,19 +7,19 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use super::{ErrorCode, TopicPartition, WireError, only, topic_name, transactional_id};
 use crate::suite::wire::{Batch, Connection};
 
-/// The answer for the one partition.
+/// The response for the one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProduceAnswer {
-    /// Refusal, if any.
+    /// Error code.
     pub error: ErrorCode,
-    /// Offset of the first record, -1 on a refusal.
+    /// Offset of the first record, -1 after an error.
     pub base_offset: i64,
-    /// The broker's words (v8 and later).
+    /// The error message (v8 and later).
     pub message: Option<String>,
 }
 
 impl Connection {
-    /// Produce with acks=all, v3 to v12 (v13 names topics by id).
+    /// Produce with acks=all, v3 to v12 (v13 names topics by ID).
     ///
     /// # Errors
     /// As [`Connection::call`]; [`WireError::Unencodable`] for v13 and later.

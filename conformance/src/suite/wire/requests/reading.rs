@@ -1,5 +1,4 @@
-//! JoinGroup and SyncGroup of a member that reads a topic, in the words of Kafka's own consumers: whoever assigns beside its
-//! members has to understand them.
+//! JoinGroup and SyncGroup with consumer protocol payloads, which a server-side assignor must parse.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::consumer_protocol_assignment::TopicPartition;
@@ -14,7 +13,7 @@ use kafka_protocol::protocol::{Decodable, Encodable};
 use super::{ErrorCode, GroupMember, JoinGroupAnswer, WireError, text};
 use crate::suite::wire::Connection;
 
-/// The version of what is said of topics, the last one in which members do not name the partitions that they keep.
+/// The last subscription version without owned partitions.
 const VERSION: i16 = 0;
 
 fn versioned(message: &impl Encodable) -> Result<Bytes, WireError> {
@@ -25,7 +24,7 @@ fn versioned(message: &impl Encodable) -> Result<Bytes, WireError> {
     Ok(bytes.freeze())
 }
 
-/// The partitions of all topics in an assignment; none where it is no assignment.
+/// The partitions in an assignment; `None` if it is malformed.
 fn partitions(mut assignment: Bytes) -> Option<Vec<i32>> {
     let version = assignment.try_get_i16().ok()?;
     let read = ConsumerProtocolAssignment::decode(&mut assignment, version).ok()?;
@@ -34,7 +33,7 @@ fn partitions(mut assignment: Bytes) -> Option<Vec<i32>> {
 }
 
 impl Connection {
-    /// JoinGroup v5 of a member that reads this topic, and gives everything up as it joins.
+    /// JoinGroup v5 of an eager consumer of this topic.
     ///
     /// # Errors
     /// As [`Connection::call`].
@@ -68,7 +67,7 @@ impl Connection {
         })
     }
 
-    /// SyncGroup v5 of such a member, which as a leader gives itself these partitions: what it is assigned.
+    /// SyncGroup v5, returning the assignment. As leader, the member assigns itself these partitions.
     ///
     /// # Errors
     /// As [`Connection::call`].

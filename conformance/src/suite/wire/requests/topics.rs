@@ -18,7 +18,7 @@ const TIMEOUT_MS: i32 = 10_000;
 /// A broker, as Metadata lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broker {
-    /// Broker id.
+    /// Broker ID.
     pub id: i32,
     /// Host that it advertises.
     pub host: String,
@@ -31,9 +31,9 @@ pub struct Broker {
 pub struct PartitionLeader {
     /// Partition, from 0.
     pub partition: i32,
-    /// Refusal, for example LEADER_NOT_AVAILABLE.
+    /// Error code, for example LEADER_NOT_AVAILABLE.
     pub error: ErrorCode,
-    /// Broker id, -1 for none.
+    /// Broker ID, -1 for none.
     pub leader: i32,
     /// Leader epoch.
     pub leader_epoch: i32,
@@ -99,7 +99,7 @@ impl Connection {
         Ok(names)
     }
 
-    /// The names of all topics by their ids (Metadata v12).
+    /// The names of all topics by their IDs (Metadata v12).
     ///
     /// # Errors
     /// As [`Connection::call`].
@@ -112,7 +112,7 @@ impl Connection {
         Ok(named.collect())
     }
 
-    /// Gives a topic more partitions, so many in all (CreatePartitions v3).
+    /// Increases a topic's partition count to this total (CreatePartitions v3).
     ///
     /// # Errors
     /// As [`Connection::call`].

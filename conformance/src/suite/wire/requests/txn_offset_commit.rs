@@ -1,4 +1,4 @@
-//! TxnOffsetCommit: offsets staged in a transaction.
+//! TxnOffsetCommit: offsets committed in a transaction.
 
 use kafka_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
@@ -15,9 +15,9 @@ use crate::suite::wire::Connection;
 pub struct GroupMember {
     /// Generation of a classic group or member epoch, -1 for none.
     pub generation_id: i32,
-    /// Member id, empty for none.
+    /// Member ID, empty for none.
     pub member_id: String,
-    /// Static member's instance id.
+    /// Static member's instance ID.
     pub instance_id: Option<String>,
 }
 
@@ -33,12 +33,12 @@ impl GroupMember {
     }
 }
 
-/// One partition's offset to be staged.
+/// A request to commit one partition's offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TxnOffsetCommit<'a> {
-    /// Transactional id.
+    /// Transactional ID.
     pub transactional_id: &'a str,
-    /// Producer id and epoch.
+    /// Producer ID and epoch.
     pub producer: Producer,
     /// Group.
     pub group_id: &'a str,

@@ -15,7 +15,7 @@ use crate::suite::wire::{Connection, Frame, preflight, shapes};
 /// A marker for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Marker {
-    /// Producer id, and the epoch that the marker carries.
+    /// Producer ID, and the epoch that the marker carries.
     pub producer: Producer,
     /// Commit or abort.
     pub result: TransactionResult,
@@ -23,7 +23,7 @@ pub struct Marker {
     pub coordinator_epoch: i32,
     /// The transaction version that v2 carries; not sent in v1.
     pub transaction_version: i8,
-    /// Where it is to be written.
+    /// The partition.
     pub partition: TopicPartition,
 }
 

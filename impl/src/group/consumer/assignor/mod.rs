@@ -15,7 +15,7 @@ use crate::types::{GroupInstanceId, MemberId, Timestamp};
 pub enum Assignor {
     /// Balanced and sticky.
     Uniform,
-    /// For each topic a range of its partitions, so that members have the same partitions of several topics.
+    /// Contiguous ranges per topic, which co-partitions topics.
     Range,
 }
 
@@ -29,7 +29,7 @@ impl Assignor {
         }
     }
 
-    /// The one with this name.
+    /// Looks up an assignor by name.
     #[must_use]
     pub fn of(name: &str) -> Option<Self> {
         let all = [Self::Uniform, Self::Range];
@@ -42,7 +42,7 @@ impl Assignor {
 pub(super) struct Candidate {
     pub(super) id: MemberId,
     pub(super) instance_id: Option<GroupInstanceId>,
-    /// The topics that it reads.
+    /// The subscribed topics.
     pub(super) topics: BTreeSet<TopicId>,
     /// Its previous target assignment.
     pub(super) target: TopicPartitions,

@@ -1,4 +1,4 @@
-//! Each topic's partitions in ranges, in the order of the members' static IDs and then of their IDs.
+//! The range assignor. Members are ordered by instance ID, then member ID.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub(in super::super) fn assign(
         let total = readers.len() as i32;
         let mut next = 0;
         for (rank, reader) in (0_i32..).zip(readers) {
-            // The first ones have one more where the partitions cannot be divided.
+            // The first members share the remainder.
             let end = next + count / total + i32::from(rank < count % total);
             if next < end {
                 targets[reader].insert(*topic, (next..end).collect());

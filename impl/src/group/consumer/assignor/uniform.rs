@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Candidate;
 use crate::records::consumer_group::{TopicId, TopicPartitions};
 
-/// Topics that the same members read, and these members by how much they have.
+/// Topics with the same subscribers, and those members ordered by load.
 struct Audience {
     topics: Vec<TopicId>,
     by_load: BTreeSet<(usize, usize)>,

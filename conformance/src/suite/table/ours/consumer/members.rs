@@ -1,4 +1,4 @@
-//! Members come, share and go.
+//! Joining, reconciliation and leaving.
 
 use super::{Case, consumer, pair};
 use crate::suite::stage::{Beat, HAS, JOIN, KEEP, LEAVE, Owned};
@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut a, KEEP, &["epoch 2"])?;
             s.pulse(&mut a, HAS, &["epoch 2"])?;
             s.group_becomes("Stable 2/2 uniform; a 2 has 0 1")?;
-            // Whoever says everything is told everything.
+            // A full heartbeat gets the full assignment.
             let full = Beat {
                 epoch: None,
                 owned: Owned::Told,
@@ -36,7 +36,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
             s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
-            // There is an assignment a second at most, so that it may have the old one first.
+            // Assignments are computed at most once a second, so the old one may come first.
             let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
             s.pulse(&mut b, JOIN, &early)?;
             s.comes_to(&mut b, "epoch 3 with nothing")?;
@@ -85,7 +85,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut a, with(1, Owned::Only(&[0])), FENCED)?;
             s.pulse(&mut a, with(4, Owned::Only(&[0])), FENCED)?;
             s.pulse(&mut a, with(3, Owned::Only(&[0, 1])), &["epoch 3"])?;
-            // Nothing of that has changed anything. Who is fenced joins again, and has what it had.
+            // None of that changed the group. A fenced member rejoins with its assignment.
             s.pulse(&mut a, KEEP, &["epoch 3"])?;
             s.pulse(&mut a, JOIN, &["epoch 3, assigned 0"])?;
             s.group_becomes("Stable 3/3 uniform; a 3 has 0; b 3 has 1")
@@ -252,7 +252,7 @@ pub(super) const CASES: &[Case] = &[
             let early = ["epoch 3, assigned nothing", "epoch 4, assigned nothing"];
             s.pulse(&mut c, join, &early)?;
             s.comes_to(&mut c, "epoch 4 with nothing")?;
-            // Whoever keeps three of the seven is the assignor's choice.
+            // Which member keeps three of the seven is the assignor's choice.
             let of_a = ["epoch 4 with -b/0 -b/1 -b/2", "epoch 4 with -b/0 -b/1"];
             s.comes_to_any(&mut a, &of_a)?;
             let of_b = ["epoch 4 with -b/4 -b/5", "epoch 4 with -b/4 -b/5 -b/6"];

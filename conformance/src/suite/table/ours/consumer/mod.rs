@@ -1,7 +1,6 @@
-//! The consumer group protocol of KIP-848, of which any broker that speaks it can be asked.
+//! KIP-848 cases, for any broker that supports the protocol.
 //!
-//! A rebalance takes a second at Apache Kafka, which assigns no more often: what comes by and by is asked for until it is
-//! there, and where the old or the new assignment may be met first both are allowed.
+//! Kafka computes at most one assignment per second, so the cases poll, and allow either assignment where there is a race.
 
 mod groups;
 mod members;

@@ -47,7 +47,7 @@ pub(super) const CASES: &[Case] = &[
             s.commits(9, &a.at(2), 4, "STALE_MEMBER_EPOCH")?;
             s.commits(9, &b.at(2), 4, "STALE_MEMBER_EPOCH")?;
             s.commits(9, &b.at(3), 5, "NONE")?;
-            // Whoever is at the present epoch commits for any partition.
+            // A member at the current epoch may commit any partition.
             s.commits(9, &a.at(3), 6, "NONE")?;
             s.fetches(None, -1, "NONE 6")?;
             s.partition = 0;

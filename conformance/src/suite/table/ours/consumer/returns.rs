@@ -1,4 +1,4 @@
-//! Static members, which go for a while and come back.
+//! Static members that leave and return.
 
 use super::{Case, consumer};
 use crate::suite::stage::{Beat, HAS, JOIN, KEEP, LEAVE, PAUSE};
@@ -72,7 +72,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut back, JOIN, &["epoch 3, assigned 0"])?;
             s.pulse(&mut b, HAS, &["epoch 3, assigned 1"])?;
             s.group_becomes("Stable 3/3 uniform; b 3 has 1; c as one 3 has 0")?;
-            // Since when it had them is forgotten with its way out.
+            // Leaving reset its assignment epochs.
             s.commits(9, &back.at(1), 3, "NONE")?;
             s.commits(9, &b.at(2), 3, "STALE_MEMBER_EPOCH")
         },

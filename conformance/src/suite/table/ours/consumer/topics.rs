@@ -1,9 +1,9 @@
-//! What a group reads: names, expressions, and topics that come, grow and go.
+//! Subscriptions by name and regex, and topic creation, expansion and deletion.
 
 use super::{Case, consumer};
 use crate::suite::stage::{Beat, HAS, JOIN, KEEP, LEAVE};
 
-/// Joins to read by an expression alone.
+/// Joins with only a regex subscription.
 const MATCH: Beat = Beat {
     topics: None,
     regex: Some(".*"),
@@ -24,7 +24,7 @@ pub(super) const CASES: &[Case] = &[
             };
             s.pulse(&mut a, wrong, &["INVALID_REGULAR_EXPRESSION"])?;
             s.group_becomes("GROUP_ID_NOT_FOUND")?;
-            // Kafka looks at it beside the heartbeat.
+            // Kafka resolves the regex asynchronously.
             let early = ["epoch 1, assigned nothing", "epoch 2, assigned 0 1"];
             s.pulse(&mut a, MATCH, &early)?;
             s.comes_to(&mut a, "epoch 2 with 0 1")?;
