@@ -20,7 +20,7 @@ type Canonical<M> = Box<dyn Fn(&M, &<M as Model>::State) -> <M as Model>::State 
 
 /// More names were given than the 64 that one run can check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("{given} {what} were given, one run judges at most 64")]
+#[error("{given} {what} were given, but one run checks at most 64")]
 pub struct TooManyProperties {
     /// How many names were given.
     pub given: usize,

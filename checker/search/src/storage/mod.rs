@@ -55,7 +55,7 @@ pub enum StorageError {
         path: PathBuf,
     },
     /// The checkpoint belongs to another search.
-    #[error("the checkpoint is of {found:?}, not of {expected:?}")]
+    #[error("the checkpoint belongs to {found:?}, not {expected:?}")]
     OtherLabel {
         /// The label in the checkpoint.
         found: String,
@@ -63,7 +63,7 @@ pub enum StorageError {
         expected: String,
     },
     /// The checkpoint's steps do not lead to the checkpoint's states: the model, its bounds or its symmetry changed.
-    #[error("level {level} of the checkpoint is not what this model gives")]
+    #[error("level {level} of the checkpoint does not match this model")]
     OtherModel {
         /// The first level that differs; the initial states are level 1.
         level: usize,

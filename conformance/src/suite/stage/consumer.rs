@@ -321,7 +321,7 @@ fn worded(of: &Consumer, beat: Beat) -> String {
             words.push_str(&format!(", {what} {it}"));
         }
     };
-    add("said to be", beat.epoch.map(|it| it.to_string()));
+    add("member epoch", beat.epoch.map(|it| it.to_string()));
     add("reads", beat.topics.map(|it| format!("{it:?}")));
     add("expression", beat.regex.map(|it| format!("{it:?}")));
     add("assignor", beat.assignor.map(|it| format!("{it:?}")));

@@ -182,7 +182,7 @@ fn read_all(log: &Bytes, compressed: Compressed) -> Result<Vec<BatchView>, WireE
             break;
         };
         if length + 12 < HEADER {
-            return Err(malformed("batch below its header"));
+            return Err(malformed("batch shorter than its header"));
         }
         batches.push(read_batch(base_offset, &log.slice(at..end), compressed)?);
         at = end;
@@ -262,7 +262,7 @@ fn read_record(base_offset: i64, reader: &mut Reader) -> Result<RecordView, Wire
 /// The marker of a control batch; nothing for control types that are not transaction markers.
 fn control_record(records: &[RecordView]) -> Result<Option<ControlRecord>, WireError> {
     let [record] = records else {
-        return Err(malformed("control batch without its one record"));
+        return Err(malformed("control batch without exactly one record"));
     };
     let mut key = Reader::new(record.key.clone().unwrap_or_default());
     key.i16()?;

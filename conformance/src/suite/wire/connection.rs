@@ -234,7 +234,7 @@ impl Connection {
 /// The body of a response, checked and decoded. Bytes after its end are dropped, as clients do.
 pub(super) fn read<R: Request>(version: i16, answer: Bytes) -> Result<R::Response, WireError> {
     let shape = response_shape(R::KEY, version).ok_or_else(|| {
-        WireError::Unencodable(format!("no answer shape for api {} v{version}", R::KEY))
+        WireError::Unencodable(format!("no response schema for API {} v{version}", R::KEY))
     })?;
     let parts = preflight::parts(shape, version, &answer)?;
     let mut whole = if R::KEY == FetchRequest::KEY && parts.fields < parts.end {
@@ -249,7 +249,7 @@ pub(super) fn read<R: Request>(version: i16, answer: Bytes) -> Result<R::Respons
         .map_err(|error| WireError::Malformed(error.to_string()))?;
     if whole.has_remaining() {
         return Err(WireError::Malformed(format!(
-            "{} bytes after the answer",
+            "{} trailing bytes after the response",
             whole.remaining()
         )));
     }

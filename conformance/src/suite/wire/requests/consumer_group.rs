@@ -179,7 +179,7 @@ fn read_answer(bytes: Bytes) -> Result<ConsumerAnswer, WireError> {
     let assignment = match from.i8()? {
         -1 => None,
         1 => Some(read_held(&mut from)?),
-        _ => return Err(malformed("an assignment that is neither there nor null")),
+        _ => return Err(malformed("invalid null marker of an assignment")),
     };
     skip_tags(&mut from)?;
     Ok(ConsumerAnswer {
@@ -212,7 +212,7 @@ fn compact_text(from: &mut Reader) -> Result<Option<String>, WireError> {
         return Ok(None);
     };
     let bytes = from.take(length as usize)?;
-    let text = std::str::from_utf8(&bytes).map_err(|_| malformed("a text that is not UTF-8"))?;
+    let text = std::str::from_utf8(&bytes).map_err(|_| malformed("string is not valid UTF-8"))?;
     Ok(Some(text.to_owned()))
 }
 

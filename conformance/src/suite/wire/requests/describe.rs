@@ -58,7 +58,11 @@ impl Connection {
             .with_transactional_ids(ids.iter().copied().map(transactional_id).collect());
         let states = self.call_within(0..=0, &request)?.transaction_states;
         if states.len() != ids.len() {
-            let counts = format!("{} transactions, asked for {}", states.len(), ids.len());
+            let counts = format!(
+                "{} transactions returned, {} requested",
+                states.len(),
+                ids.len()
+            );
             return Err(WireError::Malformed(counts));
         }
         let entry = |it: &TransactionState| (it.transactional_id.to_string(), description(it));

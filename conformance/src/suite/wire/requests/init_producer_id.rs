@@ -108,7 +108,7 @@ impl Connection {
         let mut answer = self.call_raw(frame, &body)?;
         if answer.len() < 4 + 2 + 10 + 10 + 1 {
             return Err(WireError::Malformed(format!(
-                "InitProducerId v{version} answer of {} bytes",
+                "InitProducerId v{version} response of {} bytes",
                 answer.len()
             )));
         }
@@ -139,7 +139,7 @@ fn put_compact_nullable(body: &mut BytesMut, value: Option<&str>) -> Result<(), 
         }
         _ => {
             return Err(WireError::Unencodable(
-                "transactional id over 16 KiB".to_owned(),
+                "transactional ID over 16 KiB".to_owned(),
             ));
         }
     }

@@ -112,7 +112,7 @@ fn only<T>(items: Vec<T>, what: &str) -> Result<T, WireError> {
     let mut items = items.into_iter();
     match (items.next(), items.next()) {
         (Some(item), None) => Ok(item),
-        _ => Err(WireError::Malformed(format!("{count} {what}, asked for 1"))),
+        _ => Err(WireError::Malformed(format!("{count} {what}, expected 1"))),
     }
 }
 

@@ -45,7 +45,7 @@ impl Connection {
         records: Bytes,
     ) -> Result<ProduceAnswer, WireError> {
         if version > 12 {
-            return Err(WireError::Unencodable("Produce by topic id".to_owned()));
+            return Err(WireError::Unencodable("Produce by topic ID".to_owned()));
         }
         let data = PartitionProduceData::default()
             .with_index(partition.partition)
