@@ -1,5 +1,8 @@
-//! Kafka transactions as stateright actors: the rules as a value, the actors as pure step
-//! functions, the world that checks them, its properties, mutants, scenarios and traces.
+//! An executable model of Kafka's transaction protocol, for stateright.
+//!
+//! A [`scenario`] fixes the actors and fault budgets, and [`rules`] selects the protocol's behaviour. [`world`] combines them into
+//! a model, whose [`properties`] a search checks. [`mutants`] are rule changes that inject bugs, and a [`trace`] records a path as
+//! text.
 
 pub mod actor_model;
 pub mod ask;

@@ -1,7 +1,7 @@
-//! The search engine on the model's worlds.
+//! The search engine, instantiated for the protocol model.
 //!
-//! The engine is generic, and generic code is compiled where it is used. That is here, once, beside the packages that the
-//! command line waits for. Whoever searches a world calls these functions, not the engine's.
+//! Generic code is compiled where it is used. Calling these functions instead of the engine's compiles it once, in parallel with
+//! the binary's other dependencies.
 
 mod cells;
 mod contested;
@@ -27,7 +27,7 @@ use fencepost_spec::properties;
 use fencepost_spec::world::{Action, State, World};
 use std::time::Duration;
 
-/// What a search of a world found.
+/// The result of a search.
 pub type Found = Outcome<State, Action>;
 
 /// Checks every property outside the `ignored` bit mask, on a model that wraps a world.
@@ -45,16 +45,16 @@ fn property_checks<M: SearchModel<State = State>>(
 /// Every property, in every state and in terminal ones.
 ///
 /// # Errors
-/// [`TooManyProperties`] never: the model has few.
+/// Never: the model has too few properties for [`TooManyProperties`].
 pub fn checks() -> Result<Checks<World>, TooManyProperties> {
     let checks = property_checks(|it: &World| it, 0)?;
     Ok(checks.stepping(|world, from, action, to| world.take_into(from, &action, to, |_| ())))
 }
 
-/// Searches a world for a property that is broken beside the `known` ones, as a mask of bits, and stops at the first.
+/// Searches for the first violation of a property outside the bit mask `known`.
 ///
 /// # Errors
-/// [`TooManyProperties`] never: the model has few.
+/// Never: the model has too few properties for [`TooManyProperties`].
 #[inline(never)]
 pub fn search_news(
     world: &World,
@@ -71,7 +71,7 @@ pub fn search_news(
     Ok(run_bfs(world, &checks, &options))
 }
 
-/// About how many states a world has.
+/// Estimates the number of states.
 #[inline(never)]
 pub fn estimate(world: &World) -> Estimate {
     estimate_within(world, Duration::MAX).0
@@ -85,7 +85,7 @@ pub fn estimate_within(world: &World, limit: Duration) -> (Estimate, bool) {
     fencepost_search::estimate_within(world, KEPT, limit)
 }
 
-/// Searches a world level by level.
+/// Searches breadth first.
 #[inline(never)]
 pub fn search(world: &World, checks: &Checks<World>, options: &Options) -> Found {
     run_bfs(world, checks, options)

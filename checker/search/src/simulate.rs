@@ -1,4 +1,4 @@
-//! Random simulation: many random walks, each told by the seed and its number.
+//! Random walks, each determined by the seed and its index.
 
 use crate::checks::Checks;
 use crate::limits::Limits;
@@ -8,7 +8,7 @@ use crate::outcome::{Outcome, Reason, collision_probability};
 use crate::path_hits::{Path, PathHits};
 use crate::visited::Visited;
 
-/// How to walk at random.
+/// The options of a simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Simulation {
     /// Two simulations with one seed take the same walks.
@@ -19,12 +19,12 @@ pub struct Simulation {
     pub steps: u32,
 }
 
-/// Walks at random from random initial states, on one thread, and judges every state on the way.
+/// Walks at random from random initial states, on one thread, and checks every state on the way.
 ///
-/// The verdict is never "holds": a simulation that finds nothing is [`Reason::Sampled`]. Of `options`, the bounds of
-/// states, memory and time and the two stops are heeded. `distinct` counts the states seen, `generated` those walked
-/// to, `depth` the longest walk, `terminal` the walks that ended without a successor. Of several counterexamples of
-/// one property the shortest is kept; see also [`minimise`](crate::minimise).
+/// The verdict is never "holds": a simulation that finds nothing is [`Reason::Sampled`]. Of `options`, the bounds of states,
+/// memory and time and the two stops apply. `distinct` counts the states seen, `generated` those walked to, `depth` the longest
+/// walk, `terminal` the walks that ended without a successor. Of several counterexamples of one property the shortest is kept; see
+/// also [`minimise`](crate::minimise).
 pub fn run_simulation<M: SearchModel>(
     model: &M,
     checks: &Checks<M>,
@@ -117,7 +117,7 @@ impl<M: SearchModel> Walker<'_, M> {
         self.longest = self.longest.max(path.actions.len() + 1);
     }
 
-    /// Judges the last state of `path`, with the one before it.
+    /// Checks the last state of `path`, with the one before it.
     fn arrive(&mut self, ends: (Option<&M::State>, &M::State), path: &Path) {
         let fingerprint = self.checks.fingerprint(self.model, ends.1);
         self.distinct += u64::from(self.visited.insert(fingerprint));

@@ -1,8 +1,8 @@
-//! The product run: every step of the model's graph taken on production too.
+//! Lockstep conformance: runs every transition of the model on the production state machines too.
 //!
-//! Both sides are explored together, breadth first, as pairs of a model state and a production state. For every enabled
-//! action both sides take it, and what they send and what they then are is compared. For every request that the model
-//! leaves waiting, production must give exactly the answer that the model predicts, and stay as it is.
+//! A breadth-first search explores pairs of a model state and a production state. Both sides take each enabled action, and their
+//! messages and resulting states are compared. For a request that the model leaves waiting, production must return the predicted
+//! response without changing state.
 //!
 //! After each step, copies of the state machines also receive what the model omits: stale responses, timers just before
 //! their deadline, and truncation at a fail-over. [`run_offsets_case`] compares the offsets model with the group coordinator.

@@ -10,7 +10,7 @@ use crate::varint::{take_i32, take_i64};
 pub struct Record<'a> {
     /// Its offset.
     pub offset: Offset,
-    /// Its time, in milliseconds.
+    /// Its timestamp.
     pub timestamp: Timestamp,
     /// Its key.
     pub key: Option<&'a [u8]>,
@@ -48,7 +48,7 @@ impl<'a> Iterator for RecordHeaders<'a> {
 pub struct Records<'a> {
     header: &'a Header,
     bytes: &'a [u8],
-    /// The time of every record, where the log has set it.
+    /// The timestamp of every record, under LogAppendTime.
     append_time: Option<Timestamp>,
     index: i32,
     failed: bool,

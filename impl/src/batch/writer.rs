@@ -21,7 +21,7 @@ pub struct NewHeader {
 /// A record to write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NewRecord {
-    /// Its time, in milliseconds.
+    /// Its timestamp.
     pub timestamp: Timestamp,
     /// Its key.
     pub key: Option<Bytes>,
@@ -88,7 +88,7 @@ impl NewBatch {
         }
     }
 
-    /// The bytes, as a batch that has been read back.
+    /// Encodes the batch.
     ///
     /// # Errors
     /// [`BatchError::RecordCount`] without records or with more than a batch can count, [`BatchError::Length`] when

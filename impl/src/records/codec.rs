@@ -1,5 +1,5 @@
-//! The primitives of Kafka's generated messages: big-endian numbers, the classic and the compact ("flexible") forms of
-//! texts, byte strings and arrays, and tagged fields.
+//! The primitives of Kafka's generated messages: big-endian numbers, the classic and the compact ("flexible") forms of strings,
+//! byte strings and arrays, and tagged fields.
 
 use super::RecordError;
 use crate::varint;
@@ -7,7 +7,7 @@ use crate::varint;
 /// Whether a version of a message uses the compact forms and ends in tagged fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
-    /// Lengths are `i16` (texts) or `i32` (bytes, arrays); no tagged fields.
+    /// Lengths are `i16` (strings) or `i32` (bytes, arrays); no tagged fields.
     Classic,
     /// Lengths are an unsigned varint of the length plus one; tagged fields end each structure.
     Flexible,

@@ -31,8 +31,8 @@ use seed::Seed;
 pub enum Granularity {
     /// Every one.
     E0,
-    /// Answers to producers and marker acknowledgements are delivered at once; requests carry the
-    /// number of the try, and only the answer to the latest counts.
+    /// Producer responses and marker acknowledgements are delivered immediately. Only the response to a request's latest attempt
+    /// counts.
     E2,
 }
 
@@ -41,9 +41,9 @@ pub enum Granularity {
 pub struct Scenario {
     /// Its name on the command line.
     pub name: &'static str,
-    /// What it is about, in a sentence.
+    /// A one-sentence description.
     pub says: &'static str,
-    /// Who takes part.
+    /// The producers' workloads.
     pub workloads: Vec<Workload>,
     /// How many transactional ids.
     pub ids: usize,
@@ -55,26 +55,25 @@ pub struct Scenario {
     pub offsets: bool,
     /// Stepwise readers.
     pub readers: Vec<(PartitionIndex, IsolationLevel)>,
-    /// The faults, each with its total.
+    /// The budget of each fault.
     pub budgets: Budgets,
     /// Which requests may be sent again; `None` for all.
     pub resend_only: Option<RequestKind>,
     /// Which deliveries are steps.
     pub granularity: Granularity,
-    /// Retriable answers are "not enabled yet".
+    /// Whether a request that would get a retriable error is disabled instead.
     pub blocking: bool,
-    /// Messages that nobody waits for are dropped.
+    /// Whether messages that no actor awaits are dropped.
     pub prune: bool,
-    /// Which steps of a partition are apart.
+    /// Which steps of a partition are separate.
     pub pace: Pace,
     /// Each partition has a replica that may be out of sync.
     pub follower: bool,
-    /// What it starts from.
+    /// The initial state.
     pub seed: Seed,
     /// `transaction.partition.verification.enable`.
     pub verification: bool,
-    /// Clients and leaders may ask a deposed coordinator although they have exchanged messages
-    /// with someone who knows the new one.
+    /// Whether clients and leaders may contact a deposed coordinator even after a peer has seen its successor.
     pub stale_routing: bool,
     /// The ghost numbering: 0 but in the test that renames.
     pub ghost_key: u8,

@@ -30,7 +30,7 @@ use crate::types::TransactionVersion;
 /// A scenario under rules: a [`stateright::Model`].
 #[derive(Clone, Debug)]
 pub struct World {
-    /// Who takes part, and which faults.
+    /// The actors and fault budgets.
     pub scenario: Scenario,
     /// The rules.
     pub rules: Rules,
@@ -59,7 +59,7 @@ impl World {
         Some((next, taken))
     }
 
-    /// The same, telling `note` the cell that the step took, or that left its request waiting.
+    /// The same, passing `note` the cell that the step took, or that left its request waiting.
     fn take_noting(
         &self,
         state: &State,
@@ -71,8 +71,8 @@ impl World {
             .then_some(next)
     }
 
-    /// The same, written over `next`, any state of a run of this world: only what differs is written. False where the
-    /// action is not enabled; `next` is then only good for being written over.
+    /// The same, overwriting only the parts of `next` that differ. `next` is any state of this world. If the action is disabled,
+    /// returns false and leaves `next` unspecified.
     pub fn take_into(
         &self,
         state: &State,

@@ -1,8 +1,7 @@
-//! Apache Kafka itself, started for a test or a person: the judge of every doubt.
+//! Starts Apache Kafka, the reference implementation for tests.
 //!
-//! KRaft, loopback only, free ports, a temporary directory that goes away with the value. Maven
-//! resolves the classpath (`conformance/kafka/pom.xml`), a JDK 17 runs it. The nodes can be killed
-//! and restarted on their data, and stopped in their tracks (SIGSTOP).
+//! It runs in KRaft mode on free loopback ports, in a temporary directory. Maven resolves the classpath
+//! (`conformance/kafka/pom.xml`) for JDK 17. Nodes can be killed, restarted and paused.
 
 mod classpath;
 mod folder;
@@ -72,7 +71,7 @@ impl KafkaConfig {
     }
 }
 
-/// The Java options of a node that a test waits for: it starts quickly, and is never fast.
+/// JVM options for tests, which favour startup time over throughput.
 const QUICK_START: &[&str] = &["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 /// Those of Kafka's own start scripts.
 const AS_RELEASED: &[&str] = &[
@@ -84,7 +83,7 @@ const AS_RELEASED: &[&str] = &[
     "-XX:InitiatingHeapOccupancyPercent=35",
     "-XX:+ExplicitGCInvokesConcurrent",
 ];
-/// What one node cannot do without: every other setting has Kafka's default.
+/// The settings that a single node requires.
 const ONE_NODE: &str = "\
 controller.listener.names=CONTROLLER
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -96,9 +95,9 @@ transaction.state.log.min.isr=1
 /// Why Kafka did not start.
 #[derive(Debug)]
 pub enum StartError {
-    /// This machine lacks what it takes (java, mvn); a test may skip.
+    /// Java or Maven is missing; a test may skip.
     Missing(String),
-    /// It is all there and did not work.
+    /// Startup failed.
     Failed(String),
 }
 
@@ -264,7 +263,7 @@ impl KafkaServer {
     /// Address of broker `id`, from 1.
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     #[must_use]
     pub fn address(&self, id: usize) -> SocketAddr {
         self.nodes[id - 1].address
@@ -273,7 +272,7 @@ impl KafkaServer {
     /// The process of broker `id`, while it runs.
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     #[must_use]
     pub fn process_id(&self, id: usize) -> Option<u32> {
         let process = self.nodes[id - 1].process.as_ref();
@@ -283,10 +282,10 @@ impl KafkaServer {
     /// Kills broker `id` with SIGKILL; its data stays.
     ///
     /// # Errors
-    /// Where the signal cannot be sent.
+    /// If the signal cannot be sent.
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     pub fn kill(&mut self, id: usize) -> io::Result<()> {
         self.nodes[id - 1].kill()
     }
@@ -294,10 +293,10 @@ impl KafkaServer {
     /// Stops broker `id` with SIGTERM and waits for it; its data stays.
     ///
     /// # Errors
-    /// Where the signal cannot be sent.
+    /// If the signal cannot be sent.
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     pub fn stop(&mut self, id: usize) -> io::Result<()> {
         self.nodes[id - 1].stop()
     }
@@ -308,31 +307,31 @@ impl KafkaServer {
     /// As [`Self::start`].
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     pub fn restart(&mut self, id: usize) -> Result<(), StartError> {
         let node = &mut self.nodes[id - 1];
         node.launch()?;
         node.wait_until_ready()
     }
 
-    /// Halts broker `id` (SIGSTOP): connections stay open, nothing is answered.
+    /// Pauses broker `id` (SIGSTOP). Its connections stay open.
     ///
     /// # Errors
-    /// Where the signal cannot be sent.
+    /// If the signal cannot be sent.
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     pub fn pause(&mut self, id: usize) -> io::Result<()> {
         self.nodes[id - 1].signal("STOP")
     }
 
-    /// Lets broker `id` go on (SIGCONT).
+    /// Resumes broker `id` (SIGCONT).
     ///
     /// # Errors
-    /// Where the signal cannot be sent.
+    /// If the signal cannot be sent.
     ///
     /// # Panics
-    /// Where there is no such broker.
+    /// If there is no such broker.
     pub fn resume(&mut self, id: usize) -> io::Result<()> {
         self.nodes[id - 1].signal("CONT")
     }
@@ -340,7 +339,7 @@ impl KafkaServer {
 
 impl Drop for KafkaServer {
     fn drop(&mut self) {
-        // Brokers before the controller, which they tell of their leaving.
+        // Brokers stop first, because a controlled shutdown needs the controller.
         for node in self.nodes.iter_mut().rev() {
             // A node that cannot be stopped dies with its standard input, which closes here.
             let _ = node.stop();
@@ -360,7 +359,7 @@ fn fresh_directory() -> io::Result<PathBuf> {
     Ok(directory)
 }
 
-/// A loopback port that nobody listens on right now.
+/// A currently unused loopback port.
 fn free_address() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
@@ -416,7 +415,7 @@ fn properties(
     lines.join("\n") + "\n"
 }
 
-/// Asks `ready` every 50 ms until it says yes; false after `limit`.
+/// Polls `ready` every 50 ms. Returns false after `limit`.
 fn wait_for(limit: Duration, mut ready: impl FnMut() -> bool) -> bool {
     let end = Instant::now() + limit;
     loop {

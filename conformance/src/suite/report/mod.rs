@@ -1,4 +1,4 @@
-//! The report in the forms that people and machines read.
+//! Report formats.
 
 mod csv;
 mod html;
@@ -14,12 +14,12 @@ use super::result::Report;
 /// Version of the JSON fields.
 pub const SCHEMA_VERSION: u32 = 1;
 
-/// A form of the report.
+/// A report format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Format {
     /// One line a case, then the failures in full.
     Text,
-    /// JUnit XML: a suite an area, a test a case.
+    /// JUnit XML: a suite per area, a test per case.
     Junit,
     /// Every field.
     Json,
@@ -29,10 +29,10 @@ pub enum Format {
     Html,
 }
 
-/// A word that is no form of the report.
+/// An unknown format name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownFormat(
-    /// The word.
+    /// The name.
     pub String,
 );
 
@@ -64,7 +64,7 @@ impl std::str::FromStr for Format {
 }
 
 impl Report {
-    /// The report in a form.
+    /// Renders the report.
     #[must_use]
     pub fn render(&self, format: Format) -> String {
         match format {
