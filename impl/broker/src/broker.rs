@@ -79,7 +79,7 @@ impl Broker {
             is_member,
         );
         let torn = data.take_torn().inspect(|torn| warn!("{torn}"));
-        let listeners = Listeners::bind(listeners, &settings.sockets)?;
+        let listeners = Listeners::bind(listeners, settings)?;
         let endpoints = listeners.endpoints();
         let config = NodeConfig {
             credentials,

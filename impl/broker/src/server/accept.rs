@@ -13,26 +13,28 @@ use tracing::{info, warn};
 
 use super::connection::{self, Limits};
 use super::ending::RateLimit;
-use super::listener::{self, Quotas};
+use super::listener::{self, ListenerQuota, Quotas};
 use super::login::ListenerContext;
 use super::message::Message;
 use crate::node::ConnectionId;
 use crate::security::listener::ListenerSecurity;
 use crate::security::session::Endpoint;
+use crate::settings::Settings;
 use crate::settings::listeners::Listener;
 use crate::settings::sockets::SocketSettings;
 
 /// At least one bound socket.
 pub(crate) struct Listeners {
-    bound: Vec<(net::TcpListener, ListenerContext)>,
+    bound: Vec<(net::TcpListener, ListenerContext, ListenerQuota)>,
     sockets: SocketSettings,
 }
 
 impl Listeners {
     pub(crate) fn bind(
         listeners: Vec<(Listener, ListenerSecurity)>,
-        sockets: &SocketSettings,
+        settings: &Settings,
     ) -> io::Result<Self> {
+        let sockets = &settings.sockets;
         let mut bound = Vec::new();
         for (listener, security) in listeners {
             let (socket, address) = bind(listener.address, sockets)?;
@@ -49,6 +51,8 @@ impl Listeners {
             } else if !address.ip().is_loopback() && security.tls.is_none() {
                 warn!(%address, "other machines can connect, and listener {name} does not encrypt credentials or records");
             }
+            let quota =
+                ListenerQuota::new(settings.security.connection_limits(&name), Instant::now());
             let endpoint = Some(Endpoint { name, host, port });
             bound.push((
                 socket,
@@ -57,6 +61,7 @@ impl Listeners {
                     endpoint,
                     security,
                 },
+                quota,
             ));
         }
         Ok(Self {
@@ -75,7 +80,11 @@ impl Listeners {
             security: ListenerSecurity::default(),
         };
         Ok(Self {
-            bound: vec![(socket, context)],
+            bound: vec![(
+                socket,
+                context,
+                ListenerQuota::new([u32::MAX; 2], Instant::now()),
+            )],
             sockets,
         })
     }
@@ -89,7 +98,7 @@ impl Listeners {
     pub(crate) fn endpoints(&self) -> Vec<(Endpoint, SocketAddr)> {
         self.bound
             .iter()
-            .filter_map(|(_, it)| Some((it.endpoint.clone()?, it.address)))
+            .filter_map(|(_, it, _)| Some((it.endpoint.clone()?, it.address)))
             .collect()
     }
 
@@ -105,10 +114,9 @@ impl Listeners {
                 metrics.add_listener(&endpoint.name);
             }
         }
-        let bound = self
-            .bound
-            .into_iter()
-            .map(|(socket, context)| Ok((TcpListener::from_std(socket)?, Arc::new(context))));
+        let bound = self.bound.into_iter().map(|(socket, context, quota)| {
+            Ok((TcpListener::from_std(socket)?, Arc::new(context), quota))
+        });
         let quotas = Quotas::new(self.sockets, Instant::now());
         Ok(accept(
             bound.collect::<io::Result<_>>()?,
@@ -132,22 +140,34 @@ fn bind(
     Ok((socket, address))
 }
 
-type Accepting = (TcpListener, Arc<ListenerContext>);
+type Accepting = (TcpListener, Arc<ListenerContext>, ListenerQuota);
 
-async fn next(
-    listeners: &mut [Accepting],
-) -> io::Result<(TcpStream, SocketAddr, Arc<ListenerContext>)> {
+/// The next connection to a listener that is within its creation rate, with that listener's index.
+async fn next(listeners: &mut [Accepting]) -> io::Result<(TcpStream, SocketAddr, usize)> {
     // A busy listener must not starve the others.
     listeners.rotate_left(1);
-    poll_fn(|cx| {
-        let mut polls = listeners.iter().map(|(socket, context)| {
-            socket
-                .poll_accept(cx)
-                .map_ok(|(stream, peer)| (stream, peer, Arc::clone(context)))
+    loop {
+        let now = Instant::now();
+        let paused_until = |(_, _, quota): &Accepting| quota.paused_until(now);
+        let accepted = poll_fn(|cx| {
+            let active = listeners
+                .iter()
+                .enumerate()
+                .filter(|(_, it)| paused_until(it).is_none());
+            let mut polls = active.map(|(index, (socket, ..))| {
+                socket
+                    .poll_accept(cx)
+                    .map_ok(|(stream, peer)| (stream, peer, index))
+            });
+            polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
         });
-        polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
-    })
-    .await
+        let Some(resume) = listeners.iter().filter_map(paused_until).min() else {
+            return accepted.await;
+        };
+        if let Ok(accepted) = tokio::time::timeout_at(resume.into(), accepted).await {
+            return accepted;
+        }
+    }
 }
 
 async fn accept(
@@ -163,7 +183,7 @@ async fn accept(
         if let Some(resume) = quotas.paused_until() {
             tokio::time::sleep_until(resume.into()).await;
         }
-        let (stream, peer, listener) = match next(&mut listeners).await {
+        let (stream, peer, index) = match next(&mut listeners).await {
             Ok(accepted) => accepted,
             Err(error) => {
                 if let Some(suppressed) = refusals.now(Instant::now()) {
@@ -174,7 +194,9 @@ async fn accept(
                 continue;
             }
         };
-        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
+        let (_, listener, quota) = &mut listeners[index];
+        let permit = Arc::clone(&permits).try_acquire_owned().ok();
+        let Some(permit) = permit.filter(|_| !quota.is_full()) else {
             if let Some(suppressed) = refusals.now(Instant::now()) {
                 warn!(%peer, suppressed, "connection rejected: max.connections reached");
             }
@@ -186,12 +208,13 @@ async fn accept(
             }
             continue;
         };
+        let (listener, on_listener) = (Arc::clone(listener), quota.admit(Instant::now()));
         let (inbox, limits, endings) = (inbox.clone(), limits.clone(), Arc::clone(&endings));
         tokio::spawn(async move {
             let id = ConnectionId(number);
             let ending = connection::serve(id, stream, peer, &listener, &inbox, &limits).await;
             ending.log(peer, &endings);
-            drop((permit, slot));
+            drop((permit, slot, on_listener));
         });
     }
 }

@@ -28,40 +28,101 @@ pub(super) fn bind(address: SocketAddr, settings: &SocketSettings) -> io::Result
     Ok(socket.into())
 }
 
+/// `max.connection.creation.rate`, counted in fixed windows.
+struct CreationRate {
+    limit: u32,
+    window_end: Instant,
+    accepted: u32,
+}
+
+impl CreationRate {
+    fn new(limit: u32, now: Instant) -> Self {
+        Self {
+            limit,
+            window_end: now,
+            accepted: 0,
+        }
+    }
+
+    fn count(&mut self, now: Instant) {
+        if now >= self.window_end {
+            (self.window_end, self.accepted) = (now + WINDOW, 0);
+        }
+        self.accepted += 1;
+    }
+
+    fn paused_until(&self) -> Option<Instant> {
+        (self.accepted >= self.limit).then_some(self.window_end)
+    }
+}
+
+/// The limits of one listener.
+pub(super) struct ListenerQuota {
+    max_connections: u32,
+    /// Each open connection holds one more reference.
+    open: Arc<()>,
+    rate: CreationRate,
+}
+
+impl ListenerQuota {
+    pub(super) fn new([max_connections, rate]: [u32; 2], now: Instant) -> Self {
+        Self {
+            max_connections,
+            open: Arc::default(),
+            rate: CreationRate::new(rate, now),
+        }
+    }
+
+    pub(super) fn paused_until(&self, now: Instant) -> Option<Instant> {
+        self.rate.paused_until().filter(|it| *it > now)
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        Arc::strong_count(&self.open) > self.max_connections as usize
+    }
+
+    /// Counts a connection until the result is dropped.
+    pub(super) fn admit(&mut self, now: Instant) -> Arc<()> {
+        self.rate.count(now);
+        Arc::clone(&self.open)
+    }
+}
+
+/// The limits that all listeners share.
 pub(super) struct Quotas {
     settings: SocketSettings,
     /// Each open connection holds one strong reference.
     open: HashMap<IpAddr, Weak<()>>,
-    window_end: Instant,
-    accepted_in_window: u32,
+    rate: CreationRate,
+    next_purge: Instant,
 }
 
 impl Quotas {
     pub(super) fn new(settings: SocketSettings, now: Instant) -> Self {
         Self {
+            rate: CreationRate::new(settings.creation_rate, now),
             settings,
             open: HashMap::new(),
-            window_end: now,
-            accepted_in_window: 0,
+            next_purge: now,
         }
     }
 
     /// When to accept again, if `max.connection.creation.rate` is used up.
     pub(super) fn paused_until(&self) -> Option<Instant> {
-        (self.accepted_in_window >= self.settings.creation_rate).then_some(self.window_end)
+        self.rate.paused_until()
     }
 
     /// Counts a connection until the result is dropped. `None` if its address is at `max.connections.per.ip`.
     pub(super) fn admit(&mut self, ip: IpAddr, now: Instant) -> Option<Arc<()>> {
-        if now >= self.window_end {
-            (self.window_end, self.accepted_in_window) = (now + WINDOW, 0);
+        if now >= self.next_purge {
+            self.next_purge = now + WINDOW;
             self.open.retain(|_, it| it.strong_count() > 0);
         }
         let open = self.open.entry(ip).or_default();
         if open.strong_count() >= self.settings.max_connections_from(ip) as usize {
             return None;
         }
-        self.accepted_in_window += 1;
+        self.rate.count(now);
         let slot = open.upgrade().unwrap_or_default();
         *open = Arc::downgrade(&slot);
         Some(slot)

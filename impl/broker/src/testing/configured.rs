@@ -244,6 +244,26 @@ fn protective_settings_are_enforced() -> Result<(), Error> {
 }
 
 #[test]
+fn each_listener_has_its_own_connection_limits() -> Result<(), Error> {
+    let (data, began) = (tempfile::tempdir()?, Instant::now());
+    let settings = [
+        "listener.security.protocol.map=FULL:PLAINTEXT,SLOW:PLAINTEXT",
+        "listeners=FULL://127.0.0.1:0,SLOW://127.0.0.1:0",
+        "listener.name.full.max.connections=1",
+        "listener.name.slow.max.connection.creation.rate=1",
+    ];
+    let (broker, mut first) = start(data.path(), &settings)?;
+    let request = ApiVersionsRequest::default();
+    first.call(0, &request)?;
+    let call = |name| Connection::open(broker.listener(name).unwrap())?.call(0, &request);
+    assert!(call("FULL").is_err());
+    call("SLOW")?;
+    call("SLOW")?;
+    assert!(began.elapsed() >= Duration::from_secs(1));
+    Ok(())
+}
+
+#[test]
 fn a_name_collides_until_its_topic_is_deleted() -> Result<(), Error> {
     let data = tempfile::tempdir()?;
     create(&mut start(data.path(), &[])?.1, "a.b", None)?;

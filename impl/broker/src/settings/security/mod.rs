@@ -26,6 +26,8 @@ const MECHANISMS: [&str; 5] = [
     "oauthbearer.",
     "gssapi.",
 ];
+/// A listener has these in addition to the broker's (KIP-402, KIP-612), also without TLS or SASL.
+const LIMITS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
 pub(crate) const JAAS_CONFIG: &str = "sasl.jaas.config";
 pub(crate) const INITIAL_CREDENTIALS: &str = "sasl.scram.initial.credentials";
 
@@ -76,6 +78,12 @@ impl SecuritySettings {
         }
     }
 
+    /// The listener's maximum number of open connections, and of new ones per second.
+    pub(crate) fn connection_limits(&self, listener: &str) -> [u32; 2] {
+        let scope = self.of_listener(listener);
+        LIMITS.map(|name| scope.own(name).and_then(parse_limit).unwrap_or(u32::MAX))
+    }
+
     /// The prefixed settings that take effect, with printable values.
     pub(super) fn overrides(&self, listeners: &[&str]) -> Vec<(&str, &str)> {
         let keys = self.0.keys().filter(|it| it.starts_with(LISTENER));
@@ -90,7 +98,13 @@ impl SecuritySettings {
     pub(super) fn ignored(&self, listeners: &[&str], is_used: bool) -> Vec<&str> {
         let keys = self.0.keys().map(String::as_str);
         keys.filter(|key| *key != INITIAL_CREDENTIALS)
-            .filter(|key| !is_used || matches!(classify(key, listeners), Ok(Class::Ignored)))
+            .filter(|key| match classify(key, listeners) {
+                Ok(Class::Ignored) => true,
+                Ok(Class::Implemented(it)) if LIMITS.contains(&it.key.name) => {
+                    self.get(key).and_then(parse_limit).is_none()
+                }
+                _ => !is_used,
+            })
             .collect()
     }
 
@@ -104,6 +118,10 @@ impl SecuritySettings {
         });
         errors.collect()
     }
+}
+
+fn parse_limit(text: &str) -> Option<u32> {
+    text.parse().ok().filter(|it| *it > 0)
 }
 
 fn listener_prefix(name: &str) -> String {
@@ -162,7 +180,8 @@ fn classify(key: &str, listeners: &[&str]) -> Result<Class, String> {
         return Ok(Class::Ignored);
     }
     let prefix = &key[..key.len() - name.len()];
-    let Some(definition) = keys::find_authentication(name) else {
+    let limit = keys::find(name).filter(|_| LIMITS.contains(&name));
+    let Some(definition) = limit.or(keys::find_authentication(name)) else {
         let suggestion = super::suggestion(name).filter(|it| *it != name);
         let hint = suggestion.map(|it| format!("; did you mean `{prefix}{it}`?"));
         return Err(format!("no setting `{key}`{}", hint.unwrap_or_default()));

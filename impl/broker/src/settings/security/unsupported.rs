@@ -18,12 +18,8 @@ pub(super) const PLUGINS: &[(&str, &[&str])] = &[
     ("ssl.engine.factory.class", &["DefaultSslEngineFactory"]),
 ];
 
-/// Limits that apply only to the broker as a whole.
-pub(super) const BROKER_WIDE: &[&str] = &[
-    "max.connection.creation.rate",
-    "max.connections",
-    "num.network.threads",
-];
+/// All listeners share the I/O threads.
+pub(super) const BROKER_WIDE: &[&str] = &["num.network.threads"];
 
 /// Settings of the JVM, of Kerberos, and of a Kafka broker's own login to other brokers.
 pub(super) const IGNORED: &[&str] = &[
