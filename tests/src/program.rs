@@ -27,6 +27,16 @@ pub fn program() -> &'static Path {
             return other.into();
         }
         let mut build = Command::new(env!("CARGO"));
+        // ring's build script watches these variables of the calling package, so cargo would rebuild it and all its dependants.
+        for (name, _) in std::env::vars_os() {
+            if name
+                .to_str()
+                .is_some_and(|it| it.starts_with("CARGO_PKG_") || it.starts_with("CARGO_MANIFEST_"))
+            {
+                build.env_remove(name);
+            }
+        }
+
         build.args([
             "build",
             "--package",

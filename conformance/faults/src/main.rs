@@ -35,8 +35,19 @@ fn main() -> ExitCode {
 fn run() -> Result<bool, String> {
     let workspace = Workspace::new(&root());
     workspace.write(&table::all()?)?;
+    let mut cargo = Command::new(env!("CARGO"));
+    // ring's build script watches these variables of the calling package, so cargo would rebuild it and all its dependants.
+    for (name, _) in std::env::vars_os() {
+        if name
+            .to_str()
+            .is_some_and(|it| it.starts_with("CARGO_PKG_") || it.starts_with("CARGO_MANIFEST_"))
+        {
+            cargo.env_remove(name);
+        }
+    }
+
     // With the same target folder, packages that the faults do not reach are not built again.
-    let status = Command::new(env!("CARGO"))
+    let status = cargo
         .arg("test")
         .args((!cfg!(debug_assertions)).then_some("--release"))
         .args(workspace::TESTS.iter().flat_map(|it| ["--package", it]))
