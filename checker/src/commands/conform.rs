@@ -11,7 +11,6 @@ use fencepost_conformance::suite::junit;
 use fencepost_conformance::suite::{self as cases, CaseResult, OwnReport};
 use fencepost_lockstep::{self as lockstep, Options, Report, Run};
 use fencepost_spec::fault::Fault;
-use fencepost_spec::journal::catalogue as journal;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::pairs::{self, Cast, Strike};
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
@@ -102,8 +101,8 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let journal = conform_journal::run(args, json)?;
     let replayed = journal.iter().all(|it| it.divergence.is_none());
     let claim = match (replayed, report.runs.is_empty() && !journal.is_empty()) {
-        (false, _) => "The broker differs from the journal model.".to_owned(),
-        (true, true) => "The broker follows the journal model on the sampled paths.".to_owned(),
+        (false, _) => "The broker differs from the model.".to_owned(),
+        (true, true) => "The broker follows the model on the sampled paths.".to_owned(),
         (true, false) => report.claim(),
     };
     let beside = asks_for_more(args) && args.shard.is_none_or(Shard::is_first);
@@ -197,7 +196,9 @@ fn save(directory: Option<&Path>, run: &Run) -> Result<(), Failure> {
 fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
     if !args.names.is_empty() {
         let mut names = args.names.clone();
-        names.retain(|name| offsets::find(name).is_none() && journal::find(name).is_none());
+        names.retain(|name| {
+            offsets::find(name).is_none() && conform_journal::Entry::find(name).is_none()
+        });
         return select::runs(&names, args.rules).map_err(of_a_broker);
     }
     let sets = args.rules.sets();

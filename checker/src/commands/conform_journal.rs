@@ -1,32 +1,68 @@
-//! The part of `fencepost conform` that replays the journal model against the broker.
+//! The part of `fencepost conform` that replays the journal and cluster models against the broker.
 
 use crate::args::{Conform, ConformProfile};
 use crate::exit::Failure;
 use crate::output::{bold, say};
 use crate::parallel::in_order;
 use crate::select;
-use fencepost_conformance::journal_replay::{Replay, replay};
+use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster};
 use fencepost_conformance::suite::junit;
-use fencepost_spec::journal::catalogue::{CATALOGUE, find};
+use fencepost_spec::cluster;
+use fencepost_spec::journal::catalogue as journal;
+use fencepost_spec::scenario::RuleSet;
 use std::thread::available_parallelism;
 
-/// Replays the selected journal scenarios, printing each result unless the output is JSON.
+#[derive(Clone, Copy)]
+pub enum Entry {
+    Journal(&'static journal::Entry),
+    Cluster(&'static cluster::Entry),
+}
+
+impl Entry {
+    pub fn find(name: &str) -> Option<Self> {
+        journal::find(name)
+            .map(Self::Journal)
+            .or_else(|| cluster::Entry::find(name).map(Self::Cluster))
+    }
+
+    fn replay(self, rules: RuleSet, paths: u64) -> Replay {
+        match self {
+            Self::Journal(entry) => replay(entry, rules, paths),
+            Self::Cluster(entry) => replay_cluster(entry, rules, paths),
+        }
+    }
+}
+
+/// Replays the selected scenarios, printing each result unless the output is JSON.
 pub fn run(args: &Conform, json: bool) -> Result<Vec<Replay>, Failure> {
     if args.shard.is_some_and(|it| !it.is_first()) {
         return Ok(Vec::new());
     }
     let entries: Vec<_> = match args.profile {
         ConformProfile::Default | ConformProfile::Nightly if args.names.is_empty() => {
-            CATALOGUE.iter().collect()
+            let clusters = cluster::CATALOGUE.iter().map(Entry::Cluster);
+            journal::CATALOGUE
+                .iter()
+                .map(Entry::Journal)
+                .chain(clusters)
+                .collect()
         }
-        _ => args.names.iter().filter_map(|name| find(name)).collect(),
+        _ => args
+            .names
+            .iter()
+            .filter_map(|name| Entry::find(name))
+            .collect(),
     };
     let mut runs = Vec::new();
     for entry in entries {
-        let all = entry.runs.iter().map(|(rules, _)| *rules);
+        let (name, known) = match entry {
+            Entry::Journal(it) => (it.name, it.runs),
+            Entry::Cluster(it) => (it.name, it.runs),
+        };
+        let all = known.iter().map(|(rules, _)| *rules);
         let selected = Vec::from_iter(all.clone().filter(|it| args.rules.sets().contains(it)));
         if selected.is_empty() && !args.names.is_empty() {
-            return Err(select::not_under_these(entry.name, all));
+            return Err(select::not_under_these(name, all));
         }
         runs.extend(selected.into_iter().map(|rules| (entry, rules)));
     }
@@ -36,7 +72,7 @@ pub fn run(args: &Conform, json: bool) -> Result<Vec<Replay>, Failure> {
         100
     };
     let threads = available_parallelism().map_or(1, usize::from);
-    let work = |at: usize| Ok(replay(runs[at].0, runs[at].1, paths));
+    let work = |at: usize| Ok(runs[at].0.replay(runs[at].1, paths));
     in_order(threads, runs.len(), work, |it| {
         if json { Ok(()) } else { say(&text(it)) }
     })

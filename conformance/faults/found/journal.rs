@@ -1,7 +1,8 @@
 //! Replaying the journal model detects a broker that responds too early or does not persist what it acknowledged.
 
 use fencepost::fault::{self, Fault};
-use fencepost_conformance::journal_replay::replay;
+use fencepost_conformance::journal_replay::{replay, replay_cluster};
+use fencepost_spec::cluster::Entry;
 use fencepost_spec::journal::catalogue::find;
 use fencepost_spec::scenario::RuleSet;
 
@@ -23,5 +24,21 @@ fn durability_bugs_diverge_from_the_model() {
             replay(entry, RuleSet::Tv2, 100).divergence.is_some(),
             "{bug:?}"
         );
+    }
+}
+
+#[test]
+fn fail_over_bugs_diverge_from_the_cluster_model() {
+    for (name, bug) in [
+        ("cluster-elections", Fault::LoadedFromLaggingState),
+        ("cluster-offsets", Fault::OffsetsNotWritten),
+        ("cluster-snapshot", Fault::ProducersForgotten),
+    ] {
+        let entry = Entry::find(name).expect("a built-in scenario");
+        for injected in [None, Some(bug)] {
+            fault::set(injected);
+            let divergence = replay_cluster(entry, RuleSet::Tv2, 100).divergence;
+            assert_eq!(divergence.is_some(), injected.is_some(), "{bug:?}: {divergence:?}");
+        }
     }
 }

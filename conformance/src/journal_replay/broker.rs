@@ -11,7 +11,8 @@ use fencepost_broker::node::{
     Clock, ConnectionId, Event, Node, NodeConfig, Outgoing, Reply, Unwatched,
 };
 use fencepost_broker::protocol::client::{Encoder, decode};
-use fencepost_storage::{Group, Options, SimDisk, Storage, Writer};
+use fencepost_storage::replica::LeaderState;
+use fencepost_storage::{Group, Options, Position, SimDisk, Storage, Writer};
 use kafka_protocol::protocol::Request;
 
 pub(super) const START: Clock = Clock {
@@ -19,9 +20,19 @@ pub(super) const START: Clock = Clock {
     elapsed: Duration::ZERO,
 };
 
-struct Proposed(Option<Group>);
+struct Proposed<const IS_REPLICATED: bool>(Option<Group>);
 
-impl Journal for Proposed {
+type Gate<const IS_REPLICATED: bool> = CommitGate<Proposed<IS_REPLICATED>, ConnectionId, ()>;
+
+enum Log {
+    Local(Gate<false>, Box<Writer>),
+    /// With the committed position, and the groups committed in this term.
+    Replicated(Gate<true>, Position, Vec<Group>),
+}
+
+impl<const IS_REPLICATED: bool> Journal for Proposed<IS_REPLICATED> {
+    const IS_REPLICATED: bool = IS_REPLICATED;
+
     fn propose(&mut self, group: Group) {
         self.0 = Some(group);
     }
@@ -34,8 +45,7 @@ pub(super) struct Broker {
     pub connection: ConnectionId,
     /// The connections whose response has passed the commit gate.
     pub released: BTreeSet<ConnectionId>,
-    writer: Writer,
-    gate: CommitGate<Proposed, ConnectionId, ()>,
+    log: Log,
 }
 
 impl Broker {
@@ -48,14 +58,36 @@ impl Broker {
         let (storage, recovered) = Storage::open(Arc::new(disk.clone()), options).map_err(text)?;
         let ends = (storage.journal, storage.reader);
         let node = Node::open(config, clock, Box::new(Unwatched), ends, recovered).map_err(text)?;
-        Ok(Self {
-            gate: CommitGate::new(Proposed(None), node.recovered()),
+        let gate = CommitGate::new(Proposed(None), node.recovered());
+        Ok(Self::new(
+            node,
+            clock,
+            Log::Local(gate, Box::new(storage.writer)),
+        ))
+    }
+
+    /// The leader of a new term.
+    pub fn lead(state: LeaderState, config: NodeConfig, clock: Clock) -> Result<Self, String> {
+        let ends = (state.journal, state.reader);
+        let node =
+            Node::open(config, clock, Box::new(Unwatched), ends, state.recovered).map_err(text)?;
+        let committed = node.recovered();
+        let gate = CommitGate::new(Proposed(None), committed);
+        Ok(Self::new(
+            node,
+            clock,
+            Log::Replicated(gate, committed, Vec::new()),
+        ))
+    }
+
+    fn new(node: Node, clock: Clock, log: Log) -> Self {
+        Self {
             node,
             clock,
             connection: ConnectionId(0),
             released: BTreeSet::new(),
-            writer: storage.writer,
-        })
+            log,
+        }
     }
 
     /// Returns the node's response, whether or not the gate releases it.
@@ -86,8 +118,11 @@ impl Broker {
                 R::KEY
             ));
         };
-        self.released
-            .extend(self.gate.submit(connection, *after, ()).map(|it| it.0));
+        let released = match &mut self.log {
+            Log::Local(gate, _) => gate.submit(connection, *after, ()),
+            Log::Replicated(gate, ..) => gate.submit(connection, *after, ()),
+        };
+        self.released.extend(released.map(|it| it.0));
         decode::<R>(version, frame.slice(size_of::<i32>()..)).map_err(text)
     }
 
@@ -111,16 +146,30 @@ impl Broker {
         outgoing
     }
 
-    /// Writes a group and reports it to the gate.
-    pub fn commit(&mut self, group: Group) -> Result<(), String> {
-        self.gate.propose(|| Some(group));
-        let written = self
-            .writer
-            .write(self.gate.journal().0.take().as_slice())
-            .map_err(text)?;
-        self.released
-            .extend(self.gate.commit(written).into_iter().map(|it| it.0));
+    /// Commits a group and reports it to the gate. A quorum round may have none.
+    pub fn commit(&mut self, group: impl Into<Option<Group>>) -> Result<(), String> {
+        let released = match &mut self.log {
+            Log::Local(gate, writer) => {
+                gate.propose(|| group.into());
+                let written = writer.write(gate.journal().0.take().as_slice());
+                gate.commit(written.map_err(text)?)
+            }
+            Log::Replicated(gate, committed, groups) => {
+                gate.propose(|| group.into());
+                groups.extend(gate.journal().0.take().inspect(|it| *committed = it.last()));
+                gate.commit(*committed)
+            }
+        };
+        self.released.extend(released.into_iter().map(|it| it.0));
         Ok(())
+    }
+
+    /// The groups that other replicas have not received yet.
+    pub fn take_committed(&mut self) -> Vec<Group> {
+        match &mut self.log {
+            Log::Local(..) => Vec::new(),
+            Log::Replicated(_, _, groups) => std::mem::take(groups),
+        }
     }
 }
 

@@ -55,6 +55,31 @@ impl Client {
         request: &Message,
         expected: &Message,
     ) -> Result<Option<(model::ProducerId, i64)>, String> {
+        let (error, producer, offset) = self.send(broker, request)?;
+        let (code, identity, committed) = match *expected {
+            Message::CoordinatorAnswer(m) => (m.error, m.identity, 0),
+            Message::ProduceAnswer { error, .. } | Message::TxnOffsetCommitAnswer { error, .. } => {
+                (error, None, 0)
+            }
+            Message::OffsetFetchAnswer { error, offset, .. } => (error, None, offset.0),
+            other => return Err(format!("not a response to a client: {other:?}")),
+        };
+        same("error code", wire::code(code.number()), wire::code(error))?;
+        same("committed offset", committed.into(), offset)?;
+        same(
+            "producer epoch",
+            identity.map_or(-1, |it| it.producer_epoch.0),
+            producer.1,
+        )?;
+        Ok(identity.map(|it| (it.producer_id, producer.0)))
+    }
+
+    /// Returns the response's error code, producer ID and epoch, and committed offset.
+    pub fn send(
+        &self,
+        broker: &mut Broker,
+        request: &Message,
+    ) -> Result<(i16, (i64, i16), i64), String> {
         let (mut producer, mut offset) = ((-1, -1), 0);
         let error = match request {
             Message::InitProducerId(m) => {
@@ -128,22 +153,7 @@ impl Client {
             }
             other => return Err(format!("not a client's request: {other:?}")),
         };
-        let (code, identity, committed) = match *expected {
-            Message::CoordinatorAnswer(m) => (m.error, m.identity, 0),
-            Message::ProduceAnswer { error, .. } | Message::TxnOffsetCommitAnswer { error, .. } => {
-                (error, None, 0)
-            }
-            Message::OffsetFetchAnswer { error, offset, .. } => (error, None, offset.0),
-            other => return Err(format!("not a response to a client: {other:?}")),
-        };
-        same("error code", wire::code(code.number()), wire::code(error))?;
-        same("committed offset", committed.into(), offset)?;
-        same(
-            "producer epoch",
-            identity.map_or(-1, |it| it.producer_epoch.0),
-            producer.1,
-        )?;
-        Ok(identity.map(|it| (it.producer_id, producer.0)))
+        Ok((error, producer, offset))
     }
 
     /// Checks that the two sides' producer IDs correspond one to one.

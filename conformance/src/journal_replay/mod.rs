@@ -1,26 +1,27 @@
-//! Replays paths of the journal model against the broker's node, commit gate and storage, on a simulated disk.
+//! Replays paths of the journal and cluster models against the broker's node, commit gate and storage, on a simulated disk.
 //!
 //! A node cannot be copied, so this is a sample of complete paths rather than a search. The paths prefer transitions that
 //! no earlier path took, and are the same in every run.
 
 mod broker;
 mod client;
+mod cluster;
 mod path;
+mod replica;
+mod walk;
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Instant;
 
+use fencepost_spec::cluster::{Cluster, Entry as ClusterEntry};
+use fencepost_spec::journal::Node;
 use fencepost_spec::journal::catalogue::Entry;
-use fencepost_spec::journal::{Action, Node};
 use fencepost_spec::scenario::RuleSet;
-use fencepost_storage::Random;
 use serde::Serialize;
 
+use cluster::ClusterPath;
 use path::Path;
-
-/// Ends a path on which a client retries for ever.
-const MAX_STEPS: usize = 300;
+use walk::{Walk, walk};
 
 /// The result for one scenario under one rule set.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -34,7 +35,7 @@ pub struct Replay {
     pub paths: u64,
     /// The distinct model transitions on them.
     pub transitions: usize,
-    /// The kills and power losses on them.
+    /// The kills, power losses and elections on them.
     pub crashes: u64,
     /// Wall time.
     pub seconds: f64,
@@ -44,64 +45,55 @@ pub struct Replay {
 
 /// Replays up to `paths` paths, stopping at the first difference.
 pub fn replay(entry: &Entry, rules: RuleSet, paths: u64) -> Replay {
-    let began = Instant::now();
-    let mut model = entry.node(rules, None);
-    // The node handles each request in one step, and responds even if the error is retriable or the client no longer waits.
+    let model = replayable(entry.node(rules, None));
+    sample(entry.name, rules, paths, |seed| {
+        Path::new(&model, seed, None)
+    })
+}
+
+/// As [`replay`], for a scenario of the cluster model.
+pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Replay {
+    let mut model = Cluster::new(entry, rules, None);
+    model.leader = replayable(model.leader);
+    sample(entry.name, rules, paths, |seed| {
+        ClusterPath::new(&model, seed)
+    })
+}
+
+/// The node handles each request in one step, and responds even if the error is retriable or the client no longer waits.
+fn replayable(mut model: Node) -> Node {
     model.scenario.stepwise = false;
     model.scenario.actors.prune = false;
     model.scenario.actors.blocking = false;
-    let model = Node::new(model.scenario, model.rules);
+    Node::new(model.scenario, model.rules)
+}
+
+fn sample<W: Walk>(
+    scenario: &'static str,
+    rules: RuleSet,
+    paths: u64,
+    start: impl Fn(u64) -> Result<W, String>,
+) -> Replay {
+    let began = Instant::now();
     let mut replay = Replay {
-        scenario: entry.name,
+        scenario,
         rules: rules.name(),
         ..Replay::default()
     };
     let mut visits = HashMap::new();
     while replay.paths < paths && replay.divergence.is_none() {
         let mut actions = Vec::new();
-        replay.divergence = walk(&model, replay.paths, &mut visits, &mut actions)
+        replay.divergence = start(replay.paths)
+            .and_then(|path| walk(path, replay.paths, &mut visits, &mut actions))
             .err()
             .map(|difference| {
                 let lines = actions.iter().map(|action| format!("  {action}\n"));
                 lines.chain([difference]).collect()
             });
         replay.paths += 1;
-        replay.crashes += actions.iter().filter(|it| is_crash(it)).count() as u64;
+        replay.crashes += actions.iter().filter(|it| W::is_crash(it)).count() as u64;
     }
     replay.transitions = visits.len();
     replay.seconds = began.elapsed().as_secs_f64();
     replay
-}
-
-fn is_crash(action: &Action) -> bool {
-    matches!(action, Action::CutPower | Action::Kill(_))
-}
-
-fn walk(
-    model: &Node,
-    seed: u64,
-    visits: &mut HashMap<u64, u64>,
-    actions: &mut Vec<Action>,
-) -> Result<(), String> {
-    let mut random = Random::new(seed);
-    let mut path = Path::new(model, seed)?;
-    // A crash is always enabled, so a uniform choice would spend the budget in the first few steps.
-    let mut calm = random.below(30);
-    for _ in 0..MAX_STEPS {
-        let choices = path.enabled().into_iter().map(|action| {
-            let transition =
-                BuildHasherDefault::<DefaultHasher>::new().hash_one((path.state(), action));
-            let is_untimely = is_crash(&action) != (calm == 0);
-            let visited = visits.get(&transition).copied();
-            (is_untimely, visited, random.number(), transition, action)
-        });
-        let Some((.., transition, action)) = choices.min() else {
-            break;
-        };
-        calm = calm.checked_sub(1).unwrap_or_else(|| random.below(10));
-        *visits.entry(transition).or_default() += 1;
-        actions.push(action);
-        path.take(action)?;
-    }
-    Ok(())
 }

@@ -8,10 +8,12 @@ use fencepost_spec::journal::{Action, Fsync, Node, Record, State};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::ProducerId;
 use fencepost_spec::world;
+use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{self as storage, Disk, Group, Options, SimDisk};
 
 use super::broker::{Broker, START, text};
 use super::client::{self, Client, TRANSACTION_TIMEOUT, same};
+use super::walk::Walk;
 
 /// What one step appended.
 struct Append {
@@ -44,7 +46,8 @@ pub(super) struct Path<'a> {
 }
 
 impl<'a> Path<'a> {
-    pub fn new(model: &'a Node, seed: u64) -> Result<Self, String> {
+    /// On a single node, unless `leader` is given.
+    pub fn new(model: &'a Node, seed: u64, leader: Option<LeaderState>) -> Result<Self, String> {
         let (state, disk) = (model.initial(), SimDisk::new(seed));
         let options = Options {
             fsync: match model.scenario.fsync {
@@ -62,7 +65,10 @@ impl<'a> Path<'a> {
         config.coordinator.offsets_partitions = 1;
         config.group.initial_rebalance_delay_ms = 0;
         config.producer_id_block = model.scenario.producer_ids.into();
-        let mut broker = Broker::start(&disk, options, config.clone(), START)?;
+        let mut broker = match leader {
+            Some(state) => Broker::lead(state, config.clone(), START)?,
+            None => Broker::start(&disk, options, config.clone(), START)?,
+        };
         let mut client = Client::default();
         client::create_topic(&mut broker, model.scenario.actors.partitions)?;
         client.rebalance(&mut broker, &state.world)?;
@@ -85,33 +91,9 @@ impl<'a> Path<'a> {
         })
     }
 
-    pub fn state(&self) -> &State {
-        &self.state
-    }
-
-    /// The model's enabled actions that the broker can take too: it writes a step's records as one group.
-    pub fn enabled(&self) -> Vec<Action> {
-        let journal = &self.state.journal;
-        let is_boundary = |records| records == 0 || self.ends().any(|end| end == records);
-        let actions = self
-            .model
-            .enabled(&self.state)
-            .into_iter()
-            .map(|(action, _)| action);
-        let is_possible = |action: &Action| match *action {
-            // The broker has recorded this block earlier, so there is no write for a crash to interrupt.
-            _ if journal.unflushed.contains(&Record::ProducerIds) => {
-                *action == Action::Flush(journal.unflushed.len() as u8)
-            }
-            Action::Write(records) => is_boundary(journal.trusted + records),
-            Action::Flush(records) | Action::Kill(records) => {
-                records >= journal.trusted && is_boundary(records)
-            }
-            Action::Step(_) | Action::Fetch(_) | Action::ReserveProducerIds | Action::CutPower => {
-                true
-            }
-        };
-        actions.filter(is_possible).collect()
+    /// Whether a group ends after this many of the model's unsynced records.
+    pub fn is_boundary(&self, records: u8) -> bool {
+        records == 0 || self.ends().any(|end| end == records)
     }
 
     /// The number of the model's unsynced records up to the end of each append.
@@ -122,19 +104,68 @@ impl<'a> Path<'a> {
         })
     }
 
-    /// Takes an action on both sides and compares them.
-    pub fn take(&mut self, action: Action) -> Result<(), String> {
-        if let Action::Kill(written) = action {
-            self.write(written)?;
-            self.disk.kill();
-            self.restart()?;
-        } else if action == Action::CutPower {
-            self.disk.lose_power();
-            // The disk chooses how much of the page cache survives. To the model that is an fsync just before.
-            let survived = self.restart()?;
-            self.step_model(Action::Flush(survived))?;
+    /// As [`Self::take`], for a step that the cluster model has taken. A quorum round follows if nothing is uncommitted.
+    pub fn take_replicated(&mut self, action: Action, next: State) -> Result<(), String> {
+        let before = std::mem::replace(&mut self.state, next);
+        self.follow(action, before)?;
+        if self.state.journal.unflushed.is_empty() {
+            self.take_uncommitted(0)
+                .into_iter()
+                .try_for_each(|it| self.broker.commit(it))?;
+            self.broker.commit(None)?;
         }
-        let before = self.step_model(action)?;
+        Ok(())
+    }
+
+    /// Removes the unsynced groups, and returns them except for those with the model's last `lost` records.
+    pub fn take_uncommitted(&mut self, lost: u8) -> Vec<Group> {
+        let kept = self.ends().last().unwrap_or(0) - lost;
+        let count = self.ends().take_while(|end| *end <= kept).count();
+        self.unsynced
+            .drain(..)
+            .take(count)
+            .filter_map(|it| it.unwritten)
+            .collect()
+    }
+
+    /// The groups that the leader has committed since the last call.
+    pub fn take_committed(&mut self) -> Vec<Group> {
+        self.broker.take_committed()
+    }
+
+    /// Continues on a new leader, and returns the old one. Responses that it has released may still arrive.
+    pub fn fail_over(&mut self, leader: LeaderState, next: State) -> Result<Broker, String> {
+        self.config.seed += 1;
+        let new = Broker::lead(leader, self.config.clone(), self.broker.clock)?;
+        let old = std::mem::replace(&mut self.broker, new);
+        (self.broker.connection, self.broker.released) = (old.connection, old.released.clone());
+        self.undelivered.retain(|it| {
+            old.released.contains(&it.connection) && next.world.network.contains(&it.response)
+        });
+        self.fetches.clear();
+        self.take_replicated(Action::Flush(0), next).map(|()| old)
+    }
+
+    /// A deposed leader completes no quorum round, so it must hold even a response that appends nothing.
+    pub fn send_to_deposed(
+        &mut self,
+        deposed: &mut Broker,
+        request: &Message,
+        next: State,
+    ) -> Result<(), String> {
+        self.client.send(deposed, request)?;
+        self.undelivered
+            .retain(|it| next.world.network.contains(&it.response));
+        self.state = next;
+        same(
+            "the deposed leader responds",
+            false,
+            deposed.released.contains(&deposed.connection),
+        )
+    }
+
+    /// Takes the model's last action on the broker.
+    fn follow(&mut self, action: Action, before: State) -> Result<(), String> {
         match action {
             Action::Step(world::Action::Deliver { message, .. }) if message.is_from_producer() => {
                 self.request(&message, &before)?
@@ -320,5 +351,56 @@ impl<'a> Path<'a> {
                     .to_owned(),
             ),
         }
+    }
+}
+
+impl Walk for Path<'_> {
+    type State = State;
+    type Action = Action;
+
+    fn is_crash(action: &Action) -> bool {
+        matches!(action, Action::CutPower | Action::Kill(_))
+    }
+
+    fn state(&self) -> &State {
+        &self.state
+    }
+
+    fn enabled(&self) -> Vec<Action> {
+        let journal = &self.state.journal;
+        let actions = self
+            .model
+            .enabled(&self.state)
+            .into_iter()
+            .map(|(action, _)| action);
+        let is_possible = |action: &Action| match *action {
+            // The broker has recorded this block earlier, so there is no write for a crash to interrupt.
+            _ if journal.unflushed.contains(&Record::ProducerIds) => {
+                *action == Action::Flush(journal.unflushed.len() as u8)
+            }
+            Action::Write(records) => self.is_boundary(journal.trusted + records),
+            Action::Flush(records) | Action::Kill(records) => {
+                records >= journal.trusted && self.is_boundary(records)
+            }
+            Action::Step(_) | Action::Fetch(_) | Action::ReserveProducerIds | Action::CutPower => {
+                true
+            }
+        };
+        actions.filter(is_possible).collect()
+    }
+
+    fn take(&mut self, action: Action) -> Result<(), String> {
+        if let Action::Kill(written) = action {
+            self.write(written)?;
+            self.disk.kill();
+            self.restart()?;
+        } else if action == Action::CutPower {
+            self.disk.lose_power();
+            // The disk chooses how much of the page cache survives. To the model that is an fsync just before.
+            let survived = self.restart()?;
+            self.step_model(Action::Flush(survived))?;
+        }
+        let before = self.step_model(action)?;
+        self.follow(action, before)
     }
 }
