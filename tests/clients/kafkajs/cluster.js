@@ -72,12 +72,13 @@ export class Cluster {
   // Every consumer of kafkajs is in a group; a reader is alone in its own.
   async reader(topic, readUncommitted) {
     const groupId = this.own(`reader-${randomBytes(4).toString("hex")}`);
-    const settings = { groupId, readUncommitted, maxWaitTimeInMs: 100 };
+    // After a fail-over the consumer rejoins under a new member ID, and waits for its old session to expire.
+    const settings = { groupId, readUncommitted, maxWaitTimeInMs: 100, sessionTimeout: 10_000 };
     const consumer = await this.connected(this.kafka.consumer(settings));
     await consumer.subscribe({ topics: [topic], fromBeginning: true });
     const reader = new Reader();
     await consumer.run({
-      eachMessage: async ({ message }) => reader.values.push(message.value.toString()),
+      eachMessage: async ({ partition, message }) => reader.receive(partition, message),
     });
     return reader;
   }
@@ -90,6 +91,15 @@ export class Cluster {
 
 class Reader {
   values = [];
+  #lastOffsets = new Map();
+
+  // A consumer that rejoins its group resumes at its committed offset, so it may deliver a record again.
+  // A duplicate in the log has another offset, and is kept.
+  receive(partition, { offset, value }) {
+    if (Number(offset) <= (this.#lastOffsets.get(partition) ?? -1)) return;
+    this.#lastOffsets.set(partition, Number(offset));
+    this.values.push(value.toString());
+  }
 
   // The next values: what should not be read takes the place of what should.
   async take(count) {
