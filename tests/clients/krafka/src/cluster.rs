@@ -31,6 +31,9 @@ pub enum End {
 /// With SASL_SSL if the environment asks for it (see ../../README.md).
 async fn connect(bootstrap: &str) -> Outcome<Kafka> {
     let mut builder = Kafka::builder(bootstrap);
+    if var("TEST_PAUSE").is_ok() {
+        builder = builder.metadata_max_age(Duration::from_millis(500));
+    }
     if let Ok(mechanism) = var("TEST_SASL_MECHANISM") {
         let (user, password) = (var("TEST_SASL_USERNAME")?, var("TEST_SASL_PASSWORD")?);
         let sasl = match mechanism.as_str() {

@@ -113,6 +113,8 @@ pub async fn isolation(cluster: &Cluster) -> Outcome {
     }
     std::env::var("TEST_PAUSE").map_or(Ok(Vec::new()), std::fs::read)?;
     producer.commit().await?;
+    // krafka's consumer does not refresh its metadata when the leader refuses connections.
+    reader.fetch_metadata(Some(&topic)).await?;
     same(&["open", "behind it"], &take(&reader, 2).await?)?;
     plain.close().await?;
     Ok(producer.close().await?)
