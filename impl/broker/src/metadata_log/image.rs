@@ -1,6 +1,6 @@
 //! The state that the records of the metadata log add up to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 
@@ -23,6 +23,7 @@ const READ_BYTES: usize = 4 << 20;
 pub(crate) struct Image {
     authorizer: Authorizer,
     users: ScramUsers,
+    initial_users: BTreeSet<String>,
     configs: BTreeMap<Scope, Config>,
     sizes: Sizes,
     published: Option<CredentialStore>,
@@ -35,6 +36,7 @@ impl Image {
         Self {
             authorizer,
             users: ScramUsers::new(),
+            initial_users: BTreeSet::new(),
             configs: BTreeMap::new(),
             sizes: Sizes::default(),
             published: None,
@@ -87,6 +89,7 @@ impl Image {
                     drop(self.configs.remove(&scope))
                 }
                 Record::Configs { scope, config } => drop(self.configs.insert(scope, config)),
+                Record::InitialUser(user) => drop(self.initial_users.insert(user)),
                 Record::Scram {
                     user,
                     mechanism,
@@ -130,6 +133,10 @@ impl Image {
 
     pub(crate) fn users(&self) -> &ScramUsers {
         &self.users
+    }
+
+    pub(crate) fn was_initial_user(&self, user: &str) -> bool {
+        self.initial_users.contains(user)
     }
 
     pub(crate) fn configs(&self) -> &BTreeMap<Scope, Config> {

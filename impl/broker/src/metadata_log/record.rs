@@ -15,6 +15,7 @@ const SCRAM: u8 = 2;
 const CLUSTER_CONFIGS: u8 = 3;
 const BROKER_CONFIGS: u8 = 4;
 const GROUP_CONFIGS: u8 = 5;
+const INITIAL_USER: u8 = 6;
 const VERSION: u8 = 0;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,6 +34,8 @@ pub(crate) enum Record {
         scope: Scope,
         config: Config,
     },
+    /// This user was created from `sasl.scram.initial.credentials`. It outlives the user, whose tombstone compaction removes.
+    InitialUser(String),
 }
 
 impl Record {
@@ -74,6 +77,10 @@ impl Record {
                 let pairs = config.iter().flat_map(|(name, value)| [name, value]);
                 (key, (!config.is_empty()).then(|| fields(&[VERSION], pairs)))
             }
+            Self::InitialUser(user) => (
+                fields(&[INITIAL_USER], [user]),
+                Some(Bytes::from_static(&[VERSION])),
+            ),
         }
     }
 
@@ -101,6 +108,7 @@ impl Record {
             CLUSTER_CONFIGS => take_configs(Scope::Cluster, value)?,
             BROKER_CONFIGS => take_configs(Scope::Broker(key.try_get_i32().ok()?), value)?,
             GROUP_CONFIGS => take_configs(Scope::Group(take_text(key)?), value)?,
+            INITIAL_USER if exists => Self::InitialUser(take_text(key)?),
             _ => return None,
         };
         (key.is_empty() && value.is_empty()).then_some(record)
@@ -162,7 +170,7 @@ mod tests {
 
     /// Stored bytes, and what they mean in every later release.
     #[rustfmt::skip]
-    fn samples() -> [(&'static [u8], &'static [u8], Record); 5] {
+    fn samples() -> [(&'static [u8], &'static [u8], Record); 6] {
         let acl = Acl {
             principal: "U:a".into(), resource_type: ResourceType::Group, name: "g".into(), pattern_type: PatternType::Prefixed,
             host: "*".into(), operation: Operation::Describe, permission: Permission::Deny,
@@ -176,6 +184,7 @@ mod tests {
             (b"\x03", pair, configs(Scope::Cluster)),
             (b"\x04\0\0\0\x07", pair, configs(Scope::Broker(7))),
             (b"\x05\0\0\0\x01g", pair, configs(Scope::Group("g".into()))),
+            (b"\x06\0\0\0\x01u", b"\0", Record::InitialUser("u".into())),
         ]
     }
 
@@ -183,10 +192,11 @@ mod tests {
     fn the_stored_format_is_stable() {
         for (key, value, record) in samples() {
             assert_eq!(record.encode(), (key.into(), Some(value.into())));
+            let is_deletable = !matches!(record, Record::InitialUser(_));
             assert_eq!(Record::decode(key, Some(value)), Some(record));
             assert_eq!(
-                Record::decode(key, None).unwrap().encode(),
-                (key.into(), None)
+                Record::decode(key, None).map(|it| it.encode()),
+                is_deletable.then(|| (key.into(), None))
             );
         }
     }

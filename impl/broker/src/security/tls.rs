@@ -49,9 +49,10 @@ pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>
         return Err(error.to_string());
     }
     let scope = settings.security.of_listener(name);
+    // An empty value leaves the inherited store of the other kind in place.
     if ["ssl.truststore.location", "ssl.truststore.certificates"]
         .iter()
-        .all(|it| scope.own(it).is_none())
+        .all(|it| scope.own(it).is_none_or(|value| value.trim().is_empty()))
     {
         let key = scope.own_key("ssl.truststore.location");
         return Err(format!(

@@ -2,6 +2,7 @@
 
 use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{LeaderEpoch, Timestamp};
+use itertools::Itertools;
 use tracing::info;
 
 use super::config::NodeConfig;
@@ -9,6 +10,7 @@ use super::store::{LogChange, Store};
 use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::{METADATA_PARTITION, creation};
+use crate::security::credentials::ScramUsers;
 
 /// The parts of the node that a change to the metadata log touches.
 pub(crate) struct MetadataWriter<'a> {
@@ -22,13 +24,7 @@ impl MetadataWriter<'_> {
     /// Puts a loaded image into service.
     pub(crate) fn activate(&mut self, config: &NodeConfig) {
         if self.image.users().is_empty() {
-            let initial = config.initial_credentials.clone().into_iter();
-            let records = initial.map(|((user, mechanism), it)| Record::Scram {
-                user,
-                mechanism,
-                credential: Some(it),
-            });
-            self.append("--add-scram", records);
+            self.create_initial_users(config.initial_credentials.clone());
         }
         self.image.publish(&config.credentials);
         let count = self.image.authorizer().acls().len();
@@ -37,6 +33,21 @@ impl MetadataWriter<'_> {
                 "{count} stored ACLs are not enforced, because authorizer.class.name is not set"
             ));
         }
+    }
+
+    /// Creates each user at most once, or a deleted one would return with its first password at the next start or election.
+    fn create_initial_users(&mut self, mut credentials: ScramUsers) {
+        credentials.retain(|(user, _), _| !self.image.was_initial_user(user));
+        let users = credentials.keys().map(|(user, _)| user.clone()).unique();
+        let markers: Vec<_> = users.map(Record::InitialUser).collect();
+        let records = credentials
+            .into_iter()
+            .map(|((user, mechanism), it)| Record::Scram {
+                user,
+                mechanism,
+                credential: Some(it),
+            });
+        self.append("--add-scram", records.chain(markers));
     }
 
     /// Appends the records as one batch, so that a crash keeps all or none. `by` identifies the author in the broker's log.
@@ -75,6 +86,7 @@ impl MetadataWriter<'_> {
 
 fn log(by: &str, record: &Record) {
     match record {
+        Record::InitialUser(_) => {}
         Record::Configs { scope, config } => info!(by, ?scope, ?config, "configs altered"),
         Record::Acl { acl, exists } => info!(
             by,

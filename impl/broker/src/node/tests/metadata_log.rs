@@ -7,6 +7,7 @@ use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::GroupId;
 use fencepost_storage::{Background, Disk, Fsync, Options, SimDisk, Storage, Writer};
 use itertools::Itertools;
+use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialDeletion;
 use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
 use kafka_protocol::messages::{
     AlterConfigsRequest, AlterUserScramCredentialsRequest, DeleteTopicsRequest, MetadataRequest,
@@ -254,35 +255,50 @@ fn not_even_a_super_user_reaches_the_log() {
     }
 }
 
+/// Starts with a credential of 8,192 iterations for `user` in `sasl.scram.initial.credentials`.
+fn start_with_initial(disk: &SimDisk, user: &str) -> Fixture {
+    let (mut config, mechanism) = (secured(), ScramMechanism::Sha256);
+    let initial = ScramCredential::from_salted_password(mechanism, Vec::new(), b"initial", 8192);
+    config
+        .initial_credentials
+        .insert((user.to_owned(), mechanism), initial);
+    Fixture::open(disk, config).unwrap()
+}
+
+fn iterations(it: &Fixture, user: &str) -> Option<u32> {
+    let credentials = &it.node.state.config.credentials;
+    Some(credentials.get(user, ScramMechanism::Sha256)?.iterations)
+}
+
 #[test]
 fn initial_credentials_do_not_overwrite_a_changed_password() {
-    let start = |disk: &SimDisk| {
-        let (mut config, mechanism) = (secured(), ScramMechanism::Sha256);
-        let initial =
-            ScramCredential::from_salted_password(mechanism, Vec::new(), b"initial", 8192);
-        config
-            .initial_credentials
-            .insert(("u".to_owned(), mechanism), initial);
-        Fixture::open(disk, config).unwrap()
-    };
-    let iterations = |it: &Fixture| {
-        it.node
-            .state
-            .config
-            .credentials
-            .get("u", ScramMechanism::Sha256)
-            .unwrap()
-            .iterations
-    };
-    let mut it = start(&SimDisk::new(0)).restart();
-    assert_eq!(iterations(&it), 8192);
+    let mut it = start_with_initial(&SimDisk::new(0), "u").restart();
+    assert_eq!(iterations(&it, "u"), Some(8192));
     it.node.call(
         ADMIN,
         0,
         &AlterUserScramCredentialsRequest::default().with_upsertions(vec![credential("u")]),
     );
-    assert_eq!(iterations(&it), 4096);
-    assert_eq!(iterations(&start(&it.lose_power())), 4096);
+    let it = start_with_initial(&it.lose_power(), "u");
+    assert_eq!(iterations(&it, "u"), Some(4096));
+}
+
+#[test]
+fn a_deleted_initial_user_does_not_return() {
+    let mut it = start_with_initial(&SimDisk::new(0), "u");
+    let deletion = ScramCredentialDeletion::default()
+        .with_name("u".into())
+        .with_mechanism(ScramMechanism::Sha256 as i8);
+    it.node.call(
+        ADMIN,
+        0,
+        &AlterUserScramCredentialsRequest::default().with_deletions(vec![deletion]),
+    );
+    let it = start_with_initial(&it.lose_power(), "u");
+    assert_eq!(iterations(&it, "u"), None);
+    // An operator who is locked out can still create another user.
+    let it = start_with_initial(&it.lose_power(), "other");
+    assert_eq!(iterations(&it, "other"), Some(8192));
 }
 
 #[test]

@@ -4,16 +4,20 @@ use kafka_protocol::messages::ApiKey as Api;
 
 use super::acl::Operation::{self, *};
 use super::acl::ResourceType::{self, Cluster, Group, Topic, TransactionalId as Txn};
-use crate::protocol::apis::APIS;
+use crate::protocol::apis::{self, APIS, QUORUM_APIS};
 
 // Fails the build if a served API has no row.
 const _: () = {
-    let mut index = 0;
-    while index < APIS.len() {
-        permissions(APIS[index].key);
-        index += 1;
-    }
+    require_rows(APIS);
+    require_rows(QUORUM_APIS);
 };
+
+const fn require_rows(mut apis: &[apis::Api]) {
+    while let [api, rest @ ..] = apis {
+        permissions(api.key);
+        apis = rest;
+    }
+}
 
 pub(crate) type Permissions = &'static [(Operation, ResourceType)];
 

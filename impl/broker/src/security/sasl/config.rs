@@ -148,6 +148,11 @@ fn oauthbearer(scope: &Scope<'_>) -> Result<OAuthBearer, String> {
         if !is_known && key.starts_with("ssl.") {
             return Err(format!("{jaas_key}: no option `{key}`"));
         }
+        if is_known && !key.starts_with("ssl.truststore.") {
+            return Err(format!(
+                "{jaas_key}: `{key}` is not supported; only ssl.truststore.* applies to the identity provider"
+            ));
+        }
     }
     if url.starts_with("http:") {
         warn!(

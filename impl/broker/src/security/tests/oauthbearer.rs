@@ -156,6 +156,10 @@ fn the_provider_must_be_trusted_and_cannot_redirect() {
         &file.replace("https://", "https://a:hunter2@"),
         "without a user name or password",
     );
+    assert_start_fails(
+        &file.replace("ssl.truststore.location", "ssl.keystore.location"),
+        "`ssl.keystore.location` is not supported",
+    );
     provider
         .send((200, SigningKey(1).jwks().to_string()))
         .unwrap();

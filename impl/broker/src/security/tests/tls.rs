@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
 
 use super::client::{Client, assert_start_fails, await_count, ssl, start, wait_until};
 use super::support::{ALICE, BOB, PLAIN, STORES, settings};
-use crate::security::tls::watch;
+use crate::security::tls::{for_peers, watch};
 
 /// An SSL listener named A.
 fn file(more: &str) -> String {
@@ -235,4 +235,22 @@ fn unusable_tls_settings_stop_the_start() {
     ] {
         assert_start_fails(&file(more), cause);
     }
+}
+
+#[test]
+fn peers_never_inherit_the_trust_store_of_clients() {
+    let error = |own: &str| {
+        let more = format!("listener.security.protocol.map=A:SSL,CONTROLLER:SSL\n{own}");
+        for_peers(&settings(&file(&more))).err()
+    };
+    let key = "listener.name.controller.ssl.truststore";
+    for own in [
+        String::new(),
+        format!("{key}.certificates="),
+        format!("{key}.location="),
+    ] {
+        let error = error(&own).unwrap_or_default();
+        assert!(error.contains("a peer has full access"), "{own}: {error}");
+    }
+    assert_eq!(error(&format!("{key}.location={STORES}/ca.pem")), None);
 }
