@@ -112,14 +112,41 @@ fn what_changes_nothing_is_named_in_a_warning() {
     assert!(warnings(&["--transaction-version", "2"]).is_empty());
 }
 
-/// The container image's usual configuration, with a second listener and a controller.
+/// The usual configuration of a Kafka container: two client listeners, and a controller in the same process.
+const COMPOSED: [(&str, &str); 11] = [
+    ("node.id", "1"),
+    ("process.roles", "broker,controller"),
+    ("controller.listener.names", "RAFT"),
+    ("controller.quorum.voters", "1@127.0.0.1:9093"),
+    ("inter.broker.listener.name", "PLAINTEXT"),
+    (
+        "listeners",
+        "PLAINTEXT://127.0.0.1:0,HOST://127.0.0.1:0,RAFT://127.0.0.1:0",
+    ),
+    (
+        "advertised.listeners",
+        "PLAINTEXT://kafka:9092,HOST://localhost:29092",
+    ),
+    (
+        "listener.security.protocol.map",
+        "RAFT:PLAINTEXT,HOST:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+    ),
+    ("offsets.topic.replication.factor", "1"),
+    ("transaction.state.log.replication.factor", "1"),
+    ("transaction.state.log.min.isr", "1"),
+];
+
 #[test]
-fn kafka_variables_apply_only_with_kafka_env() {
-    let how = "exec env KAFKA_NODE_ID=1 KAFKA_HEAP_OPTS=-Xmx1G KAFKA_CONTROLLER_LISTENER_NAMES=RAFT \
-        KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:0,OUTSIDE://127.0.0.1:0,RAFT://127.0.0.1:0 \
-        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=RAFT:PLAINTEXT,OUTSIDE:PLAINTEXT";
-    for (arguments, listeners) in [(&[][..], 1), (&["--kafka-env"], 2)] {
-        let process = started(how, arguments);
+fn a_container_configuration_starts_from_a_file_and_with_kafka_env() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let properties = COMPOSED.map(|(key, value)| format!("{key}={value}\n"));
+    fs::write(&file, properties.concat()).expect("a file");
+    let config = format!("--config={}", file.path().display());
+    let variables = COMPOSED
+        .map(|(key, value)| format!(" KAFKA_{}={value}", key.replace('.', "_").to_uppercase()));
+    let how = format!("exec env KAFKA_HEAP_OPTS=-Xmx1G{}", variables.concat());
+    for (arguments, listeners) in [(&[][..], 1), (&["--kafka-env"], 2), (&[&config], 2)] {
+        let process = started(&how, arguments);
         send("-TERM", &process);
         let log = ended(process).1;
         assert_eq!(
@@ -127,7 +154,37 @@ fn kafka_variables_apply_only_with_kafka_env() {
             listeners,
             "{log}"
         );
+        assert_eq!(
+            log.contains("advertised=localhost:29092"),
+            listeners == 2,
+            "{log}"
+        );
     }
+}
+
+#[test]
+fn a_rejected_topic_creation_is_logged() {
+    let mut process = started("exec", &[]);
+    let mut log = BufReader::new(process.stderr.take().expect("a pipe"))
+        .lines()
+        .map_while(Result::ok);
+    let address = log.find_map(|line| Some(line.split_once(" advertised=")?.1.to_owned()));
+    let mut stream = TcpStream::connect(address.expect("a listener")).expect("a connection");
+    // CreateTopics v2 of the topic "wide", with one partition and three replicas.
+    let request = b"\0\x13\0\x02\0\0\0\0\xff\xff\0\0\0\x01\0\x04wide\0\0\0\x01\0\x03\0\0\0\0\0\0\0\0\0\0\0\0\0";
+    stream
+        .write_all(&[&(request.len() as u32).to_be_bytes(), &request[..]].concat())
+        .expect("a socket");
+    stream.read_exact(&mut [0; 4]).expect("a response");
+    send("-TERM", &process);
+    let log: Vec<_> = log.collect();
+    process.wait().expect("its state");
+    assert!(
+        log.iter().any(|it| it.contains("WARN")
+            && it.contains("wide")
+            && it.contains("eplication factor")),
+        "{log:#?}"
+    );
 }
 
 #[test]

@@ -118,24 +118,15 @@ fn init(root: &Path, nodes: u16) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The members use consecutive ports.
+/// The members use consecutive ports for each listener.
 fn member(settings: &Settings, root: &Path, index: u16) -> Result<Settings, Failure> {
-    let shift = |port: u16| match port {
-        0 => Ok(0),
-        _ => port.checked_add(index).ok_or_else(|| {
-            Failure::Usage(format!("--nodes needs consecutive ports from {port} on"))
-        }),
-    };
     let mut settings = settings.clone();
     settings.data_dir = Some(directory(root, index));
     settings
         .set("node.id", &(index + 1).to_string(), "--nodes")
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    for address in settings.metrics.iter_mut().chain([&mut settings.listen]) {
-        address.set_port(shift(address.port())?);
-    }
-    if let Some((_, port)) = &mut settings.advertised {
-        *port = shift(*port)?;
-    }
+    settings.shift_ports(index).map_err(|port| {
+        Failure::Usage(format!("--nodes needs consecutive ports from {port} on"))
+    })?;
     Ok(settings)
 }

@@ -443,6 +443,26 @@ impl Settings {
         }
     }
 
+    /// Adds `by` to the port of every listener and of the metrics, for several nodes on one host. Port 0 stays.
+    ///
+    /// # Errors
+    /// A port that would exceed 65535.
+    #[doc(hidden)]
+    pub fn shift_ports(&mut self, by: u16) -> Result<(), u16> {
+        let shifted = |port: u16| match port {
+            0 => Ok(0),
+            _ => port.checked_add(by).ok_or(port),
+        };
+        let (bound, advertised) = self.listeners.others_mut();
+        for address in bound.chain([&mut self.listen]).chain(&mut self.metrics) {
+            address.set_port(shifted(address.port())?);
+        }
+        for port in advertised.chain(self.advertised.as_mut().map(|it| &mut it.1)) {
+            *port = shifted(*port)?;
+        }
+        Ok(())
+    }
+
     pub(crate) fn security_errors(&self) -> Vec<SettingError> {
         self.security.errors(&self.listeners.names())
     }

@@ -253,6 +253,22 @@ impl ListenerSettings {
             .chain(rest)
     }
 
+    /// The bound addresses and the advertised ports, except the first of each, which are in public fields of the settings.
+    pub(super) fn others_mut(
+        &mut self,
+    ) -> (
+        impl Iterator<Item = &mut SocketAddr>,
+        impl Iterator<Item = &mut u16>,
+    ) {
+        (
+            self.bound.iter_mut().skip(1).map(|it| &mut it.address),
+            self.advertised
+                .iter_mut()
+                .skip(1)
+                .map(|(_, (_, port))| port),
+        )
+    }
+
     /// Joins the lists, which may come from different sources in any order.
     pub(super) fn clients(
         &self,

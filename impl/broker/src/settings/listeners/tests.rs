@@ -128,3 +128,19 @@ fn accepted_listeners_round_trip() {
     }
     assert!(taken > 50, "{taken}");
 }
+
+#[test]
+fn the_ports_of_all_listeners_shift_together() {
+    let file = "listeners=PLAINTEXT://127.0.0.1:9092,B://127.0.0.1:9192,C://127.0.0.1:0
+        advertised.listeners=PLAINTEXT://a:19092,B://b:19192
+        listener.security.protocol.map=B:PLAINTEXT,C:PLAINTEXT";
+    let mut settings = Settings::default();
+    assert_eq!(settings.take_properties(file.as_bytes(), "test"), []);
+    assert_eq!(settings.shift_ports(2), Ok(()));
+    let listeners = settings.client_listeners().unwrap();
+    let ports = listeners
+        .iter()
+        .map(|it| (it.address.port(), it.advertised.1));
+    assert_eq!(ports.collect_vec(), [(9094, 19094), (9194, 19194), (0, 0)]);
+    assert_eq!(settings.shift_ports(50_000), Err(19194));
+}
