@@ -14,6 +14,7 @@ use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, RaftSnapshotBuilder};
 
 use crate::api::Event;
+use crate::directory::corrupt;
 use crate::host::Host;
 use crate::log_store::LogStore;
 use crate::runtime::sleep;
@@ -159,6 +160,11 @@ impl RaftStateMachine<Types> for StateMachine {
         while let Some((entry, responder)) = entries.try_next().await? {
             // A leader limits its backlog by rejecting Produce, and must still commit deletions.
             while responder.is_none() && self.applied.borrow().applier.is_full() {
+                // The wait would never end. If this node were then elected, it would hold the leadership and serve nothing.
+                if let Some(directory) = self.applied.borrow().applier.unwritable_partition() {
+                    self.host
+                        .fail(corrupt(&format!("{directory} cannot be written")));
+                }
                 sleep(self.host.config.heartbeat()).await;
             }
             bytes += crate::types::entry_bytes(&entry);

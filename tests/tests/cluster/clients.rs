@@ -12,7 +12,7 @@ use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 use tempfile::TempDir;
 
-use crate::support::followers;
+use crate::support::{SLOW_ELECTIONS, followers};
 
 const SETTINGS: [&str; 2] = [
     "group.initial.rebalance.delay.ms=0",
@@ -78,7 +78,14 @@ fn every_client_passes_every_step_when_it_bootstraps_from_a_follower() {
 #[test]
 fn the_conformance_suite_passes() {
     for version in ["1", "2"] {
-        let cluster = Cluster::start(3, &[SETTINGS[0], &format!("transaction.version={version}")]);
+        let cluster = Cluster::start(
+            3,
+            &[
+                SETTINGS[0],
+                SLOW_ELECTIONS,
+                &format!("transaction.version={version}"),
+            ],
+        );
         let follower = cluster
             .addresses(followers(&cluster, cluster.leader())[0])
             .client;

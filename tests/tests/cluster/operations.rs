@@ -6,12 +6,17 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use fencepost_conformance::suite::wire::{Connection, ErrorCode, IsolationLevel, TopicPartition};
+use fencepost_conformance::suite::wire::{
+    Connection, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
+};
 use fencepost_tests::cluster::{Attempt, Cluster, TIMEOUT, eventually};
 use fencepost_tests::program::{program, root};
 use tempfile::TempDir;
 
-use crate::support::{TOPIC, begin, commit, committed, expect, followers, log, transfer_leader};
+use crate::support::{
+    SLOW_ELECTIONS, TOPIC, begin, commit, committed, expect, followers, log, topic_config,
+    transfer_leader,
+};
 
 fn crash(cluster: &mut Cluster, node: i32) {
     cluster.process(node).kill().unwrap();
@@ -80,7 +85,7 @@ fn a_format_1_directory_grows_into_a_cluster_with_a_crash_after_each_step() {
 
 #[test]
 fn a_minority_acknowledges_nothing() {
-    let cluster = Cluster::start(5, &[]);
+    let cluster = Cluster::start(5, &[SLOW_ELECTIONS]);
     commit(&cluster, "before");
     let leader = cluster.leader();
     let mut producer = begin(cluster.addresses(leader).client, "isolated").unwrap();
@@ -98,7 +103,7 @@ fn a_minority_acknowledges_nothing() {
 
 #[test]
 fn a_wiped_majority_cannot_erase_the_last_replica() {
-    let mut cluster = Cluster::start(3, &[]);
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
     commit(&cluster, "kept");
     cluster.await_replicas();
     // The real disks are only set aside, so that the cluster can recover afterwards.
@@ -125,7 +130,7 @@ fn a_wiped_majority_cannot_erase_the_last_replica() {
 
 #[test]
 fn a_corrupt_or_empty_directory_does_not_start_and_the_node_is_replaced() {
-    let mut cluster = Cluster::start(3, &[]);
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
     commit(&cluster, "kept");
     let process = cluster.process(2);
     process.stop().unwrap();
@@ -184,6 +189,115 @@ fn members_are_added_and_removed_without_losing_the_majority() {
 }
 
 #[test]
+fn settings_that_promise_more_than_a_majority_are_rejected() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    let process = cluster.process(3);
+    process.stop().unwrap();
+    for setting in ["fsync=never", "min.insync.replicas=3"] {
+        let output = Command::new(program())
+            .args([
+                "serve",
+                "--orders",
+                "--listen",
+                "127.0.0.1:0",
+                "--set",
+                setting,
+                "--data-dir",
+            ])
+            .arg(process.data())
+            .output()
+            .unwrap();
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{error}");
+        assert!(
+            error.contains(setting.split('=').next().unwrap()),
+            "{error}"
+        );
+    }
+    process.restart().unwrap();
+    cluster.await_replicas();
+
+    let create = |min_isr| {
+        let mut topic = TopicSpec::one_partition("safe");
+        topic.configs = vec![("min.insync.replicas".to_owned(), format!("{min_isr}"))];
+        eventually(
+            || Ok(Connection::open(cluster.leader_address(), TIMEOUT)?.create_topic(&topic)?),
+        )
+    };
+    assert_eq!(create(3).name(), "INVALID_CONFIG");
+    assert_eq!(create(2), ErrorCode::NONE);
+    cluster.admin(&["remove", "3"]).unwrap();
+    let error = cluster.admin(&["remove", "2"]).unwrap_err().to_string();
+    assert!(
+        error.contains("min.insync.replicas of topic safe cannot be 2"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_deleted_topic_stays_deleted_on_a_node_that_missed_the_deletion() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "deleted");
+    cluster.await_replicas();
+    let absent = followers(&cluster, cluster.leader())[0];
+    cluster.process(absent).kill().unwrap();
+    let mut leader = Connection::open(cluster.leader_address(), TIMEOUT).unwrap();
+    assert_eq!(leader.delete_topic(TOPIC).unwrap(), ErrorCode::NONE);
+    commit(&cluster, "recreated");
+    cluster.process(absent).restart().unwrap();
+    transfer_leader(&cluster, absent);
+    assert_eq!(committed(&cluster), ["recreated"]);
+}
+
+/// Otherwise it would stop applying entries, and could win an election without ever serving.
+#[test]
+fn a_follower_that_cannot_write_a_partition_stops() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "first");
+    cluster.await_replicas();
+    let follower = followers(&cluster, cluster.leader())[0];
+    let process = cluster.process(follower);
+    // A clean shutdown creates the partitions' directories.
+    process.stop().unwrap();
+    process.restart().unwrap();
+    cluster.await_replicas();
+    let process = cluster.process(follower);
+    for entry in fs::read_dir(process.data().join("topics")).unwrap() {
+        let directory = entry.unwrap().path();
+        fs::remove_dir_all(&directory).unwrap();
+        fs::write(directory, "").unwrap();
+    }
+    let value = "x".repeat(1_000_000);
+    eventually(|| {
+        let mut producer = begin(cluster.leader_address(), &value)?;
+        (0..40).try_for_each(|_| producer.send(TOPIC, 0, &value))?;
+        producer.commit()?;
+        expect(
+            TcpStream::connect(cluster.addresses(follower).client).is_err(),
+            true,
+        )
+    });
+    commit(&cluster, "last");
+}
+
+#[test]
+fn a_migrated_broker_gets_small_internal_segments() {
+    let data = TempDir::new().unwrap();
+    let mut serve = Command::new(program());
+    serve.args(["serve", "--orders", "--listen", "127.0.0.1:0", "--data-dir"]);
+    assert!(serve.arg(data.path()).output().unwrap().status.success());
+    let mut cluster = Cluster::new(1, &[]);
+    cluster.launch(1, data, &["--voters", &cluster.member(1)]);
+    for topic in ["__consumer_offsets", "__transaction_state"] {
+        let bytes = eventually(|| {
+            let mut leader = Connection::open(cluster.leader_address(), TIMEOUT)?;
+            topic_config(&mut leader, topic, "segment.bytes")
+        });
+        assert_eq!(bytes, "1048576", "{topic}");
+    }
+}
+
+#[test]
 fn sigterm_hands_leadership_over() {
     let mut cluster = Cluster::start(3, &[]);
     let leader = cluster.leader();
@@ -212,6 +326,8 @@ fn serve_nodes_runs_a_cluster_and_keeps_its_data() {
                 "3",
                 "--listen",
                 "127.0.0.1:0",
+                "--set",
+                SLOW_ELECTIONS,
                 "--orders",
                 "--data-dir",
             ])

@@ -3,27 +3,25 @@
 use std::fs;
 use std::process::Command;
 
-use fencepost_conformance::suite::wire::{ClientConfig, Connection, Endpoint, Frame, TopicSpec};
+use fencepost_conformance::suite::wire::{ClientConfig, Connection, Endpoint, TopicSpec};
 use fencepost_tests::cluster::{Attempt, Cluster, TIMEOUT, eventually};
 use fencepost_tests::program::{program, root};
 use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use kafka_protocol::messages::create_acls_request::AclCreation;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
 use kafka_protocol::messages::{
-    AlterUserScramCredentialsRequest, CreateAclsRequest, DescribeConfigsRequest,
-    IncrementalAlterConfigsRequest,
+    AlterUserScramCredentialsRequest, CreateAclsRequest, IncrementalAlterConfigsRequest,
 };
-use kafka_protocol::protocol::{Decodable, HeaderVersion, Request};
 use ring::pbkdf2;
 use tempfile::{NamedTempFile, TempDir};
 
-use crate::support::{expect, followers, transfer_leader};
+use crate::support::{
+    SLOW_ELECTIONS, TOPIC_RESOURCE, call, expect, followers, topic_config, transfer_leader,
+};
 
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
+const BROKER_RESOURCE: i8 = 4;
 const PASSWORD: &str = "secret";
 
 fn store(name: &str) -> String {
@@ -47,26 +45,6 @@ fn connect(cluster: &Cluster, node: i32, user: &str) -> Attempt<Connection> {
     Ok(Connection::connect(&endpoint, TIMEOUT)?)
 }
 
-/// For APIs that the conformance suite does not use.
-fn call<R: Request>(
-    connection: &mut Connection,
-    version: i16,
-    request: &R,
-) -> Attempt<R::Response> {
-    let frame = Frame {
-        api_key: R::KEY,
-        api_version: version,
-        request_header: R::header_version(version),
-        response_header: R::Response::header_version(version),
-    };
-    let mut body = Vec::new();
-    request.encode(&mut body, version)?;
-    Ok(R::Response::decode(
-        &mut connection.call_raw(frame, &body)?,
-        version,
-    )?)
-}
-
 fn create_bob(admin: &mut Connection) -> Attempt {
     let mut salted = vec![0; 32];
     pbkdf2::derive(
@@ -88,7 +66,7 @@ fn create_bob(admin: &mut Connection) -> Attempt {
     const ALL: i8 = 2;
     const ALLOW: i8 = 3;
     let acl = AclCreation::default()
-        .with_resource_type(TOPIC)
+        .with_resource_type(TOPIC_RESOURCE)
         .with_resource_name("allowed".into())
         .with_resource_pattern_type(LITERAL)
         .with_principal("User:bob".into())
@@ -117,23 +95,6 @@ fn set_config(
     expect(call(admin, 1, &request)?.responses[0].error_code, 0)
 }
 
-fn config(connection: &mut Connection, key: &'static str) -> Attempt<String> {
-    let resource = DescribeConfigsResource::default()
-        .with_resource_type(TOPIC)
-        .with_resource_name("allowed".into())
-        .with_configuration_keys(Some(vec![key.into()]));
-    let response = call(
-        connection,
-        4,
-        &DescribeConfigsRequest::default().with_resources(vec![resource]),
-    )?;
-    let value = response.results[0]
-        .configs
-        .first()
-        .and_then(|it| it.value.as_ref());
-    Ok(value.ok_or("no value")?.to_string())
-}
-
 /// A follower authenticates and serves Metadata from its own replica, and forwards the rest with the client's principal.
 fn assert_bobs_view(cluster: &Cluster, node: i32) {
     eventually(|| {
@@ -143,8 +104,14 @@ fn assert_bobs_view(cluster: &Cluster, node: i32) {
             bob.delete_topic("denied")?.name(),
             "TOPIC_AUTHORIZATION_FAILED"
         );
-        expect(config(&mut bob, "retention.ms")?.as_str(), "7654321")?;
-        expect(config(&mut bob, "max.message.bytes")?.as_str(), "123456")
+        expect(
+            topic_config(&mut bob, "allowed", "retention.ms")?.as_str(),
+            "7654321",
+        )?;
+        expect(
+            topic_config(&mut bob, "allowed", "max.message.bytes")?.as_str(),
+            "123456",
+        )
     });
 }
 
@@ -174,6 +141,7 @@ fn credentials_acls_and_configs_replicate_over_mutual_tls() {
             ),
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users=User:admin",
+            SLOW_ELECTIONS,
         ],
     );
     cluster.settings.extend(peer_settings());
@@ -195,8 +163,20 @@ fn credentials_acls_and_configs_replicate_over_mutual_tls() {
         );
     }
     create_bob(&mut admin).unwrap();
-    set_config(&mut admin, (TOPIC, "allowed"), "retention.ms", "7654321").unwrap();
-    set_config(&mut admin, (BROKER, ""), "message.max.bytes", "123456").unwrap();
+    set_config(
+        &mut admin,
+        (TOPIC_RESOURCE, "allowed"),
+        "retention.ms",
+        "7654321",
+    )
+    .unwrap();
+    set_config(
+        &mut admin,
+        (BROKER_RESOURCE, ""),
+        "message.max.bytes",
+        "123456",
+    )
+    .unwrap();
     (1..=3).for_each(|it| assert_bobs_view(&cluster, it));
 
     // A clean shutdown writes a checkpoint, so the state then comes from segments instead of the log.

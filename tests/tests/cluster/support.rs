@@ -5,11 +5,18 @@ use std::net::SocketAddr;
 
 use fencepost_broker::testing::{Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{
-    BatchView, Connection, ErrorCode, IsolationLevel, TopicPartition,
+    BatchView, Connection, ErrorCode, Frame, IsolationLevel, TopicPartition,
 };
 use fencepost_tests::cluster::{Attempt, Cluster, TIMEOUT, eventually};
+use kafka_protocol::messages::DescribeConfigsRequest;
+use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use kafka_protocol::protocol::{Decodable, HeaderVersion, Request};
 
 pub const TOPIC: &str = "events";
+/// The resource type of a topic, for configs and ACLs.
+pub const TOPIC_RESOURCE: i8 = 2;
+/// For tests whose requests do not survive an unplanned election, which a stall of a busy machine could otherwise cause.
+pub const SLOW_ELECTIONS: &str = "cluster.election.timeout.ms=1500";
 
 /// `assert_eq!` for [`eventually`].
 pub fn expect<T: PartialEq + Debug>(found: T, expected: T) -> Attempt {
@@ -76,4 +83,45 @@ pub fn committed(cluster: &Cluster) -> Vec<String> {
 pub fn transfer_leader(cluster: &Cluster, to: i32) {
     let status = eventually(|| cluster.admin(&["transfer-leader", &to.to_string()]));
     assert_eq!(status["leader"], to);
+}
+
+/// For APIs that the conformance suite does not use.
+pub fn call<R: Request>(
+    connection: &mut Connection,
+    version: i16,
+    request: &R,
+) -> Attempt<R::Response> {
+    let frame = Frame {
+        api_key: R::KEY,
+        api_version: version,
+        request_header: R::header_version(version),
+        response_header: R::Response::header_version(version),
+    };
+    let mut body = Vec::new();
+    request.encode(&mut body, version)?;
+    Ok(R::Response::decode(
+        &mut connection.call_raw(frame, &body)?,
+        version,
+    )?)
+}
+
+pub fn topic_config(
+    connection: &mut Connection,
+    topic: &'static str,
+    key: &'static str,
+) -> Attempt<String> {
+    let resource = DescribeConfigsResource::default()
+        .with_resource_type(TOPIC_RESOURCE)
+        .with_resource_name(topic.into())
+        .with_configuration_keys(Some(vec![key.into()]));
+    let response = call(
+        connection,
+        4,
+        &DescribeConfigsRequest::default().with_resources(vec![resource]),
+    )?;
+    let value = response.results[0]
+        .configs
+        .first()
+        .and_then(|it| it.value.as_ref());
+    Ok(value.ok_or("no value")?.to_string())
 }

@@ -278,7 +278,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::EndQuorumEpoch => end_quorum_epoch::handle(cx, controller, &config.topology),
         ApiKey::DescribeQuorum => describe_quorum::handle(cx, &config.topology),
         ApiKey::AddRaftVoter => add_raft_voter::handle(cx, controller),
-        ApiKey::RemoveRaftVoter => remove_raft_voter::handle(cx, controller),
+        ApiKey::RemoveRaftVoter => {
+            remove_raft_voter::handle(cx, config, controller, image, &replicas.topics)
+        }
         _ => Err(RequestError::Unsupported),
     }
 }

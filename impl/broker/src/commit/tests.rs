@@ -53,3 +53,34 @@ fn appends_during_a_commit_form_one_group() {
     gate.propose(|| storage.journal.take_group());
     assert_eq!(gate.journal().0, [start + 1, start + 3]);
 }
+
+/// Counts its quorum rounds.
+#[derive(Default)]
+struct Replicated(usize);
+
+impl Journal for Replicated {
+    const IS_REPLICATED: bool = true;
+
+    fn propose(&mut self, _: Group) {
+        self.0 += 1;
+    }
+
+    fn confirm(&mut self) {
+        self.0 += 1;
+    }
+}
+
+#[test]
+fn a_replicated_response_waits_for_a_round_that_began_after_it() {
+    let mut gate = CommitGate::new(Replicated::default(), Position(5));
+    gate.propose(|| None);
+    assert_eq!(gate.journal().0, 0, "no response waits");
+    assert_eq!(gate.submit('a', Position(0), 1), None);
+    gate.propose(|| None);
+    assert_eq!(gate.submit('b', Position(0), 2), None);
+    gate.propose(|| None);
+    assert_eq!(gate.journal().0, 1, "one round at a time");
+    assert_eq!(gate.commit(Position(5)), [('a', 1)]);
+    gate.propose(|| None);
+    assert_eq!(gate.commit(Position(5)), [('b', 2)]);
+}

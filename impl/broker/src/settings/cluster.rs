@@ -77,6 +77,12 @@ impl ClusterSettings {
         Ok(())
     }
 
+    /// The most copies of a write that any setting requires.
+    pub(crate) fn min_insync_replicas(&self) -> usize {
+        let required = MIN_ISR.iter().filter_map(|name| self.expected.get(name));
+        required.copied().max().unwrap_or(1)
+    }
+
     pub(crate) fn apply(&self, engine: &mut Config) {
         engine.election_timeout = Duration::from_millis(self.election_timeout_ms);
         engine.retention_bytes = self.retention_bytes;

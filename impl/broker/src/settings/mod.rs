@@ -41,6 +41,9 @@ use topic_defaults::TopicDefaults;
 /// The prefix of environment variables: `FENCEPOST_BROKER_NUM_PARTITIONS` sets `num.partitions`.
 pub const ENVIRONMENT: &str = "FENCEPOST_BROKER_";
 
+/// Kafka's default segment size for `__consumer_offsets` and `__transaction_state`.
+pub(crate) const INTERNAL_SEGMENT_BYTES: u32 = 100 << 20;
+
 /// Applied first within a source, because other settings depend on them or override them.
 const FIRST: [&str; 3] = [
     "controller.listener.names",
@@ -260,8 +263,8 @@ impl Default for Settings {
             producer_expiration_check: Duration::from_secs(600),
             transactional_id_expiration_check: Duration::from_secs(3600),
             offsets_retention_check: Duration::from_secs(600),
-            offsets_segment_bytes: 100 << 20,
-            transaction_log_segment_bytes: 100 << 20,
+            offsets_segment_bytes: INTERNAL_SEGMENT_BYTES,
+            transaction_log_segment_bytes: INTERNAL_SEGMENT_BYTES,
             topics: TopicDefaults::default(),
             listeners: ListenerSettings::default(),
             security: SecuritySettings::default(),

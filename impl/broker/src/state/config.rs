@@ -81,6 +81,8 @@ pub struct NodeConfig {
     pub(crate) dynamic: DynamicSettings,
     pub(crate) authorizer: AuthorizerConfig,
     pub(crate) topology: Topology,
+    /// The static `min.insync.replicas`, or its counterpart for an internal topic if that is larger.
+    pub(crate) min_insync_replicas: usize,
     /// The advertised address of each listener. Empty without sockets.
     pub(crate) listeners: Vec<Endpoint>,
     /// Shared by the nodes of one process, so that the counts survive a change of leader.
@@ -136,6 +138,7 @@ impl NodeConfig {
             dynamic: DynamicSettings::default(),
             authorizer: AuthorizerConfig::default(),
             topology: Topology::default(),
+            min_insync_replicas: 1,
             listeners: Vec::new(),
             denials: Denials::default(),
             delete_topics: true,

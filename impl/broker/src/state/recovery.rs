@@ -14,6 +14,7 @@ use super::topic_admin::TopicAdmin;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
 use crate::metadata_log::METADATA_PARTITION;
+use crate::settings::INTERNAL_SEGMENT_BYTES;
 
 /// Why a node cannot start from its data directory.
 #[derive(Debug, Error)]
@@ -106,7 +107,8 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     Ok(())
 }
 
-/// Earlier releases stored no `segment.bytes` for the internal topics, and the default of 1 GiB would slow down loading them.
+/// Large active segments slow down loading the internal topics. Earlier releases stored no `segment.bytes` for them, and a
+/// directory that has become a cluster member's still has a single broker's default, which would delay every fail-over.
 fn size_internal_segments(state: &mut State) {
     const KEY: &str = "segment.bytes";
     let config = &state.config;
@@ -120,8 +122,14 @@ fn size_internal_segments(state: &mut State) {
         (OFFSETS_TOPIC, &config.offsets_topic),
         (TRANSACTIONS_TOPIC, &config.transactions_topic),
     ] {
+        let is_default = |stored: &String| {
+            config.topology.cluster.is_some() && stored.parse() == Ok(INTERNAL_SEGMENT_BYTES)
+        };
         if let Some((topic, bytes)) = admin.topics.topic(name).zip(initial.get(KEY))
-            && !topic.config.contains_key(KEY)
+            && topic
+                .config
+                .get(KEY)
+                .is_none_or(|it| it != bytes && is_default(it))
         {
             let mut stored = topic.config.clone();
             stored.insert(KEY.to_owned(), bytes.clone());

@@ -9,6 +9,7 @@ use crate::background::Background;
 use crate::codec::{FormatError, finish};
 use crate::journal::{Chunk, Entry, Group, Location, Position, StoredEnds};
 use crate::logs::{Logs, read};
+use crate::segments;
 
 /// Consecutive journal entries: the payload of one Raft entry.
 #[derive(Clone, PartialEq, Eq)]
@@ -133,6 +134,12 @@ impl Applier {
     /// Whether applying must wait for a checkpoint, to bound memory.
     pub fn is_full(&self) -> bool {
         self.logs.backlog.is_full()
+    }
+
+    /// The directory of a partition whose segments cannot be written, if any. No checkpoint frees that partition's backlog.
+    pub fn unwritable_partition(&self) -> Option<String> {
+        let at = *read(&self.logs.stuck).first()?;
+        Some(self.logs.disk.display(&segments::dir(at)))
     }
 
     /// Whether the disk was nearly full when it was last checked.
