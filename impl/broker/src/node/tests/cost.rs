@@ -11,6 +11,7 @@ use bytes::Bytes;
 use fencepost_storage::{Config, Random, SimDisk};
 use itertools::Itertools;
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -20,15 +21,15 @@ use kafka_protocol::messages::{
 };
 
 use super::generate::{KNOWN, Template};
-use super::secured::{ADMIN, ALICE, allow, configs, credential, filter, secured, session};
+use super::secured::{ADMIN, ALICE, BOB, allow, configs, credential, filter, secured, session};
 use super::support::{CLOCK, NOW, frame, in_memory, open};
 use crate::metrics::error_codes;
 use crate::node::{ConnectionId, Event, Node, Reply, Request};
-use crate::protocol::apis::{APIS, Api};
+use crate::protocol::apis::{APIS, Api, QUORUM_APIS};
 use crate::protocol::limits::{MAX_ELEMENTS, MAX_STRING_BYTES, max_resources};
 use crate::protocol::producer::{init_producer_id, topic_name, transactional_id};
-use crate::security::authorization::acl::Operation::Read;
-use crate::security::authorization::acl::ResourceType::Topic;
+use crate::security::authorization::acl::Operation::{Alter, Describe, Read};
+use crate::security::authorization::acl::ResourceType::{self, Topic};
 use crate::security::authorization::table::permissions;
 use crate::security::session::ANONYMOUS;
 use crate::state::topology::Cluster;
@@ -112,6 +113,23 @@ fn populate(mut node: Node, partitions: i32) -> Node {
     node
 }
 
+/// Only the member of a cluster serves the quorum APIs.
+fn make_member(node: &mut Node) {
+    node.state.config.topology.cluster = Some(Cluster {
+        name: String::new(),
+        status: Default::default(),
+        brokers: BTreeMap::new(),
+    });
+}
+
+fn fixture_for(api: &Api, partitions: i32) -> Node {
+    let mut node = fixture(partitions);
+    if api.needs_cluster() {
+        make_member(&mut node);
+    }
+    node
+}
+
 /// Every request is authorized, and allowed.
 fn fixture(partitions: i32) -> Node {
     let mut config = secured();
@@ -132,7 +150,7 @@ fn assert_serving(node: &mut Node) {
 /// Templates whose small requests behave differently, those that append or amplify the most first.
 fn distinct_templates(api: &'static Api) -> impl Iterator<Item = Template> {
     let mut found = BTreeMap::new();
-    let mut node = fixture(16);
+    let mut node = fixture_for(api, 16);
     for template in (0..5000).map(|seed| Template::new(api, seed)) {
         let request = template.frame(3).0;
         if request == template.frame(2).0 {
@@ -146,7 +164,7 @@ fn distinct_templates(api: &'static Api) -> impl Iterator<Item = Template> {
         let response = response.unwrap_or_default();
         let appends = node.state.store.position().0 - before.0;
         if appends > 0 {
-            node = fixture(16);
+            node = fixture_for(api, 16);
         }
         let amplification = (response.len() / request_bytes).checked_ilog2();
         let codes = error_codes(api.key as i16, template.version, &response)
@@ -218,24 +236,64 @@ fn serve_the_largest_metadata_changes() {
     );
 }
 
+/// So many that a cost per topic which grows with the number of topics exceeds the CPU limit.
+fn create_topics_automatically() {
+    const TOPICS: usize = 50_000;
+    let mut node = fixture(1);
+    for names in &(0..TOPICS).chunks(10_000) {
+        let topics = names
+            .map(|it| MetadataRequestTopic::default().with_name(Some(topic_name(&it.to_string()))));
+        node.call(
+            ADMIN,
+            9,
+            &MetadataRequest::default().with_topics(Some(topics.collect())),
+        );
+    }
+    assert_eq!(node.state.replicas.topics.user_partitions(), TOPICS + 1);
+}
+
+#[test]
+fn describing_the_quorum_does_not_allow_changing_it() {
+    let mut node = in_memory(secured());
+    node.grant(
+        [(ALICE, Describe), (BOB, Alter)]
+            .map(|(it, operation)| allow(it, operation, ResourceType::Cluster, "kafka-cluster")),
+    );
+    make_member(&mut node);
+    for api in QUORUM_APIS {
+        let denied = [ALICE, BOB].map(|principal| {
+            let before = node.state.config.denials.counts();
+            for template in (0..200).map(|seed| Template::new(api, seed)) {
+                let _ = serve(
+                    &mut node,
+                    Request::new(template.frame(2).0, session(principal)),
+                );
+            }
+            node.state.config.denials.counts() != before
+        });
+        assert_eq!(
+            denied,
+            [api.key != ApiKey::DescribeQuorum, false],
+            "{:?}",
+            api.key
+        );
+    }
+}
+
 /// New APIs are covered without being named here.
 #[test]
 fn a_principal_without_acls_can_change_nothing() {
     let mut config = secured();
     config.authorizer.super_users.insert(ANONYMOUS.to_owned());
     let mut node = populate(in_memory(config), 4);
-    // The quorum APIs are served only in a cluster.
-    node.state.config.topology.cluster = Some(Cluster {
-        name: String::new(),
-        status: Default::default(),
-        brokers: BTreeMap::new(),
-    });
+    make_member(&mut node);
     let before = node.state.store.position();
-    for api in APIS {
+    for api in APIS.iter().chain(QUORUM_APIS) {
         let denials = node.state.config.denials.counts();
         for template in (0..200).map(|seed| Template::new(api, seed)) {
             let _ = serve(&mut node, Request::new(template.frame(2).0, session(ALICE)));
             assert_eq!(node.state.store.position(), before, "{template}");
+            assert!(node.take_commands().is_empty(), "{template}");
         }
         let never_denies = permissions(api.key).is_empty()
             || matches!(api.key, ApiKey::ListGroups | ApiKey::ListTransactions);
@@ -273,13 +331,14 @@ fn the_largest_requests_fit_in_bounded_memory() {
         return;
     }
     serve_the_largest_metadata_changes();
+    create_topics_automatically();
     let only = env::var("FENCEPOST_COST_API").ok();
-    for api in APIS.iter().filter(|it| {
+    for api in APIS.iter().chain(QUORUM_APIS).filter(|it| {
         only.as_ref()
             .is_none_or(|name| *name == format!("{:?}", it.key))
     }) {
         for template in distinct_templates(api).take(cases) {
-            let (mut node, request) = (fixture(1000), template.largest());
+            let (mut node, request) = (fixture_for(api, 1000), template.largest());
             eprint!("{template}: {} bytes, ", request.len());
             node.grant((0..10_000).map(|it| {
                 allow(ALICE, Read, Topic, &format!("name-{it}-"))
