@@ -1,4 +1,4 @@
-//! A `server.properties` file, and the value of each setting.
+//! A `server.properties` file, the value of each setting, and a JAAS configuration.
 
 #![no_main]
 
@@ -10,5 +10,6 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
         let file = [name.as_bytes(), b"=", rest].concat();
         let _ = Settings::default().read_properties(&file, "fuzz");
         let _ = Settings::default().read_properties(data, "fuzz");
+        let _ = fencepost_tls::JaasConfig::parse(&String::from_utf8_lossy(data));
     }
 });
