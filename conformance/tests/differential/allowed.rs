@@ -375,7 +375,7 @@ pub const ALLOWED: &[Allowed] = &[
     },
 ];
 
-/// Known differences that the workloads avoid, because the brokers' states would diverge.
+/// Known differences that the workloads avoid, because the brokers' states or designs diverge.
 const AVOIDED: &[[&str; 4]] = &[
     [
         "A group's first JoinGroup is rejected for its protocols, or its first commit for its metadata size",
@@ -400,6 +400,48 @@ const AVOIDED: &[[&str; 4]] = &[
         "expires the producer when it loads the snapshot",
         "keeps it until the next periodic check",
         "A retry across the restart is still deduplicated.",
+    ],
+    [
+        "Altering a log level, or a broker setting outside [the dynamic ones](OPERATIONS.md#configuration)",
+        "applies some at run time",
+        "rejects the change, and describes the setting as read-only",
+        "They configure Java classes, thread pools and listeners. A restart applies those that exist here.",
+    ],
+    [
+        "An out-of-range cluster-wide setting that the broker overrides",
+        "may accept it",
+        "rejects it",
+        "It would take effect when the override is removed.",
+    ],
+    [
+        "DescribeClientQuotas with an invalid filter",
+        "an error",
+        "no quotas",
+        "There are no quotas, so no filter matches one.",
+    ],
+    [
+        "InitProducerId with `KeepPreparedTxn`",
+        "UNSUPPORTED_VERSION",
+        "keeps the transaction",
+        "KIP-939 specifies it, and Kafka has not released that part.",
+    ],
+    [
+        "Fetch from a log of several segments",
+        "reads one segment",
+        "may return more",
+        "A fetch may return any prefix within its limits.",
+    ],
+    [
+        "The uniform assignor of KIP-848",
+        "its own balanced assignment",
+        "may choose another",
+        "Each partition has one owner, and clients accept any assignment.",
+    ],
+    [
+        "DescribeQuorum, AddRaftVoter, RemoveRaftVoter and EndQuorumEpoch on a cluster member",
+        "concern the KRaft metadata log; EndQuorumEpoch is sent between controllers",
+        "concern the replicated journal; EndQuorumEpoch transfers leadership, and needs Alter on the cluster",
+        "The two quorums replicate different logs. A single node does not advertise these APIs.",
     ],
 ];
 
