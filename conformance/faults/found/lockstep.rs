@@ -19,6 +19,7 @@ const FAULTS: &[(Fault, &str, RuleSet)] = &[
     (MarkerOfSameEpoch, "markers", Tv2),
     (FenceKeepsEpoch, "zombie", Tv1),
     (TimerKeepsEpoch, "timer", Tv1),
+    (TransactionNeverTimesOut, "abandoned", Tv2),
     (ZombieCoordinatorWrites, "eviction", Tv1),
     (OlderEpochAppends, "zombie", Tv1),
     (RetriedCommitRefused, "retry-once", Tv1),

@@ -6,7 +6,7 @@ use std::fs;
 use std::thread::sleep;
 use std::time::Duration;
 
-use fencepost::coordinator::Authorization;
+use fencepost::coordinator::{Authorization, partition_for};
 use fencepost_broker::testing::{Api, ErrorCode, Order, Refusal, TestBroker, TransactionVersion};
 use fencepost_conformance::recording::Proxy;
 use fencepost_conformance::suite::loopback::{Blocks, Rights};
@@ -49,6 +49,8 @@ const WORKLOAD: [(usize, Step); 20] = [
 #[derive(Clone, Debug)]
 enum Fault {
     CoordinatorAway,
+    ExpireTransactions,
+    ExpireSessions,
     Order(Order),
     Refusal(Refusal),
 }
@@ -56,7 +58,10 @@ enum Fault {
 impl Fault {
     /// The client then has to time out, so the recording depends on the machine's speed.
     fn withholds_responses(&self) -> bool {
-        matches!(self, Self::Order(Order::HoldLog))
+        matches!(
+            self,
+            Self::Order(Order::HoldLog | Order::ProducerIds(Blocks::Late))
+        )
     }
 }
 
@@ -70,17 +75,30 @@ fn faults() -> Vec<Fault> {
         Order::HoldMarkers,
         Order::FailWrite,
         Order::Grant(denied),
-        Order::ProducerIds(Blocks::Refused),
         Order::ForeignRecords,
         Order::FailOver,
         Order::ElectAgain,
         Order::ResignLate,
         Order::Resign,
         Order::Unload,
+        Order::ReadDamaged,
+        Order::StopClock,
+        Order::SetBack(DAY),
+        Order::TwoPhase(true),
         Order::LoadLate,
         Order::Restart { gently: true },
         Order::Restart { gently: false },
     ];
+    let blocks = [
+        Blocks::Refused,
+        Blocks::Late,
+        Blocks::GivenBefore,
+        Blocks::Empty,
+        Blocks::PastTheEnd,
+    ];
+    orders.extend(blocks.map(Order::ProducerIds));
+    let log_partitions = fencepost::coordinator::Config::default().transaction_log_partitions;
+    orders.extend(IDS.map(|id| Order::ResignOne(partition_for(id, log_partitions))));
     orders.extend([Duration::from_secs(3600), 2 * DAY, 8 * DAY].map(Order::Pass));
     for after in 0..2 {
         let errors = [
@@ -91,7 +109,11 @@ fn faults() -> Vec<Fault> {
         orders.extend(errors.map(|error| Order::FailLog(after, error)));
         orders.push(Order::FillLog(after));
     }
-    let mut faults = vec![Fault::CoordinatorAway];
+    let mut faults = vec![
+        Fault::CoordinatorAway,
+        Fault::ExpireTransactions,
+        Fault::ExpireSessions,
+    ];
     faults.extend(orders.into_iter().map(Fault::Order));
     for (api, moved) in [
         (Api::InitProducerId, ErrorCode::NotCoordinator),
@@ -213,6 +235,8 @@ impl Session {
         }
         let injected = match fault {
             Fault::CoordinatorAway => self.broker.coordinator_away(),
+            Fault::ExpireTransactions => self.broker.control().expire_transactions(),
+            Fault::ExpireSessions => self.broker.control().expire_sessions(),
             Fault::Order(order) => self.broker.operate(*order),
             Fault::Refusal(refusal) => self.broker.refuse(refusal.clone()),
         };
@@ -224,8 +248,13 @@ impl Session {
         let healed = match fault {
             Fault::CoordinatorAway => self.broker.coordinator_back(),
             Fault::Order(Order::Grant(_)) => self.broker.operate(Order::Grant(Rights::ALL)),
-            Fault::Order(Order::Resign | Order::FailLog(..)) => self.broker.move_coordinator(),
-            Fault::Order(_) | Fault::Refusal(_) => self.broker.operate(Order::LetGo),
+            Fault::Order(Order::Resign | Order::ResignOne(_) | Order::FailLog(..)) => {
+                self.broker.move_coordinator()
+            }
+            Fault::ExpireTransactions
+            | Fault::ExpireSessions
+            | Fault::Order(_)
+            | Fault::Refusal(_) => self.broker.operate(Order::LetGo),
         };
         healed.expect("the broker runs");
     }
@@ -300,7 +329,7 @@ fn every_fault_is_accepted_at_some_steps() {
 }
 
 #[test]
-#[ignore = "1,760 recordings"]
+#[ignore = "over 2,000 recordings"]
 fn every_fault_is_accepted_at_every_step() {
     sweep(&faults(), 1);
 }
