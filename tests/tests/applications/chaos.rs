@@ -223,6 +223,19 @@ fn a_failure_that_also_occurs_without_the_fault_is_inconclusive() {
 }
 
 #[test]
+fn a_hang_without_lost_data_is_no_violation() {
+    let Some(go) = Go.command() else { return };
+    // The second start of each run blocks for ever, as a hung client library would.
+    let command = script(
+        r#"cd "$FENCEPOST_DIR"; mkdir first || ! mkdir second || exec sleep 600; exec "$@""#,
+        &go,
+    );
+    let (report, _) = Fixture::new().run("--fault kill@EndTxn", &command, 0);
+    assert!(!runs(&report, "hung").is_empty(), "{report:#}");
+    assert_eq!(runs(&report, "passed").len(), 0, "{report:#}");
+}
+
+#[test]
 #[ignore = "nightly"]
 fn finds_no_violation_in_a_slow_application() {
     let Some(go) = Go.command() else { return };
