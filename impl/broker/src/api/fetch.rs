@@ -7,12 +7,11 @@ use itertools::Itertools;
 use kafka_protocol::messages::fetch_response::FetchableTopicResponse;
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
 
-use super::context::{Handled, RequestContext, Response, encode};
+use super::context::{Handled, RequestContext, Response};
 use super::convert::{isolation_level, text};
 use crate::state::fetches::Fetch;
 use crate::state::fetches::read::{FetchLimits, Fetcher};
 use crate::state::fetches::sessions::{Key, Partitions, SessionRequest, SessionResponse, Wanted};
-use crate::state::pending::Body;
 use crate::state::topics::Topics;
 
 /// The first version that identifies topics by ID (KIP-516).
@@ -76,7 +75,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
 }
 
 /// Only adjacent partitions of a topic are grouped, because their order matters.
-pub(crate) fn encode_response(version: i16, response: SessionResponse) -> Body {
+pub(crate) fn response(response: SessionResponse) -> FetchResponse {
     let runs = response
         .partitions
         .into_iter()
@@ -87,9 +86,8 @@ pub(crate) fn encode_response(version: i16, response: SessionResponse) -> Body {
             .with_topic_id(id)
             .with_partitions(run.map(|(_, data)| data).collect())
     });
-    let response = FetchResponse::default()
+    FetchResponse::default()
         .with_error_code(response.error.map_or(0, |it| it.code()))
         .with_session_id(response.session_id)
-        .with_responses(topics.collect());
-    encode(version, &response).map(Some)
+        .with_responses(topics.collect())
 }

@@ -449,10 +449,11 @@ impl Node {
 
     fn fetch_progressed(&mut self, progress: Option<Progress>) {
         match progress {
-            Some(Progress::Complete(origin, response)) => self.router().respond(
-                &origin,
-                api::fetch::encode_response(origin.head.version, response),
-            ),
+            Some(Progress::Complete(origin, response)) => {
+                let frame = origin.head.encode_frame(&api::fetch::response(response));
+                self.router()
+                    .respond_framed(&origin, frame.map(Some).map_err(Into::into));
+            }
             Some(Progress::Read(job)) => self.state.jobs.push(job),
             None => {}
         }

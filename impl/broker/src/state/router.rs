@@ -1,5 +1,6 @@
 //! Runs the state machines. Each effect becomes a journal entry, an input of another state machine, or part of a response.
 
+use bytes::Bytes;
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::{
     self, AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Authorization, Claim,
@@ -379,8 +380,17 @@ impl<'a> Router<'a> {
         }
     }
 
+    pub(crate) fn respond(&mut self, origin: &Origin, body: Body) {
+        let frame = body.and_then(|body| Ok(body.map(|it| origin.head.frame(&it)).transpose()?));
+        self.respond_framed(origin, frame);
+    }
+
     /// Emits a response. It depends on everything appended so far: a duplicate or a rejection reveals another request's append.
-    pub(crate) fn respond(&mut self, origin: &Origin, mut body: Body) {
+    pub(crate) fn respond_framed(
+        &mut self,
+        origin: &Origin,
+        mut frame: Result<Option<Bytes>, RequestError>,
+    ) {
         let State {
             connections,
             watch,
@@ -391,9 +401,9 @@ impl<'a> Router<'a> {
             connection, head, ..
         } = origin;
         if self.hooks.drops_response(head.api_key) {
-            body = Err(RequestError::Injected);
+            frame = Err(RequestError::Injected);
         }
-        let reply = match body.and_then(|body| Ok(body.map(|it| head.frame(&it)).transpose()?)) {
+        let reply = match frame {
             Ok(frame) => frame.map_or(Reply::Nothing, Reply::Frame),
             Err(error) => {
                 connections.set_close_reason(*connection, error);
