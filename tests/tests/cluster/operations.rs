@@ -262,11 +262,16 @@ fn a_follower_that_cannot_write_a_partition_stops() {
     process.restart().unwrap();
     cluster.await_replicas();
     let process = cluster.process(follower);
-    for entry in fs::read_dir(process.data().join("topics")).unwrap() {
-        let directory = entry.unwrap().path();
+    process.pause().unwrap();
+    let entries = fs::read_dir(process.data().join("topics")).unwrap();
+    for directory in entries
+        .map(|it| it.unwrap().path())
+        .filter(|it| it.is_dir())
+    {
         fs::remove_dir_all(&directory).unwrap();
         fs::write(directory, "").unwrap();
     }
+    process.resume().unwrap();
     let value = "x".repeat(1_000_000);
     eventually(|| {
         let mut producer = begin(cluster.leader_address(), &value)?;
