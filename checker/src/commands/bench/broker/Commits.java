@@ -140,6 +140,8 @@ public final class Commits {
         var all = new HashMap<>(config);
         all.put("transactional.id", transactionalId);
         all.putIfAbsent("linger.ms", 0);
+        // Kafka rejects a TxnOffsetCommit that meets the previous markers, and the default back-off is 100 ms.
+        all.putIfAbsent("retry.backoff.ms", 1);
         var producer = new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
         producer.initTransactions();
         return producer;

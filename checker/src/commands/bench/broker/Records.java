@@ -2,6 +2,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -10,9 +11,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -52,9 +55,32 @@ public final class Records {
     static void create(String bootstrap, String topic, int partitions) throws Exception {
         try (var admin = Admin.create(Map.of("bootstrap.servers", bootstrap))) {
             admin.createTopics(List.of(new NewTopic(topic, partitions, (short) 1))).all().get();
+            awaitLeaders(admin, topic, partitions);
         } catch (ExecutionException problem) {
             if (!(problem.getCause() instanceof TopicExistsException)) {
                 throw problem;
+            }
+        }
+    }
+
+    /**
+     * Kafka elects leaders after it has responded. If it rejected a producer's first batch and accepted the second, the
+     * first would be out of sequence until it expired.
+     */
+    private static void awaitLeaders(Admin admin, String topic, int partitions) throws Exception {
+        var all = new HashMap<TopicPartition, OffsetSpec>();
+        for (int partition = 0; partition < partitions; partition++) {
+            all.put(new TopicPartition(topic, partition), OffsetSpec.latest());
+        }
+        for (int attempt = 1; ; attempt++) {
+            try {
+                admin.listOffsets(all).all().get();
+                return;
+            } catch (ExecutionException problem) {
+                if (attempt == 100) {
+                    throw problem;
+                }
+                Thread.sleep(100);
             }
         }
     }
@@ -94,7 +120,7 @@ public final class Records {
             tell(count, System.nanoTime() - begun);
         }
         if (refused.get() > 0) {
-            throw new IllegalStateException(refused + " records were refused", first.get());
+            throw new IllegalStateException(bootstrap + " rejected " + refused + " records", first.get());
         }
     }
 
@@ -103,7 +129,7 @@ public final class Records {
         Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "enable.auto.commit", false);
         try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
             var partitions = consumer.partitionsFor(topic).stream()
-                .map(it -> new org.apache.kafka.common.TopicPartition(topic, it.partition())).toList();
+                .map(it -> new TopicPartition(topic, it.partition())).toList();
             consumer.assign(partitions);
             consumer.seekToBeginning(partitions);
             long all = consumer.endOffsets(partitions).values().stream().mapToLong(Long::longValue).sum();
