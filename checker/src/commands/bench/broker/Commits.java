@@ -140,8 +140,6 @@ public final class Commits {
         var all = new HashMap<>(config);
         all.put("transactional.id", transactionalId);
         all.putIfAbsent("linger.ms", 0);
-        // Kafka rejects a TxnOffsetCommit that meets the previous markers, and the default back-off is 100 ms.
-        all.putIfAbsent("retry.backoff.ms", 1);
         var producer = new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
         producer.initTransactions();
         return producer;
@@ -194,6 +192,10 @@ public final class Commits {
             if (load.equals("bulk") || load.equals("transform")) {
                 // As in Kafka Streams: batches fill up, and the commit flushes the last one.
                 own.put("linger.ms", 100);
+            }
+            if (load.equals("transform")) {
+                // Kafka rejects a TxnOffsetCommit that meets the previous markers, and the default back-off is 100 ms.
+                own.put("retry.backoff.ms", 1);
             }
             producer = producer(own, "commits-" + number);
             producer.partitionsFor(topic);
