@@ -266,7 +266,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     let described = KEYS.iter();
     let described = described.map(|key| (key.name.to_owned(), (key.get)(settings)));
     node.described = described.collect();
-    // Keyed anew in each process.
+    // The hasher has a fresh random key in each process.
     node.seed = RandomState::new().hash_one(address);
     node
 }

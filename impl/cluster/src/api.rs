@@ -130,7 +130,7 @@ impl fmt::Debug for Task {
     }
 }
 
-/// What the broker learns from the engine.
+/// A notification from the engine to the broker.
 #[derive(Debug)]
 pub enum Event {
     /// A snapshot has replaced the committed state.

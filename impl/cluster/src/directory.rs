@@ -18,7 +18,7 @@ use crate::types::{Base, LogId, Membership, StoredMembership, Vote};
 
 /// An opened directory, from which [`crate::Engine::new`] starts. Unlike the engine, it can move between threads.
 pub struct Replica {
-    /// Who this member is.
+    /// This member's identity.
     pub identity: Identity,
     pub(crate) config: Config,
     pub(crate) log: Log,

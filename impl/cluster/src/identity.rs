@@ -1,4 +1,4 @@
-//! Who a member is: the contents of the file `member`.
+//! A member's identity: the contents of the file `member`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -21,7 +21,7 @@ impl fmt::Display for ReplicaId {
     }
 }
 
-/// What `cluster init` fixes.
+/// The identity assigned by `cluster init`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Identity {

@@ -6,7 +6,7 @@ use crate::batch::{BatchError, ControlRecord, RecordBatch};
 use crate::partition::AbortedTxn;
 use crate::types::{Offset, ProducerId, TransactionResult};
 
-/// What a consumer does with a batch.
+/// A consumer's action for a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Verdict {
     /// Its records go to the application.

@@ -43,7 +43,7 @@ pub enum AppendOutcome {
 /// The outcome of a marker for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MarkerOutcome {
-    /// The leader responded; [`ErrorCode::None`] says that the marker is replicated.
+    /// The leader responded; [`ErrorCode::None`] means that the marker is replicated.
     Answered(ErrorCode),
     /// The connection was lost before the response.
     Disconnected,

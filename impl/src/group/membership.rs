@@ -394,9 +394,9 @@ impl Group {
     }
 }
 
-/// What kind of member joins.
+/// The kind of member that is joining.
 enum Admitted {
-    /// One that must rejoin with its assigned member ID.
+    /// A member that must rejoin with its assigned member ID.
     GiveId,
     /// A new one, with this ID.
     New(MemberId),

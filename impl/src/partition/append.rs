@@ -11,7 +11,7 @@ use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 /// Transactional offsets that a local group coordinator appends for a producer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct CoordinatorAppend {
-    /// What to append; its offset and leader epoch are set here.
+    /// The batch to append; its offset and leader epoch are set here.
     pub(crate) batch: NewBatch,
     /// The verification result, if verification was required.
     pub(crate) guard: Option<Verified>,

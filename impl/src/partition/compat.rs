@@ -17,7 +17,7 @@ pub struct Produce {
     pub request: RequestId,
     /// The request's transactional ID.
     pub transactional_id: Option<TransactionalId>,
-    /// What the request's version allows.
+    /// The transaction features that the request's version supports.
     pub support: TransactionSupport,
     /// When to respond.
     pub acks: Acks,

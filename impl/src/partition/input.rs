@@ -70,7 +70,7 @@ pub struct ProduceBatch {
     pub request: RequestId,
     /// The request's transactional ID.
     pub transactional_id: Option<TransactionalId>,
-    /// What the request's version supports.
+    /// The transaction features that the request's version supports.
     pub support: TransactionSupport,
     /// When to respond.
     pub acks: Acks,

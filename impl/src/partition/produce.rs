@@ -16,7 +16,7 @@ pub struct Parked {
     pub batch: RecordBatch,
     /// When a Produce request is acknowledged.
     pub acks: Acks,
-    /// What its request's version allows.
+    /// The transaction features that its request's version supports.
     pub support: TransactionSupport,
     /// The verification guard.
     pub guard: VerificationGuard,

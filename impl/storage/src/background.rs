@@ -288,7 +288,7 @@ impl Background {
                         remove_topic(&mut self.cleaner.failures, *id);
                     }
                     if let Metadata::LogStart { at, .. } = change {
-                        // What could not be read may be gone.
+                        // The data that compaction failed to read may now be deleted, so allow a retry.
                         self.cleaner.failures.remove(at);
                     }
                 }

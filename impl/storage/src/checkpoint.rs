@@ -1,4 +1,4 @@
-//! The checkpoint: what the journal said up to a place, so that it need not be read from its beginning.
+//! The checkpoint: the state up to a journal position, so that recovery need not replay the journal from its start.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,28 +21,28 @@ const UNFINISHED: &str = "checkpoint.tmp";
 const MAGIC: u32 = 0x4650_4331;
 /// Magic and checksum.
 const HEADER_LEN: usize = 8;
-/// The least bytes that a segment takes, and a leadership.
+/// The minimum encoded sizes of a segment and of a leader epoch entry, in bytes.
 const SEGMENT_LEN: usize = 89;
 const EPOCH_LEN: usize = 12;
 
-/// Everything up to one place in the journal.
+/// The state up to one journal position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Checkpoint {
-    /// Where the journal goes on.
+    /// Where journal replay resumes.
     pub(crate) journal: Start,
     pub(crate) metadata: MetadataImage,
     pub(crate) partitions: BTreeMap<PartitionId, Arc<StoredLog>>,
 }
 
 impl Checkpoint {
-    /// Reads the checkpoint; none where none was ever written.
+    /// Reads the checkpoint. Returns `None` if none was ever written.
     pub(crate) fn read(disk: &dyn Disk) -> Result<Option<Self>, OpenError> {
         let list = |dir| disk.list(dir).map_err(|it| OpenError::io(disk, dir, it));
         if !list("")?.iter().any(|name| name == NAME) {
             let journal = list(journal::DIR)?;
             let is_whole = match journal.iter().filter_map(|it| FileName::parse(it)).min() {
                 Some(oldest) => oldest.first == Position(1),
-                // The first journal file has its name before there is any log.
+                // The first journal file is created before any log.
                 None => segments::partitions(disk)
                     .map_err(|it| OpenError::io(disk, segments::DIR, it))?
                     .is_empty(),
@@ -70,7 +70,7 @@ impl Checkpoint {
         checkpoint.map_err(why)
     }
 
-    /// Writes the checkpoint beside the last one. All that it speaks of is durable.
+    /// Writes the checkpoint to a temporary file. All data that it references must already be durable.
     pub(crate) fn write(&self, disk: &dyn Disk) -> io::Result<()> {
         let mut bytes = vec![0; HEADER_LEN];
         self.put(&mut bytes);
@@ -82,7 +82,7 @@ impl Checkpoint {
         file.sync()
     }
 
-    /// Puts what [`Self::write`] has written in the place of the last checkpoint.
+    /// Renames the file written by [`Self::write`] over the previous checkpoint.
     pub(crate) fn take_name(disk: &dyn Disk) -> io::Result<()> {
         disk.rename(UNFINISHED, NAME)?;
         disk.sync_dir("")

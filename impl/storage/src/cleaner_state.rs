@@ -1,4 +1,4 @@
-//! What the log cleaner keeps between its runs.
+//! The log cleaner's state between runs.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;

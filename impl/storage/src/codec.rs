@@ -1,15 +1,14 @@
-//! The numbers, texts and lists of this crate's own formats: big-endian, each length in front and checked.
+//! Encoding of numbers, strings and lists in this crate's own formats: big-endian, with checked length prefixes.
 
 use bytes::{Buf, BufMut, Bytes};
 use fencepost::types::Offset;
 use thiserror::Error;
 use uuid::Uuid;
 
-/// Why bytes are not what they should be although their checksum is right: another release wrote them, or this one has a
-/// mistake.
+/// A decoding error in data with a valid checksum: either another release wrote it, or this one has a bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum FormatError {
-    /// The bytes end inside a field, or a length says more than is there.
+    /// The input ends inside a field, or a length exceeds the remaining input.
     #[error("unexpected end of data")]
     Ends,
     /// Bytes are left after the last field.
@@ -34,7 +33,7 @@ impl From<bytes::TryGetError> for FormatError {
     }
 }
 
-/// Takes a length in front of that many bytes.
+/// Reads a length-prefixed byte string.
 pub(crate) fn take_bytes(from: &mut Bytes) -> Result<Bytes, FormatError> {
     let length = usize::try_from(from.try_get_u32()?).map_err(|_| FormatError::Ends)?;
     if length > from.len() {
@@ -56,8 +55,8 @@ pub(crate) fn take_offset(from: &mut Bytes) -> Result<Offset, FormatError> {
     Offset::from_wire(from.try_get_i64()?).ok_or(FormatError::Field("offset"))
 }
 
-/// Takes a count of things that have at least `least` bytes each, so that a count never asks for more memory than the
-/// bytes can fill.
+/// Reads the count of a list whose elements take at least `least` bytes each. The count is checked against the remaining input,
+/// which bounds the allocation.
 pub(crate) fn take_count(from: &mut Bytes, least: usize) -> Result<usize, FormatError> {
     let count = usize::try_from(from.try_get_u32()?).map_err(|_| FormatError::Ends)?;
     if count.saturating_mul(least) > from.len() {
@@ -77,7 +76,7 @@ pub(crate) fn finish(from: &Bytes) -> Result<(), FormatError> {
 /// Writes a count or a length.
 ///
 /// # Panics
-/// Past 4 GiB: nothing here comes near, and half a length on disk would be damage.
+/// Above 4 GiB. No value comes close, and a truncated length would corrupt the file.
 pub(crate) fn put_length(out: &mut Vec<u8>, length: usize) {
     out.put_u32(u32::try_from(length).expect("a length fits 32 bits"));
 }

@@ -29,9 +29,9 @@ pub(crate) fn reject_replica(disk: &dyn Disk) -> Result<(), OpenError> {
     Ok(())
 }
 
-/// Locks the directory and checks that this release can read it; an empty one is made ours.
+/// Locks the directory and checks that this release can read it. Initialises an empty directory.
 pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
-    // Before anything is made here: not even a lock file goes into a directory of somebody else.
+    // Check first, so that not even a lock file is created in an unrelated directory.
     is_ours(disk)?;
     let lock = disk.lock(LOCK).map_err(|source| {
         let path = disk.display(LOCK);
@@ -52,7 +52,7 @@ pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
     };
     let ready = disk
         .create_dir(journal::DIR)
-        // Where it is missing later, only the checkpoint tells whether that matters.
+        // If it is missing on a later start, the checkpoint determines whether that is an error.
         .and_then(|()| match is_new {
             true => disk.create_dir(segments::DIR),
             false => Ok(()),
@@ -62,7 +62,7 @@ pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
     Ok((lock, format))
 }
 
-/// Whether a broker has used the directory; `false` when it is as good as empty.
+/// Whether a broker has used the directory; `false` if it is effectively empty.
 fn is_ours(disk: &dyn Disk) -> Result<bool, OpenError> {
     let names = disk.list("").map_err(|it| OpenError::io(disk, "", it))?;
     if names.iter().any(|name| name == format::NAME) {

@@ -1,14 +1,14 @@
-//! What a failed rename, or a failed flush of a directory, leaves: names that may be the old ones or the new ones.
+//! Tracks failed renames and directory fsyncs, after which either the old or the new names may be on disk.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Set for good by the first failure. The next flush would answer that all is well, and it need not be.
+/// Set permanently by the first failure, because a later fsync can report success without making the change durable.
 #[derive(Debug, Default)]
 pub(crate) struct Doubt(AtomicBool);
 
 impl Doubt {
-    /// Passes on how names were changed or flushed.
+    /// Passes through the result of a rename or directory fsync, and sets the flag on error.
     pub(crate) fn unless_done<T>(&self, done: io::Result<T>) -> io::Result<T> {
         done.inspect_err(|_| self.0.store(true, Ordering::Relaxed))
     }

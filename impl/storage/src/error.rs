@@ -1,4 +1,4 @@
-//! Why a data directory cannot be opened.
+//! Errors from opening a data directory.
 
 use std::io;
 
@@ -6,15 +6,15 @@ use thiserror::Error;
 
 use crate::disk::Disk;
 
-/// Why a data directory cannot be opened. Each message names the file and says what to do.
+/// An error from opening a data directory. Each message names the file and the remedy.
 #[derive(Debug, Error)]
 pub enum OpenError {
-    /// The operating system refused.
+    /// An I/O operation failed.
     #[error("{path}: {source}")]
     Io {
-        /// What was read or written.
+        /// The path being read or written.
         path: String,
-        /// What it said.
+        /// The underlying error.
         source: io::Error,
     },
     /// Another process uses the directory.
@@ -25,14 +25,14 @@ pub enum OpenError {
         /// The lock file.
         path: String,
     },
-    /// The directory holds something else.
+    /// The directory contains unrelated files.
     #[error(
         "{path} contains {found:?} and is not a Fencepost data directory. Choose an empty directory"
     )]
     NotOurs {
         /// The directory.
         path: String,
-        /// One of the names in it.
+        /// One of its entries.
         found: String,
     },
     /// A later release wrote the directory.
@@ -43,22 +43,22 @@ pub enum OpenError {
     Newer {
         /// The file that holds the format's version.
         path: String,
-        /// What it says.
+        /// The version in the file.
         found: u32,
-        /// What this release writes.
+        /// The version that this release writes.
         known: u32,
     },
-    /// The journal and the file that names its salt are not of one directory.
+    /// The journal's salt differs from the format file's, so they come from different data directories.
     #[error(
         "{path} belongs to a different data directory than {format}. Restore the whole data directory from a single backup"
     )]
     Foreign {
-        /// The file of the journal.
+        /// The journal file.
         path: String,
-        /// The file that names the salt.
+        /// The format file, which holds the salt.
         format: String,
     },
-    /// Bytes that were once known to be durable cannot be read.
+    /// Fsynced data is corrupt.
     #[error(
         "{path} is corrupt at byte {offset}: fsynced data is unreadable. Restore the data directory from a backup. To \
          discard this write and all later ones, run `truncate -s {offset} {path}` and delete the files after it in the \
@@ -67,22 +67,22 @@ pub enum OpenError {
     Damaged {
         /// The file.
         path: String,
-        /// Where.
+        /// The byte offset of the corruption.
         offset: u64,
     },
-    /// A small file that is needed as a whole cannot be read.
+    /// A small file that must be read in full is corrupt.
     #[error("{path} is corrupt. Restore the data directory from a backup")]
     DamagedWhole {
         /// The file.
         path: String,
     },
-    /// A file that was once known to be durable is gone.
+    /// A file that was durable is missing.
     #[error("{path} is missing. Restore the data directory from a backup")]
     Missing {
         /// The file.
         path: String,
     },
-    /// There is no checkpoint, and the journal alone does not tell what the logs hold.
+    /// The checkpoint is missing, and the journal alone is not enough to recover the logs.
     #[error(
         "{path} is missing, and the journal alone is not enough to recover the logs. \
          Restore {path}, or the whole data directory, from a backup. To start over, choose an empty directory"
@@ -91,14 +91,14 @@ pub enum OpenError {
         /// The checkpoint.
         path: String,
     },
-    /// Bytes whose checksum is right say something that cannot be.
+    /// Data with a valid checksum has invalid contents.
     #[error("{path}, byte {offset}: {why}. The checksum is valid; start the release that wrote it")]
     Unreadable {
         /// The file.
         path: String,
-        /// Where.
+        /// The byte offset of the invalid data.
         offset: u64,
-        /// What is wrong.
+        /// A description of the problem.
         why: String,
     },
 }

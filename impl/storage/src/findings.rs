@@ -1,4 +1,4 @@
-//! What was found wrong with partitions' files, for whoever runs the broker.
+//! Problems found in partition files, to be reported to the operator.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -8,8 +8,7 @@ use fencepost::types::Offset;
 
 use crate::metadata::PartitionId;
 
-/// Something about a partition's files that whoever runs the broker should know. It prints as sentences that name the file
-/// and say what to do; which topic it is about is told by [`Self::at`].
+/// A problem with a partition's files. Its `Display` output names the file and the remedy; [`Self::at`] identifies the topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
     at: PartitionId,
@@ -23,7 +22,7 @@ impl Finding {
         Self { at, below, says }
     }
 
-    /// Nobody need hear of it once the log begins at `offset`.
+    /// Marks the finding as obsolete once the log start offset reaches `offset`.
     pub(crate) fn below(self, offset: Offset) -> Self {
         let below = Some(offset);
         Self { below, ..self }
@@ -35,7 +34,7 @@ impl Finding {
         self.at
     }
 
-    /// Whether it is about records only that are deleted from a log which begins there.
+    /// Whether the finding concerns only deleted records, below `log_start`.
     #[must_use]
     pub fn is_past(&self, log_start: Offset) -> bool {
         self.below.is_some_and(|below| below <= log_start)
@@ -48,7 +47,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Each is told once.
+/// Reports each finding once.
 #[derive(Debug, Default)]
 pub(crate) struct Findings(Mutex<State>);
 

@@ -1,4 +1,4 @@
-//! The file `format`: the version of all that lies in the directory, and the number by which its journal is told.
+//! The file `format`: the data directory's format version, and the salt that identifies its journal.
 
 use std::io;
 
@@ -7,22 +7,22 @@ use crate::error::OpenError;
 
 pub(crate) const NAME: &str = "format";
 pub(crate) const UNFINISHED: &str = "format.tmp";
-/// What is in front of the version. The first line is the same in every version, so that each release can read it.
+/// The prefix of the version number. The first line has the same form in every version, so that any release can parse it.
 const TITLE: &str = "fencepost data ";
 const SALT: &str = "salt ";
-/// More than any version has: a file of this length is not read on.
+/// The read limit in bytes, which exceeds the file's size in any version.
 const LONGEST: u64 = 256;
 
-/// What the file says.
+/// The contents of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Format {
     pub(crate) version: u32,
-    /// In front of each frame of the journal, and known to no client: no record can be taken for a frame.
+    /// Stored in each journal frame header and unknown to clients, so that record data cannot be mistaken for a frame.
     pub(crate) salt: u64,
 }
 
 impl Format {
-    /// That of a new directory.
+    /// The format of a new directory.
     pub(crate) fn new(disk: &dyn Disk, version: u32) -> Self {
         Self {
             version,
@@ -30,7 +30,7 @@ impl Format {
         }
     }
 
-    /// Reads what a release has written that knew versions up to `known`.
+    /// Reads the file, accepting format versions up to `known`.
     pub(crate) fn read_up_to(disk: &dyn Disk, known: u32) -> Result<Self, OpenError> {
         let read = || {
             let file = disk.open(NAME)?;
@@ -55,7 +55,7 @@ impl Format {
             version,
             salt: u64::from_str_radix(salt, 16).ok()?,
         };
-        // A number that was written otherwise was not written here.
+        // Reject numbers in non-canonical form, which this code never writes.
         (read.text() == text).then_some(read)
     }
 

@@ -17,19 +17,20 @@ const MAGIC: u32 = 0x4650_4931;
 /// Magic, checksum, term and one number. Both records fit in a sector, so power loss cannot tear them.
 const RECORD_LEN: usize = 20;
 
-/// What was given out.
+/// The terms and producer IDs issued so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Issued {
     /// The last term.
     pub(crate) term: i32,
-    /// The first producer id that was certainly never given out.
+    /// The first producer ID that is guaranteed unused.
     pub(crate) next_producer_id: i64,
     /// Every release from this term to `term` compacted compressed batches.
     pub(crate) compacts_compressed_since: Option<i32>,
 }
 
 impl Issued {
-    /// Reads the file; nothing where an earlier release has written none, or where it is damaged: then the journal alone tells.
+    /// Reads the file. Returns the default if an earlier release wrote none or it is corrupt; recovery then uses the journal
+    /// alone.
     pub(crate) fn read(disk: &dyn Disk) -> Self {
         let (term, next_producer_id) = read_record(disk, 0).unwrap_or_default();
         let second = read_record(disk, RECORD_LEN).filter(|(written_in, _)| *written_in == term);
@@ -52,7 +53,7 @@ impl Issued {
         }
     }
 
-    /// Notes producer ids before any of them is given out.
+    /// Persists the producer ID bound. Call it before issuing any ID below the new bound.
     pub(crate) fn raise(&mut self, disk: &dyn Disk, next_producer_id: i64) -> io::Result<()> {
         if next_producer_id <= self.next_producer_id {
             return Ok(());
@@ -61,7 +62,7 @@ impl Issued {
         self.write(disk)
     }
 
-    /// Makes it durable. A full disk may have no room for the file, and prevents nothing: the next time may find some.
+    /// Writes and fsyncs the file. A disk-full error is ignored, and a later write may succeed.
     pub(crate) fn write(&self, disk: &dyn Disk) -> io::Result<()> {
         let mut bytes = record(self.term, self.next_producer_id);
         if let Some(since) = self.compacts_compressed_since {

@@ -35,11 +35,11 @@ pub(crate) struct Logs {
     /// `producer.id.expiration.ms`.
     pub(crate) producer_expiration_ms: i64,
     partitions: RwLock<BTreeMap<PartitionId, SharedLog>>,
-    /// Keeps other processes out as long as anybody can read or write here.
+    /// Holds the directory lock for as long as any reader or writer exists.
     _lock: Arc<Lock>,
 }
 
-/// A thread that panicked while it held a lock has left a log as it was, or as it should be: each change is one step.
+/// A poisoned lock is safe to use: each change to a log is a single step.
 pub(crate) fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
     lock.read().unwrap_or_else(PoisonError::into_inner)
 }
@@ -102,7 +102,7 @@ impl Logs {
         all.collect()
     }
 
-    /// Follows an entry that is durable. Answers whether segments were cut: see [`PartitionLog::truncate`].
+    /// Applies a durable entry. Returns whether segments were truncated: see [`PartitionLog::truncate`].
     pub(crate) fn apply(&self, entry: &Entry) -> io::Result<bool> {
         match entry {
             Entry::Batch { at, batch } => {

@@ -1,4 +1,4 @@
-//! What a node must remember beside its logs: one record for each change, and the image that they add up to.
+//! A node's persistent metadata: one record per change, and the image that results from applying them.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::codec::{
     FormatError, finish, put_bytes, put_length, take_count, take_offset, take_text, take_uuid,
 };
 
-/// One partition, by the id of its topic: a topic that is deleted and made anew is another one.
+/// A partition, identified by topic ID, so that a deleted and re-created topic is distinct.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PartitionId {
     /// The topic.
@@ -19,19 +19,19 @@ pub struct PartitionId {
     pub partition: i32,
 }
 
-/// Settings under Kafka's names.
+/// Configs, keyed by their Kafka names.
 pub type Config = BTreeMap<String, String>;
 
-/// A change that is not in a partition's log. All of them are flushed whatever the fsync mode, since an id or an epoch
-/// that is given out twice does more harm than a lost record.
+/// A change outside the partition logs. It is fsynced in every fsync mode, because reusing an ID or epoch does more harm than
+/// losing a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Metadata {
-    /// The cluster has this id.
+    /// Sets the cluster ID.
     Cluster {
         /// The id.
         id: Uuid,
     },
-    /// A topic exists from here on.
+    /// A topic was created.
     TopicCreated {
         /// Its id.
         id: Uuid,
@@ -39,42 +39,42 @@ pub enum Metadata {
         name: String,
         /// How many partitions it has.
         partitions: i32,
-        /// Its settings, where they are not the broker's.
+        /// Its overrides of the broker's default configs.
         config: Config,
     },
-    /// A topic has more partitions.
+    /// Partitions were added to a topic.
     PartitionsAdded {
         /// Its id.
         id: Uuid,
-        /// How many it has now.
+        /// The new partition count.
         partitions: i32,
     },
-    /// A topic is gone, with all its partitions.
+    /// A topic was deleted, with all its partitions.
     TopicDeleted {
         /// Its id.
         id: Uuid,
     },
-    /// A topic has other settings.
+    /// A topic's configs changed.
     TopicConfigured {
         /// Its id.
         id: Uuid,
-        /// All of them.
+        /// The complete set of overrides.
         config: Config,
     },
     /// The level of the feature `transaction.version`.
     TransactionVersion(i16),
-    /// Producer ids below this one may have been given out.
+    /// Producer IDs below this one may have been issued.
     NextProducerId(i64),
-    /// What lies below is deleted: by retention or by DeleteRecords.
+    /// The log start offset advanced, by retention or DeleteRecords.
     LogStart {
-        /// Where.
+        /// The partition.
         at: PartitionId,
-        /// The first offset that is left.
+        /// The new log start offset.
         offset: Offset,
     },
-    /// The end of a log was taken back.
+    /// A log was truncated.
     Truncated {
-        /// Where.
+        /// The partition.
         at: PartitionId,
         /// The new log end.
         to: Offset,
@@ -90,7 +90,7 @@ const TRANSACTION_VERSION: u8 = 6;
 const NEXT_PRODUCER_ID: u8 = 7;
 const LOG_START: u8 = 8;
 const TRUNCATED: u8 = 9;
-/// Each kind counts its versions by itself; all are at their first.
+/// Each record type is versioned independently; all are at their first version.
 const VERSION: u8 = 0;
 
 impl Metadata {
@@ -240,11 +240,11 @@ pub struct Topic {
     pub name: String,
     /// How many partitions it has.
     pub partitions: i32,
-    /// Its settings, where they are not the broker's.
+    /// Its overrides of the broker's default configs.
     pub config: Config,
 }
 
-/// All that the metadata records up to some position say.
+/// The result of applying all metadata records up to some position.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetadataImage {
     /// The cluster's id; none in a new directory.
@@ -253,7 +253,7 @@ pub struct MetadataImage {
     pub topics: BTreeMap<Uuid, Topic>,
     /// The level of `transaction.version`; none in a new directory.
     pub transaction_version: Option<i16>,
-    /// The first producer id that was certainly never given out.
+    /// The first producer ID that is guaranteed unused.
     pub next_producer_id: i64,
 }
 
@@ -266,7 +266,7 @@ impl MetadataImage {
             .is_some_and(|topic| (0..topic.partitions).contains(&at.partition))
     }
 
-    /// Takes a change in. What a record says of a topic that is not there is of no effect.
+    /// Applies a change. A record for an unknown topic has no effect.
     pub(crate) fn apply(&mut self, change: &Metadata) {
         match change {
             Metadata::Cluster { id } => self.cluster = Some(*id),
@@ -304,7 +304,7 @@ impl MetadataImage {
         }
     }
 
-    /// The records that give this image.
+    /// The records that reproduce this image.
     pub fn records(&self) -> impl Iterator<Item = Metadata> {
         let cluster = self.cluster.map(|id| Metadata::Cluster { id });
         let level = self.transaction_version.map(Metadata::TransactionVersion);

@@ -1,18 +1,18 @@
-//! From the formats of earlier releases to this one's.
+//! Migrations from the on-disk formats of earlier releases.
 //!
-//! What users stored opens, whole, in every later release. So whoever changes what lies in a data directory adds a step
-//! here, and a sample that the release before has written. Neither ever goes.
+//! Every release must open the data of all earlier releases without loss. A change to the data directory's format therefore needs
+//! a step here and a sample written by the previous release. Neither is ever removed.
 
 use std::io;
 
 use crate::disk::Disk;
 use crate::format::Format;
 
-/// Leads from one version to the next. It may be broken off at any moment, and is then done again over what it has left.
-/// When it returns, all that it has changed is durable.
+/// Migrates from one version to the next. A step may be interrupted at any point, and then reruns on its partial result. All its
+/// changes are durable when it returns.
 pub(crate) type Step = fn(&dyn Disk) -> io::Result<()>;
 
-/// The first leads from version 1 to version 2.
+/// The first step migrates from version 1 to version 2.
 pub(crate) const STEPS: &[Step] = &[to_version_2];
 
 /// Version 2 adds replica directories and the log of ACLs and credentials, which a version 1 release would expose as a topic.
@@ -25,12 +25,12 @@ fn to_version_2(disk: &dyn Disk) -> io::Result<()> {
     }
 }
 
-/// The version that the last of these steps leads to.
+/// The format version after the last of these steps.
 pub(crate) const fn version_after(steps: &[Step]) -> u32 {
     1 + steps.len() as u32
 }
 
-/// Takes those steps that the directory has not taken yet.
+/// Runs the steps not yet applied to the directory.
 pub(crate) fn migrate(disk: &dyn Disk, mut format: Format, steps: &[Step]) -> io::Result<Format> {
     for (version, step) in (1..).zip(steps) {
         if version == format.version {

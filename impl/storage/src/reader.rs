@@ -22,8 +22,8 @@ impl Reader {
     /// `below`. The first batch is returned even if it is larger. The result may be short, and is empty for an unknown partition.
     ///
     /// # Errors
-    /// An I/O error, or `InvalidData` where the batch that holds `from` is damaged. Those before and behind it are
-    /// read. [`Self::take_findings`] says more.
+    /// An I/O error, or `InvalidData` if the batch that contains `from` is corrupt. Earlier and later batches remain readable.
+    /// [`Self::take_findings`] returns the details.
     pub fn read(
         &self,
         at: PartitionId,

@@ -1,4 +1,4 @@
-//! What a start finds: logs whose files are whole, those that it refuses, and those that somebody has taken away.
+//! Recovery at startup: accepts intact logs, rejects invalid ones, and detects logs whose files were removed externally.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io;
@@ -15,7 +15,7 @@ use crate::metadata::{Metadata, PartitionId};
 use crate::partition_log::{PartitionLog, RecoveredPartition};
 use crate::segments::{self, LogFiles};
 
-/// What the journal deletes that segments may still hold, or not any more: [`Background::make_room`] does not wait for a
+/// Data that the journal deletes. It may or may not still be in segments, because [`Background::make_room`] does not wait for a
 /// checkpoint.
 #[derive(Debug, Default)]
 struct Deleted {
@@ -24,7 +24,7 @@ struct Deleted {
 }
 
 impl Background {
-    /// Follows what was read back, and says what every partition begins with.
+    /// Applies the replayed entries and returns the recovered state of every partition.
     pub(crate) fn recover(
         &mut self,
     ) -> Result<BTreeMap<PartitionId, RecoveredPartition>, OpenError> {

@@ -1,16 +1,16 @@
-//! Room that is kept for when the disk is full: a checkpoint frees the journal, and a start needs a file of it.
+//! Space reserved for a full disk: freeing the journal needs a checkpoint, and startup needs a new journal file.
 
 use std::io;
 
 use crate::disk::Disk;
 
 const NAME: &str = "reserve";
-/// What is kept beside the room for one checkpoint.
+/// The bytes reserved in addition to the size of one checkpoint.
 const BYTES: u64 = 1 << 20;
-/// It grows by so much at a time: a disk that has no room for all of it has some for a part.
+/// The growth increment, so that a nearly full disk still gets a partial reserve.
 const PIECE: u64 = 64 << 10;
 
-/// Makes the reserve as large as it should be, as far as there is room. `most` is less where the journal's files are small.
+/// Grows the reserve to its target size, as far as free space allows. `most` lowers the target if journal files are small.
 pub(crate) fn keep(disk: &dyn Disk, most: u64) -> io::Result<()> {
     let checkpoint = length(disk, "checkpoint")?.unwrap_or(0);
     let wanted = BYTES.min(most) + checkpoint;
@@ -37,7 +37,7 @@ pub(crate) fn keep(disk: &dyn Disk, most: u64) -> io::Result<()> {
     }
 }
 
-/// Gives its room to whoever needs it now.
+/// Deletes the reserve to free its space.
 pub(crate) fn give(disk: &dyn Disk) -> io::Result<()> {
     disk.remove(NAME)
 }

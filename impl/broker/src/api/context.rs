@@ -1,4 +1,4 @@
-//! What a handler knows about its request, and how it submits operations to the state machines.
+//! A handler's request context, through which it submits operations to the state machines.
 
 use std::hash::Hash;
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! What the APIs that change the Raft quorum have in common.
+//! Code shared by the APIs that change the Raft quorum.
 
 use fencepost_cluster::{Command, CommandError};
 use kafka_protocol::ResponseError;

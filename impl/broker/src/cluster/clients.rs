@@ -15,7 +15,7 @@ pub(super) struct Client {
     pub(super) in_progress: usize,
     /// The ID and the deadline of a request that the leader has.
     pub(super) forwarded: Option<(u64, Duration)>,
-    /// It was told that there is no leader.
+    /// The client received a response that reported no leader.
     pub(super) saw_no_leader: bool,
 }
 

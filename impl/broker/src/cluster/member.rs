@@ -52,7 +52,7 @@ pub enum Output {
     Job(NodeTag, Job),
 }
 
-/// What a pending [`Command`] is for.
+/// The purpose of a pending [`Command`].
 #[derive(Debug, PartialEq, Eq)]
 enum Purpose {
     /// The operation with this token in the leader's node.

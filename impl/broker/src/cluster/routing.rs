@@ -36,7 +36,7 @@ pub(super) enum Action {
     Close,
 }
 
-/// What a follower knows when it decides on a request.
+/// The inputs to a follower's routing decision.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Situation {
     pub(super) leader: Option<i32>,

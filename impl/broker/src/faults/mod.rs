@@ -42,7 +42,7 @@ pub(crate) enum Fault {
     Inspect(mpsc::Sender<Status>),
 }
 
-/// What a test needs to know to choose its next fault.
+/// The broker state that a test needs to choose its next fault.
 #[derive(Debug)]
 pub(crate) struct Status {
     pub(crate) has_data_directory: bool,

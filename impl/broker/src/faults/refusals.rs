@@ -52,7 +52,7 @@ impl Refusal {
     }
 }
 
-/// The refusals that have not been used up.
+/// The injected errors that are still pending.
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
     pending: Vec<Refusal>,
@@ -83,7 +83,7 @@ impl Refusals {
         self.count(found)
     }
 
-    /// Uses a refusal once.
+    /// Consumes one use of an injected error.
     fn count(&mut self, found: usize) -> Option<ErrorCode> {
         let refusal = &mut self.pending[found];
         let code = refusal.code;

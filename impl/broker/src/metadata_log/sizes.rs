@@ -11,7 +11,7 @@ use crate::security::authorization::acl::Acl;
 use crate::security::credentials::{ScramCredential, ScramUsers};
 use crate::settings::dynamic::Scope;
 
-/// What an entry counts beyond its strings.
+/// The per-entry overhead, in addition to its strings.
 const ENTRY: usize = 256;
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -9,7 +9,7 @@ const HEAD: usize = 8;
 /// The time for which a client is throttled, before the error in most responses that have but one.
 const THROTTLE: usize = 4;
 
-/// The codes of a response's frame, those of success among them; none where the response has no place for one.
+/// The error codes in a response frame, including `NONE`. Empty if the response has no error code field.
 pub(crate) fn error_codes(key: i16, version: i16, frame: &Bytes) -> Vec<i16> {
     let Ok(api) = ApiKey::try_from(key) else {
         return Vec::new();

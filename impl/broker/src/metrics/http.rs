@@ -21,16 +21,16 @@ use tracing::debug;
 
 use super::Listener;
 
-/// How many may ask at one time; others wait.
+/// The maximum number of concurrent scrapes; further connections wait.
 const AT_ONCE: usize = 8;
-/// How long asking may take.
+/// The timeout for one scrape.
 const PATIENCE: Duration = Duration::from_secs(30);
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
 
-/// Answers until it is dropped, with what `text` says at that moment.
+/// Serves the current output of `text` until dropped.
 ///
 /// # Errors
-/// Where this runtime cannot take the socket.
+/// If the socket cannot be registered with this runtime.
 pub(crate) fn serve<F>(
     listener: Listener,
     text: impl Fn() -> F + Send + Sync + 'static,
@@ -41,10 +41,10 @@ where
     let listener = tokio::net::TcpListener::from_std(listener.0)?;
     let (text, places) = (Arc::new(text), Arc::new(Semaphore::new(AT_ONCE)));
     Ok(async move {
-        // Nobody closes it.
+        // The semaphore is never closed.
         while let Ok(place) = Arc::clone(&places).acquire_owned().await {
             let Ok((stream, _)) = listener.accept().await else {
-                // Out of descriptors, mostly.
+                // Usually file descriptor exhaustion.
                 sleep(Duration::from_millis(100)).await;
                 continue;
             };
@@ -73,7 +73,7 @@ where
         }
     });
     let served = http1::Builder::new()
-        // Each has its own, so that nobody holds a place between two questions.
+        // One connection per scrape, so that an idle client does not hold a permit.
         .keep_alive(false)
         .serve_connection(TokioIo::new(stream), service)
         .await;

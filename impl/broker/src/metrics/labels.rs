@@ -1,4 +1,4 @@
-//! What single series are told apart by.
+//! The labels that distinguish time series.
 
 use std::fmt;
 
@@ -8,11 +8,11 @@ use prometheus_client::encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder};
 
 use crate::protocol::ErrorCode;
 
-/// A kind of request, by its key.
+/// A request type, by API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Request(pub(super) i16);
 
-/// An error code in the answers to a kind of request.
+/// An API key and an error code in its responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Failed(pub(super) i16, pub(super) i16);
 
@@ -20,7 +20,7 @@ pub(super) struct Failed(pub(super) i16, pub(super) i16);
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Partition(pub(super) TopicPartition);
 
-/// What groups are doing.
+/// A group state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct State(pub(super) &'static str);
 

@@ -1,4 +1,4 @@
-//! What a running broker counts, as Prometheus reads it. Nothing is counted where nobody has asked for it.
+//! Broker metrics in Prometheus format. Nothing is recorded unless metrics are enabled.
 
 mod error_codes;
 mod http;
@@ -35,15 +35,15 @@ pub(crate) use snapshot::Measured;
 
 type Seconds = Gauge<f64, AtomicU64>;
 
-/// Where metrics are asked for.
+/// The socket of the metrics endpoint.
 #[derive(Debug)]
 pub(crate) struct Listener(TcpListener);
 
 impl Listener {
-    /// Listens there.
+    /// Binds to `address`.
     ///
     /// # Errors
-    /// Where the address cannot be had; the message names it.
+    /// If the address cannot be bound; the message includes it.
     pub(crate) fn bind(address: SocketAddr) -> io::Result<Self> {
         let listener = TcpListener::bind(address).and_then(|it| {
             it.set_nonblocking(true)?;
@@ -60,7 +60,7 @@ impl Listener {
     }
 }
 
-/// Everything that is counted. What others count, or hold, is asked for when somebody wants to know.
+/// All metrics. Values owned by other components are sampled at scrape time.
 pub(crate) struct Metrics {
     began: Instant,
     journal: Option<PathBuf>,
@@ -85,11 +85,11 @@ pub(crate) struct Metrics {
     uptime: Seconds,
     memory: Gauge,
     registry: Registry,
-    /// Held while the gauges are set and read, so that two who ask at once do not get half of each other's.
+    /// Held while the gauges are set and read, so that concurrent scrapes do not mix their values.
     asked: Mutex<()>,
 }
 
-/// A quarter of a millisecond to half a minute.
+/// A latency histogram with buckets from 0.25 ms to about 30 s.
 fn times() -> Histogram {
     Histogram::new(exponential_buckets(0.000_25, 2.0, 18))
 }
@@ -100,7 +100,7 @@ fn add<M: Metric + Clone>(registry: &mut Registry, name: &str, help: &str, metri
 }
 
 impl Metrics {
-    /// With the folder of the journal, where there is one.
+    /// `journal` is the journal's directory, if there is one.
     pub(crate) fn new(journal: Option<PathBuf>) -> Self {
         let mut registry = Registry::default();
         let all = &mut registry;
@@ -227,12 +227,12 @@ impl Metrics {
         }
     }
 
-    /// A request's bytes have arrived, its length among them.
+    /// Records the size of a received request, including its length prefix.
     pub(crate) fn asked(&self, bytes: usize) {
         self.bytes_in.inc_by(bytes as u64);
     }
 
-    /// A request was answered with this frame, or was taken and wants no answer.
+    /// Records a completed request. `frame` is the response, or `None` if the request expects none.
     pub(crate) fn answered(&self, key: i16, version: i16, frame: Option<&Bytes>, took: Duration) {
         self.request_time
             .get_or_create(&Request(key))
@@ -257,16 +257,15 @@ impl Metrics {
             .inc();
     }
 
-    /// A group of appends is as durable as it is to be, after so many flushes.
+    /// Records a completed group commit: its latency and the fsync count.
     pub(crate) fn written(&self, took: Duration, flushes: u64) {
         self.flush_time.observe(took.as_secs_f64());
         self.flushes.inc_by(flushes);
     }
 
-    /// Everything as text. This reads files and looks at every transactional id, so it is no work for a thread that moves
-    /// bytes.
+    /// Renders all metrics as text. This reads files and visits every transactional ID, so do not call it on a network thread.
     pub(crate) fn text(&self, node: &Measured, connections: usize) -> Result<String, fmt::Error> {
-        // Whoever has panicked here has left numbers that are now written over.
+        // A poisoned lock is safe to use: the gauges are overwritten below.
         let _alone = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
         let gauge = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         let open = node.open_transactions();

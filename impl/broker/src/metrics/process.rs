@@ -1,9 +1,9 @@
-//! What the system tells of the process and its files.
+//! Operating system statistics for the process and its files.
 
 use std::fs;
 use std::path::Path;
 
-/// The size of all files of a folder. One that goes meanwhile counts nothing.
+/// The total size of the files in a directory. A file that is deleted concurrently counts as 0.
 pub(super) fn folder_bytes(folder: &Path) -> i64 {
     let files = fs::read_dir(folder).into_iter().flatten().flatten();
     let sizes = files
@@ -12,7 +12,7 @@ pub(super) fn folder_bytes(folder: &Path) -> i64 {
     i64::try_from(sizes.sum::<u64>()).unwrap_or(i64::MAX)
 }
 
-/// The memory that the process has, where Linux tells it.
+/// The resident set size of the process, on Linux.
 pub(super) fn resident_bytes() -> Option<i64> {
     resident(&fs::read_to_string("/proc/self/status").ok()?)
 }

@@ -81,7 +81,7 @@ impl Pattern {
         text: &str,
         budget: &mut Budget,
     ) -> Result<bool, PatternError> {
-        // The DFA is configured never to give up, but says so only at run time.
+        // The DFA is configured never to give up, but its API is still fallible.
         const GAVE_UP: PatternError = PatternError::BudgetExhausted;
         const ALLOCATION_STEPS: usize = 64;
         let (dfa, cache) = (&self.dfa, &mut self.cache);

@@ -1,11 +1,11 @@
-//! Two kinds of failure: what the broker answered, and what went wrong on the way.
+//! Two kinds of failure: error codes in responses, and transport or encoding errors.
 
 use std::fmt;
 use std::io;
 
 use kafka_protocol::error::ResponseError;
 
-/// An answer's error code, as Kafka numbers them; 0 is `NONE`.
+/// A Kafka error code in a response; 0 is `NONE`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ErrorCode(
     /// The number on the wire.
@@ -34,7 +34,7 @@ impl fmt::Display for ErrorCode {
     }
 }
 
-/// Kafka's name: a failed assertion on a code is then readable.
+/// Prints Kafka's name, so that a failed assertion on a code is readable.
 impl fmt::Debug for ErrorCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name())
@@ -52,16 +52,16 @@ fn screaming_snake(camel: &str) -> String {
     name
 }
 
-/// Why no answer could be had from a broker.
+/// A failure to get a response from a broker.
 #[derive(Debug)]
 pub enum WireError {
     /// The socket failed, timed out, or was closed by the broker (`UnexpectedEof`: Kafka closes
     /// the connection on a request that it cannot parse).
     Io(io::Error),
-    /// The broker's bytes are not an answer to the request: a length that does not fit the frame,
-    /// a wrong correlation id, a body that does not decode.
+    /// The bytes are not a valid response to the request: a length exceeds the frame, the correlation ID is wrong, or the body
+    /// does not decode.
     Malformed(String),
-    /// The request cannot be put on the wire in this version (our own caller's mistake).
+    /// The request cannot be encoded in this version, which is a bug in the caller.
     Unencodable(String),
 }
 

@@ -37,7 +37,7 @@ pub struct Field {
     pub from: i16,
     /// Last version with the field.
     pub to: i16,
-    /// What it is.
+    /// The field's type.
     pub kind: Kind,
 }
 
@@ -67,10 +67,10 @@ pub struct Shape {
     pub fields: &'static [Field],
 }
 
-/// Walks `bytes` along `shape`: every count and length fits what is left, and nothing remains.
+/// Validates `bytes` against the schema `shape`: every count and length fits the remaining input, and no bytes are left over.
 ///
 /// # Errors
-/// [`WireError::Malformed`] with the place in bytes.
+/// [`WireError::Malformed`] with the byte offset.
 pub fn check(shape: &Shape, version: i16, bytes: &[u8]) -> Result<(), WireError> {
     let parts = parts(shape, version, bytes)?;
     if parts.end == bytes.len() {
@@ -89,7 +89,7 @@ pub struct Parts {
     pub end: usize,
 }
 
-/// As [`check`], but for bytes after the end, which clients ignore in answers.
+/// As [`check`], but allows trailing bytes, which clients ignore in responses.
 ///
 /// # Errors
 /// As [`check`].

@@ -20,7 +20,7 @@ pub(crate) const MAX_EXPANDED_BYTES: usize = 32 << 20;
 /// The largest response other than to Fetch, which `fetch.max.bytes` limits.
 pub(crate) const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
-/// What the cost of a message depends on.
+/// The quantities that determine the cost of a message.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Size {
     pub(super) elements: usize,
@@ -93,7 +93,7 @@ pub(crate) fn check_metadata_size(kind: &str, before: usize, after: usize) -> Re
     Ok(())
 }
 
-/// What a resource's configs count towards that total.
+/// The bytes that a resource's configs count towards that total.
 pub(crate) fn config_bytes(config: &Config) -> usize {
     config
         .iter()

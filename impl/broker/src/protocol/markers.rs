@@ -16,9 +16,9 @@ pub struct AskedMarker {
     pub producer_epoch: i16,
     /// Whether it commits.
     pub committed: bool,
-    /// The leadership of the coordinator that says so.
+    /// The epoch of the coordinator that sent the marker.
     pub coordinator_epoch: i32,
-    /// 0 where the request does not say.
+    /// 0 if the request does not carry it.
     pub transaction_version: i8,
     /// Topics with their partitions.
     pub topics: Vec<(StrBytes, Vec<i32>)>,

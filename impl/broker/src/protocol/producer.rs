@@ -1,5 +1,5 @@
-//! What a transactional producer's client core asks, as messages, and the answers as the core hears them. Who sends them, and
-//! how answers are waited for, is the client's.
+//! Converts the transactional producer state machine's requests to wire messages, and wire responses to its inputs. The client is
+//! responsible for sending requests and awaiting responses.
 
 use fencepost::batch::{BatchError, BatchProducer, NewBatch, NewRecord};
 use fencepost::client::{ProduceBatch, Response};
@@ -142,13 +142,13 @@ pub fn produce(
         .with_topic_data(vec![topic]))
 }
 
-/// An error's number; one that nobody knows is an unknown error.
+/// Converts a wire error code. An unrecognised code maps to `UNKNOWN_SERVER_ERROR`.
 #[must_use]
 pub fn code(wire: i16) -> ErrorCode {
     ErrorCode::from_code(wire).unwrap_or(ErrorCode::UnknownServerError)
 }
 
-/// The answer to InitProducerId, or to an EndTxn that raises the epoch.
+/// Converts the response to InitProducerId, or to an EndTxn that bumps the epoch.
 #[must_use]
 pub fn identity(error: i16, id: WireProducerId, epoch: i16) -> Response {
     let given = ProducerId::from_wire(id.0).zip(ProducerEpoch::from_wire(epoch));
@@ -165,7 +165,7 @@ pub fn identity(error: i16, id: WireProducerId, epoch: i16) -> Response {
     }
 }
 
-/// The answer to AddPartitionsToTxn.
+/// Converts an AddPartitionsToTxn response.
 #[must_use]
 pub fn added(answer: &AddPartitionsToTxnResponse) -> Response {
     let topics = answer.results_by_topic_v3_and_below.iter();

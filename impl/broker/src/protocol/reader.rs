@@ -20,7 +20,7 @@ impl Reader {
         Self { rest }
     }
 
-    /// What has not been read yet.
+    /// The unread bytes.
     pub fn rest(&self) -> Bytes {
         self.rest.clone()
     }

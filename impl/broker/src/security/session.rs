@@ -15,7 +15,7 @@ pub(crate) struct Endpoint {
     pub(crate) port: u16,
 }
 
-/// Who sent a request, and where it arrived. Each request carries its session, because it may outlive its connection.
+/// A request's sender and listener. Each request carries its session, because it may outlive its connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Session {
     /// `User:NAME`.

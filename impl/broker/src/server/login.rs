@@ -15,14 +15,14 @@ use crate::security::listener::ListenerSecurity;
 use crate::security::sasl::{Authenticator, Step};
 use crate::security::session::{ANONYMOUS, Endpoint, Session};
 
-/// What the connections of one listener share.
+/// State shared by the connections of one listener.
 pub(super) struct ListenerContext {
     pub(super) address: SocketAddr,
     pub(super) endpoint: Option<Endpoint>,
     pub(super) security: ListenerSecurity,
 }
 
-/// What a connection does with a frame.
+/// The connection's action for a frame.
 pub(super) enum Verdict {
     Forward,
     Respond(Bytes),

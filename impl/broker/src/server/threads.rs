@@ -19,7 +19,7 @@ use crate::maintenance::Schedule;
 use crate::metrics::Metrics;
 use crate::node::{Checks, Clock, Node};
 
-/// What the server provides to its threads.
+/// The handles that the server provides to its threads.
 pub(crate) struct Wiring {
     pub(super) inbox: mpsc::Sender<Message>,
     pub(super) messages: mpsc::Receiver<Message>,

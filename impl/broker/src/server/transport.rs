@@ -27,7 +27,7 @@ pub(super) async fn open(
         let (read, write) = stream.into_split();
         return Ok((Box::new(read), Box::new(write), ANONYMOUS.to_owned()));
     };
-    // Boxed, or the task of every plaintext connection would have room for it.
+    // Boxed, or the handshake future would enlarge the task of every plaintext connection.
     let handshake = Box::pin(TlsAcceptor::from(Arc::clone(&*tls.get())).accept(stream));
     let stream = timeout(security.timeout, handshake)
         .await

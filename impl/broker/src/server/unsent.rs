@@ -16,7 +16,7 @@ const LARGE: usize = 16 << 10;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Unsent(Arc<AtomicUsize>);
 
-/// What a connection does next.
+/// A connection's next action.
 #[derive(Debug)]
 pub(super) enum Response {
     Frame(CountedFrame),

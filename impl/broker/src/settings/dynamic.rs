@@ -16,7 +16,7 @@ const GROUP_ASSIGNMENT: &str = "consumer.assignment.interval.ms";
 /// Each defaults to the broker setting of the same name with `group.` in front.
 pub(super) const GROUP_CONFIGS: [&str; 3] = [GROUP_ASSIGNMENT, GROUP_HEARTBEAT, GROUP_SESSION];
 
-/// What a set of dynamic configs applies to.
+/// The scope of a set of dynamic configs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Scope {
     Cluster,

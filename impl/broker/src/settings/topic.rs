@@ -187,7 +187,7 @@ pub(super) fn effective<'a>(name: &str, overrides: &'a Config, defaults: &'a Con
     }
 }
 
-/// What Produce validates each batch of a topic against.
+/// The rules against which Produce validates each batch of a topic.
 pub(crate) fn record_rules(overrides: &Config, defaults: &Config) -> RecordRules {
     let value = |name| effective(name, overrides, defaults);
     let default = RecordRules::default();

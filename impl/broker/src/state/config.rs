@@ -163,7 +163,7 @@ impl NodeConfig {
         self.authorizer.super_users = [super_user.to_owned()].into();
     }
 
-    /// What this node announces to the other members of its cluster.
+    /// The endpoints that this node advertises to the other members of its cluster.
     pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
         if !self.listeners.is_empty() {
             return self.listeners.clone();

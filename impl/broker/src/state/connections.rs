@@ -29,7 +29,7 @@ pub enum Reply {
 pub struct Outgoing {
     /// The connection.
     pub connection: ConnectionId,
-    /// What to do.
+    /// The action to take on the connection.
     pub reply: Reply,
     /// The journal position that must be committed first.
     pub after: Position,

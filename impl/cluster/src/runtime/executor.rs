@@ -22,7 +22,7 @@ thread_local! {
     static CURRENT: RefCell<Option<Rc<Shared>>> = const { RefCell::new(None) };
 }
 
-/// What tasks see of their executor.
+/// The executor state that is visible to tasks.
 pub(super) struct Shared {
     pub(super) now: Cell<Duration>,
     /// By deadline, and a random number that separates equal deadlines.

@@ -1,4 +1,4 @@
-//! What the journal has made durable and segments do not hold yet.
+//! Entries that are durable in the journal but not yet written to segments.
 
 use std::collections::VecDeque;
 use std::io;
@@ -12,18 +12,18 @@ use crate::disk::Disk;
 /// Entries that were written together.
 #[derive(Debug)]
 pub(crate) struct Chunk {
-    /// Where the first of their frames begins, and the place of the first entry there.
+    /// The location of the first frame, and the position of its first entry.
     pub(crate) start: Location,
     pub(crate) next: Position,
-    /// The place before the first of `entries`.
+    /// The position just before the first of `entries`.
     pub(crate) applied: Position,
     pub(crate) entries: VecDeque<Entry>,
-    /// Where the frame after them begins.
+    /// The location of the next frame.
     pub(crate) end: Location,
 }
 
 impl Chunk {
-    /// What was read back; the journal goes on at `end`.
+    /// A chunk of replayed entries; the journal continues at `end`.
     pub(crate) fn replayed(
         start: Option<Start>,
         entries: VecDeque<Entry>,
@@ -39,7 +39,7 @@ impl Chunk {
         }
     }
 
-    /// Bytes of its batches.
+    /// The total size of its batches, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let batch_bytes = |entry: &Entry| match entry {
             Entry::Batch { batch, .. } => batch.bytes().len(),
@@ -48,7 +48,7 @@ impl Chunk {
         self.entries.iter().map(batch_bytes).sum()
     }
 
-    /// Where reading the journal has to begin, with what is left of this chunk and all that comes after it.
+    /// Where replay must start to recover the rest of this chunk and all later entries.
     pub(crate) fn begins(&self) -> Start {
         if self.entries.is_empty() {
             return Start {
@@ -65,7 +65,7 @@ impl Chunk {
     }
 }
 
-/// How many files of the journal may wait to be moved into segments before clients have to wait with more.
+/// The backlog size, in journal files, at which backpressure is applied to clients.
 const MOST_FILES: u64 = 4;
 
 #[derive(Debug)]
@@ -78,9 +78,9 @@ pub(crate) struct Backlog {
 #[derive(Debug, Default)]
 struct Queue {
     chunks: Vec<Chunk>,
-    /// Of the batches in `chunks`.
+    /// The total size of the batches in `chunks`.
     bytes: usize,
-    /// Of those that were taken, and that segments do not hold yet.
+    /// The total size of the batches that were dequeued but are not yet in segments.
     taken_bytes: usize,
     first_needed: Option<FileName>,
 }
@@ -107,7 +107,7 @@ impl Backlog {
         std::mem::take(&mut queue.chunks)
     }
 
-    /// Says how much of what was taken is in no segment.
+    /// Records how many dequeued bytes are not yet in segments.
     pub(crate) fn left(&self, bytes: usize) {
         let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.taken_bytes = bytes;
@@ -118,31 +118,31 @@ impl Backlog {
         queue.chunks.is_empty()
     }
 
-    /// Says that a checkpoint holds all that files of the journal have before this one.
+    /// Records that a checkpoint covers all journal files before `first_needed`.
     pub(crate) fn pass(&self, first_needed: FileName) {
         let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.first_needed = Some(first_needed);
     }
 
-    /// The first file of the journal that a start would read, where a checkpoint of this process says so.
+    /// The first journal file that recovery would read, if this process has written a checkpoint.
     pub(crate) fn first_needed(&self) -> Option<FileName> {
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.first_needed
     }
 
-    /// Bytes of the batches that no segment holds yet.
+    /// The total size of the batches not yet in segments, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.bytes + queue.taken_bytes
     }
 
-    /// Those that came since somebody began to move them.
+    /// The batch bytes queued since the maintenance thread last drained the queue.
     pub(crate) fn new_bytes(&self) -> usize {
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.bytes
     }
 
-    /// Whether more should wait to come, since all of this is in memory, and a start would have it there again.
+    /// Whether to apply backpressure. The whole backlog is held in memory, and recovery would load it again.
     pub(crate) fn is_full(&self) -> bool {
         self.bytes() as u64 >= MOST_FILES * self.journal_file_bytes
     }

@@ -29,7 +29,7 @@ pub enum Entry {
     Batch {
         /// The partition.
         at: PartitionId,
-        /// The batch, with its offset and leader epoch in place.
+        /// The batch, with its offset and leader epoch assigned.
         batch: RecordBatch,
     },
     /// Anything else that must outlive the process.

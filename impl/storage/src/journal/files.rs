@@ -1,4 +1,4 @@
-//! Names and places of the journal's files.
+//! Journal file names, and locations within the files.
 
 use std::io;
 
@@ -10,12 +10,12 @@ pub(crate) const DIR: &str = "journal";
 const SUFFIX: &str = ".wal";
 const SPARE: &str = "spare-";
 
-/// The name of a journal file: who wrote it, and where it begins. Order of names is order of writing.
+/// The name of a journal file: its term and first position. Names sort in write order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FileName {
-    /// The start of the node that wrote it.
+    /// The term in which the file was written.
     pub(crate) term: i32,
-    /// The place of its first entry.
+    /// The position of its first entry.
     pub(crate) first: Position,
 }
 
@@ -32,13 +32,13 @@ impl FileName {
         })
     }
 
-    /// The name of this file while it waits to be written over.
+    /// The name of this file as a spare, awaiting reuse.
     pub(crate) fn spare_path(self) -> String {
         format!("{DIR}/{SPARE}{:010}-{:020}", self.term, self.first.0)
     }
 }
 
-/// Whether a file of this name waits to be written over.
+/// Whether this is the name of a spare file.
 pub(crate) fn is_spare(name: &str) -> bool {
     name.starts_with(SPARE)
 }
@@ -52,19 +52,19 @@ pub(crate) struct Location {
     pub(crate) offset: u64,
 }
 
-/// Where reading begins.
+/// Where replay starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Start {
     /// A frame.
     pub(crate) at: Location,
-    /// The place of the first entry there.
+    /// The position of the frame's first entry.
     pub(crate) next: Position,
-    /// Entries up to here are passed over: a checkpoint has them.
+    /// Entries up to this position are skipped, because a checkpoint covers them.
     pub(crate) applied: Position,
 }
 
 impl Start {
-    /// At the beginning of the first file that there ever was.
+    /// The start of the very first journal file.
     pub(super) fn of(file: FileName) -> Self {
         Self {
             at: Location { file, offset: 0 },
@@ -74,11 +74,11 @@ impl Start {
     }
 }
 
-/// What a spare file has at least: enough to say what is deleted.
+/// The minimum size of a spare file: enough to record deletions.
 const SPARE_BYTES: u64 = 1 << 20;
 
-/// Gives away the files before this one. One of them waits to be written over, or else a new one, so that the journal goes
-/// on when the disk is full.
+/// Releases the files before this one. Keeps one as a spare, or creates a spare, so that the journal can continue when the disk
+/// is full.
 pub(crate) fn reuse(disk: &dyn Disk, first_needed: FileName, file_bytes: u64) -> io::Result<()> {
     let names = disk.list(DIR)?;
     let mut has_spare = names.iter().any(|name| is_spare(name));
@@ -102,7 +102,7 @@ pub(crate) fn reuse(disk: &dyn Disk, first_needed: FileName, file_bytes: u64) ->
     let zeros = vec![0; SPARE_BYTES.min(file_bytes) as usize];
     match file.write_at(&zeros, 0).and_then(|()| file.sync()) {
         Ok(()) => disk.rename(&unfinished, &first_needed.spare_path()),
-        // There is no room for a spare until something is deleted.
+        // There is no space for a spare until something is deleted.
         Err(error) if error.kind() == io::ErrorKind::StorageFull => disk.remove(&unfinished),
         Err(error) => Err(error),
     }

@@ -1,7 +1,7 @@
-//! How entries lie in a journal file.
+//! The layout of entries in a journal file.
 //!
-//! A frame is what one write carries: a header, entries, zeros up to the next sector. It begins on a sector of its own, so
-//! that a write that is torn never harms a frame that was durable before.
+//! Each write is a frame: a header, entries, and zero padding to the next sector. Frames are sector-aligned, so a torn write
+//! cannot corrupt an earlier, durable frame.
 
 use bytes::{Buf, BufMut, Bytes};
 
@@ -19,26 +19,26 @@ const CRC_COVERS_FROM: usize = 12;
 /// A frame is closed at this size, so that a long queue is not held in memory twice.
 const FRAME_BYTES: usize = 4 << 20;
 
-/// The numbers in front of a frame's entries.
+/// The header of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    /// Bytes of the whole frame, its padding included.
+    /// The frame's size in bytes, including padding.
     pub(super) length: usize,
     crc: u32,
-    /// That of the data directory: see [`crate::format::Format::salt`].
+    /// The data directory's salt: see [`crate::format::Format::salt`].
     pub(super) salt: u64,
-    /// The start of the node that wrote it.
+    /// The term in which the frame was written.
     pub(super) term: i32,
-    /// The place of the first entry, or of the next one where there is none.
+    /// The position of the first entry, or of the next entry if the frame is empty.
     pub(super) first: Position,
-    /// Up to here the journal was durable when the frame was written.
+    /// The journal's durable position when the frame was written.
     pub(super) synced: Position,
     /// How many entries follow.
     pub(super) count: u32,
 }
 
 impl Header {
-    /// Reads the first bytes of a frame; none where they cannot be that.
+    /// Parses a frame header. Returns `None` if the bytes are not a valid header.
     pub(super) fn read(mut bytes: &[u8]) -> Option<Self> {
         if bytes.len() < HEADER_LEN || bytes.get_u32() != MAGIC {
             return None;
@@ -56,18 +56,18 @@ impl Header {
         fits.then_some(header)
     }
 
-    /// Whether these are the frame's bytes, all of them, as they were written.
+    /// Whether these bytes are the complete, uncorrupted frame.
     pub(super) fn covers(&self, frame: &[u8]) -> bool {
         frame.len() == self.length && crc32c::crc32c(&frame[CRC_COVERS_FROM..]) == self.crc
     }
 
-    /// The place after the last entry.
+    /// The position after the last entry.
     pub(super) fn end(&self) -> Position {
         Position(self.first.0 + u64::from(self.count))
     }
 }
 
-/// Writes one frame after the other into one buffer.
+/// Builds successive frames in one reused buffer.
 #[derive(Debug)]
 pub(super) struct Frame {
     salt: u64,
@@ -109,7 +109,7 @@ impl Frame {
         self.count += 1;
     }
 
-    /// Fills in the header, pads to a multiple of `align`, and gives the bytes to write.
+    /// Fills in the header, pads to a multiple of `align`, and returns the bytes to write.
     pub(super) fn finish(
         &mut self,
         term: i32,
@@ -135,7 +135,7 @@ impl Frame {
     }
 }
 
-/// Takes the entries out of a frame whose checksum is right.
+/// Decodes the entries of a frame with a valid checksum.
 pub(super) fn entries(header: &Header, mut frame: Bytes) -> Result<Vec<Entry>, FormatError> {
     frame.advance(HEADER_LEN);
     (0..header.count).map(|_| Entry::take(&mut frame)).collect()

@@ -1,6 +1,6 @@
-//! The journal: every append of a node, of all partitions, in one order.
+//! The journal: a node's write-ahead log, which totally orders the appends to all partitions.
 //!
-//! The node's thread collects entries ([`Journal`]); a thread of its own writes them ([`Writer`]).
+//! The node's thread collects entries ([`Journal`]); a dedicated thread writes them ([`Writer`]).
 
 mod appender;
 mod backlog;
@@ -32,7 +32,7 @@ use crate::metadata::{Metadata, MetadataImage, PartitionId};
 pub struct Journal {
     last: Position,
     entries: Vec<Entry>,
-    /// What has been appended, as far as it decides what may follow.
+    /// The state needed to validate further appends.
     image: MetadataImage,
     ends: HashMap<PartitionId, Offset>,
 }
@@ -54,8 +54,8 @@ impl Journal {
     /// Adds an entry to the current group.
     ///
     /// # Panics
-    /// When a batch is for a partition that does not exist, or begins below its log's end. Written down, such a batch would
-    /// keep the node from ever starting again.
+    /// If a batch is for an unknown partition or starts below the log end offset. Persisting such a batch would make every later
+    /// recovery fail.
     pub fn append(&mut self, entry: Entry) -> Position {
         match &entry {
             Entry::Batch { at, batch } => {
@@ -104,13 +104,13 @@ impl Journal {
         self.image.apply(change);
     }
 
-    /// The place of the last entry appended.
+    /// The position of the last entry appended.
     #[must_use]
     pub fn last(&self) -> Position {
         self.last
     }
 
-    /// Closes the current group; none where nothing was appended since the last one.
+    /// Closes the current group. Returns `None` if nothing was appended since the previous one.
     pub fn take_group(&mut self) -> Option<Group> {
         if self.entries.is_empty() {
             return None;

@@ -1,4 +1,4 @@
-//! Reads the journal back: what is whole, where it ends, and whether that end is a torn write or damage.
+//! Journal replay: reads the intact frames, finds the end, and distinguishes a torn write from corruption.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -17,27 +17,27 @@ use crate::error::OpenError;
 use crate::format;
 use crate::metadata::PartitionId;
 
-/// Bytes that are looked through at a time for a frame behind a bad one.
+/// The buffer size used when scanning for a valid frame after a bad one.
 const SURVEY_BYTES: usize = 1 << 20;
 
-/// What the journal held.
+/// The result of a replay.
 #[derive(Debug)]
 pub(crate) struct Replayed {
-    /// Where reading has begun; none where there was nothing to read.
+    /// Where replay started; `None` if there was nothing to read.
     pub(crate) start: Option<Start>,
     /// The last entry.
     pub(crate) last: Position,
-    /// The highest term that has written, or begun to.
+    /// The highest term that started a write.
     pub(crate) term: i32,
-    /// Where an unfinished write was cut off.
+    /// Where a torn write was discarded.
     pub(crate) torn: Option<Location>,
 }
 
-/// Reads the journal, from its beginning if no start is given. Batches are left out that segments hold: `stored` says up to
-/// which offset they do.
+/// Replays the journal, from its beginning if no start is given. Skips batches that are already in segments, according to the
+/// per-partition end offsets in `stored`.
 ///
-/// The files are flushed before they are read: what only the kernel's memory holds would be told to the readers, and be
-/// gone after the next power cut.
+/// The files are fsynced before they are read. Otherwise data that is only in the page cache could be served to consumers and
+/// then lost on power failure.
 pub(crate) fn replay(
     disk: &dyn Disk,
     salt: u64,
@@ -112,7 +112,7 @@ struct JournalFile {
     len: u64,
 }
 
-/// A frame that no later one says to be durable.
+/// A frame that no later frame confirms as durable.
 struct Unsure {
     file: usize,
     offset: u64,
@@ -124,21 +124,21 @@ struct Reader<'a> {
     disk: &'a dyn Disk,
     files: Vec<JournalFile>,
     next: Position,
-    /// Entries up to here are not needed.
+    /// Entries up to this position are skipped.
     applied: Position,
     synced: Position,
-    /// In the order of the journal.
+    /// In journal order.
     unsure: VecDeque<Unsure>,
     visit: &'a mut Visit<'a>,
 }
 
-/// What lies behind a frame that cannot be read.
+/// The result of scanning past an unreadable frame.
 struct Survey {
-    /// The highest place that a later frame says to be durable.
+    /// The highest position that a later frame confirms as durable.
     synced: Position,
-    /// A later frame in the same file that goes on without a gap: only empty frames are lost between.
+    /// The offset of a later frame in the same file that continues without a gap, so that only empty frames were lost.
     goes_on_at: Option<u64>,
-    /// Why the disk cannot read some of it.
+    /// The I/O error, if some sectors are unreadable.
     unreadable: Option<io::Error>,
 }
 
@@ -159,7 +159,7 @@ impl JournalFile {
             file,
             len,
         };
-        // A file begins with a frame. Under another salt all of them would be taken for torn, and cut off.
+        // Every file starts with a frame. With the wrong salt, all frames would look torn and be discarded.
         let is_other = |it: &Header| it.salt != salt && it.term == name.term;
         let first = opened.whole_frame(0, is_other);
         match first.map_err(|source| OpenError::io(disk, &opened.path, source))? {
@@ -171,17 +171,17 @@ impl JournalFile {
         }
     }
 
-    /// The frame at this offset, if it is whole, of this file's term and not of an earlier life of the file.
+    /// The frame at this offset, if it is intact, has this file's term and is not left over from before the file was recycled.
     fn frame_at(&self, offset: u64, next: Position) -> io::Result<Option<(Header, Bytes)>> {
         self.whole_frame(offset, |it| self.has_written(it) && it.first >= next)
     }
 
-    /// Whether this header is of this directory and this file's term.
+    /// Whether the header has this directory's salt and this file's term.
     fn has_written(&self, header: &Header) -> bool {
         header.salt == self.salt && header.term == self.name.term
     }
 
-    /// The frame at this offset, if its header is what is looked for, and all of it as it was written.
+    /// The frame at this offset, if its header matches the predicate and the frame is intact.
     fn whole_frame(
         &self,
         offset: u64,
@@ -203,7 +203,7 @@ impl JournalFile {
         Ok(header.covers(&frame).then(|| (header, frame.into())))
     }
 
-    /// Writes these frames as they are, and flushes them together.
+    /// Rewrites these frames unchanged, then fsyncs once.
     fn write_again<'a>(&self, frames: impl Iterator<Item = &'a Unsure>) -> io::Result<()> {
         let mut has_written = false;
         for frame in frames {
@@ -218,7 +218,7 @@ impl JournalFile {
         }
     }
 
-    /// Fills the buffer, with zeros for each sector that the disk cannot read. Answers why it cannot, if there is one.
+    /// Fills the buffer, with zeros for each unreadable sector. Returns the I/O error, if any.
     fn read_sectors(&self, into: &mut [u8], start: u64) -> Option<io::Error> {
         if self.file.read_at(into, start).is_ok() {
             return None;
@@ -265,7 +265,7 @@ impl JournalFile {
 }
 
 impl Reader<'_> {
-    /// Answers with the place of a torn write, if the journal ends with one.
+    /// Returns the location of the torn write, if the journal ends with one.
     fn read_all(&mut self, offset: u64) -> Result<Option<Location>, OpenError> {
         if self.files.is_empty() {
             return Ok(None);
@@ -275,12 +275,12 @@ impl Reader<'_> {
             offset = self.read_file(at, offset)?;
             let mut further = self.follower(at);
             if further.is_none() && self.next <= self.applied {
-                // Only empty frames may be lost before one of which a checkpoint has a part.
+                // Only empty frames may be missing before a frame that the checkpoint partly covers.
                 if let Some(goes_on) = self.goes_on_in(at, offset)? {
                     offset = goes_on;
                     continue;
                 }
-                // Without flushes a power cut may take from the journal what a checkpoint has made durable.
+                // Without fsync, power loss can drop journal entries that a checkpoint has already made durable.
                 self.next = self.applied.next();
                 further = self.follower(at);
             }
@@ -299,10 +299,10 @@ impl Reader<'_> {
         }
     }
 
-    /// Reads frame after frame up to the first that is not the next one, and answers with its offset.
+    /// Reads consecutive frames, and returns the offset of the first that is invalid or out of sequence.
     fn read_file(&mut self, at: usize, mut offset: u64) -> Result<u64, OpenError> {
         let file = &self.files[at];
-        // What a later term has not taken over was cut off when that term began.
+        // Entries from a later term's first position onwards were discarded when that term began.
         let mut later = self.files[at..].iter();
         let later_term = later.find(|it| it.name.term > file.name.term);
         let limit = later_term.map(|it| it.name.first);
@@ -335,12 +335,12 @@ impl Reader<'_> {
         Ok(offset)
     }
 
-    /// The file that goes on where this one has ended.
+    /// The file that starts at the next expected position.
     fn follower(&self, at: usize) -> Option<usize> {
         (at + 1..self.files.len()).find(|further| self.files[*further].name.first == self.next)
     }
 
-    /// Where a file goes on without a gap, behind what cannot be read.
+    /// The offset at which the file continues without a gap after unreadable data.
     fn goes_on_in(&self, at: usize, offset: u64) -> Result<Option<u64>, OpenError> {
         let file = &self.files[at];
         let survey = file.survey(offset, self.next);
@@ -348,8 +348,8 @@ impl Reader<'_> {
         Ok(survey.goes_on_at)
     }
 
-    /// Nothing goes on here. That is the end, a torn write, or damage: what a later frame, or a later term, has taken for
-    /// durable was read or answered once.
+    /// Classifies the point where replay stopped as the end, a torn write or corruption. It is corruption if a later frame or
+    /// term treats the data as durable, because it may already have been read or acknowledged.
     fn look_behind(&self, at: usize, offset: u64) -> Result<Behind, OpenError> {
         let file = &self.files[at];
         let damaged = || OpenError::damaged(self.disk, &file.path, offset);
@@ -372,17 +372,17 @@ impl Reader<'_> {
             unreadable = unreadable.or(survey.unreadable.map(|it| (further, it)));
         }
         if is_end && self.is_blank(at, offset)? {
-            // What cannot be read behind the end was there before this file began.
+            // Unreadable sectors past the end predate this file's current contents.
             return Ok(Behind::Nothing);
         }
         match unreadable {
             None => Ok(Behind::Torn),
-            // There a later frame may say that this one was durable.
+            // The unreadable sectors may hold a later frame that confirms this one as durable.
             Some((file, source)) => Err(OpenError::io(self.disk, &file.path, source)),
         }
     }
 
-    /// Whether no write of this term has begun at this offset.
+    /// Whether no write of this term started at this offset.
     fn is_blank(&self, at: usize, offset: u64) -> Result<bool, OpenError> {
         let file = &self.files[at];
         if offset + HEADER_LEN as u64 > file.len {
@@ -395,8 +395,8 @@ impl Reader<'_> {
         Ok(header.is_none_or(|it| !file.has_written(&it) || it.first < self.next))
     }
 
-    /// Writes those frames once more that no later one says to be durable. Where a flush has failed, the kernel may take
-    /// pages for clean that never reached the disk, and the flush before reading would have found nothing to do.
+    /// Rewrites the frames that no later frame confirms as durable. After a failed fsync the kernel may mark pages clean that
+    /// never reached the disk, so the fsync before replay would have skipped them.
     fn write_again(&self) -> Result<(), OpenError> {
         for (index, file) in self.files.iter().enumerate() {
             let frames = self.unsure.iter().filter(|frame| frame.file == index);

@@ -1,7 +1,7 @@
-//! What segments hold already of the journal.
+//! Filters out journal batches that are already in segments.
 //!
-//! Where one log could not be written to, the journal is read from the place that this log needs. Of all others it then has
-//! what is stored long since, perhaps much more than memory has room for.
+//! If one log could not be written, replay starts at the position that this log needs. That range includes batches of all other
+//! logs that were stored long ago, and may not fit in memory.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use fencepost::types::Offset;
 use super::entry::Entry;
 use crate::metadata::{Metadata, PartitionId};
 
-/// Up to which offset each log is in segments.
+/// The offset up to which each log is stored in segments.
 #[derive(Debug)]
 pub(crate) struct Stored(BTreeMap<PartitionId, Offset>);
 
@@ -21,7 +21,7 @@ impl Stored {
         Self(ends)
     }
 
-    /// The entries of one frame, without the batches that are stored. Their places stay.
+    /// The entries of one frame, with stored batches replaced by no-ops to preserve positions.
     pub(crate) fn leave_out(&mut self, entries: impl Iterator<Item = Entry>) -> Vec<Entry> {
         let mut has_left_out = false;
         let mut left: Vec<Entry> = entries
@@ -44,7 +44,7 @@ impl Stored {
                 end.is_some_and(|end| batch.next_offset() <= *end)
             }
             Entry::Metadata(Metadata::Truncated { at, to }) => {
-                // What comes now has offsets that others had.
+                // Later batches reuse the truncated offsets.
                 self.0.entry(*at).and_modify(|end| *end = (*end).min(*to));
                 false
             }
@@ -53,10 +53,10 @@ impl Stored {
     }
 }
 
-/// Changes nothing: the first producer id that was not given out never goes back.
+/// A no-op entry: the next producer ID never decreases.
 const NOTHING: Entry = Entry::Metadata(Metadata::NextProducerId(0));
 
-/// A batch that was read holds the memory of its whole frame.
+/// Copies the batch, which would otherwise keep its whole frame's buffer alive.
 fn let_go_of_frame(entry: &mut Entry) {
     if let Entry::Batch { batch, .. } = entry
         && let Ok(own) = RecordBatch::parse(Bytes::copy_from_slice(batch.bytes()))

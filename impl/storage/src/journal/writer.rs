@@ -1,4 +1,4 @@
-//! Writes groups, on a thread of its own.
+//! Writes groups of entries on a dedicated thread.
 
 use std::io;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub struct Writer {
     disk: Arc<dyn Disk>,
     backlog: Arc<Backlog>,
     _lock: Arc<Lock>,
-    /// Set by the first error: what is on the disk is not known from then on.
+    /// Set by the first error, after which the on-disk state is unknown.
     has_failed: bool,
 }
 
@@ -55,15 +55,15 @@ impl Writer {
         })
     }
 
-    /// Writes the groups that have queued, in order, and flushes them together. Answers with the place up to which
-    /// everything is now as durable as [`Fsync`] promises.
+    /// Writes the queued groups in order, with one fsync (group commit). Returns the position up to which the journal is as
+    /// durable as [`Fsync`] guarantees.
     ///
     /// # Errors
-    /// Those of the disk. There is no second try: what the disk holds after a failed write or flush is unknown, so the
-    /// process has to end and read it again. Every later call fails too.
+    /// Any I/O error. There is no retry: the on-disk state after a failed write or fsync is unknown, so the process must exit and
+    /// recover. Every later call also fails.
     ///
     /// # Panics
-    /// When a group is missing between the last one and these.
+    /// If there is a gap between the previous group and these.
     pub fn write(&mut self, groups: &[Group]) -> io::Result<Position> {
         if groups.is_empty() && !self.has_failed {
             return Ok(self.appender.written());
@@ -118,8 +118,8 @@ impl Writer {
         self.flushes
     }
 
-    /// Called once nothing has come for a moment: notes in the journal that all of it is durable. Without that, damage to
-    /// the last group that was answered could later not be told from a write that a power cut has torn.
+    /// Records in the journal that all entries are durable. Call it when idle. Otherwise recovery could not distinguish
+    /// corruption of the last acknowledged group from a torn write.
     ///
     /// # Errors
     /// As [`Self::write`].

@@ -1,4 +1,4 @@
-//! Groups as they are replicated, and their way into storage once they are committed.
+//! The replicated form of groups, and their application to storage once committed.
 
 use std::fmt;
 use std::sync::Arc;

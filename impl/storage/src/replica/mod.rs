@@ -40,7 +40,7 @@ pub fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
     directory::is_replica(disk)
 }
 
-/// What a single node has left in its directory.
+/// The data that a standalone node left in its directory.
 #[derive(Clone, Copy, Debug)]
 pub struct Inherited {
     /// Its last journal position; zero if it never ran.

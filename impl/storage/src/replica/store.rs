@@ -22,7 +22,7 @@ use crate::{
 
 const GENERATION: &str = "snapshot-";
 
-/// What a new leader opens its node with.
+/// The state with which a new leader opens its node.
 #[derive(Debug)]
 pub struct LeaderState {
     /// Continues after the last committed entry.
@@ -35,7 +35,7 @@ pub struct LeaderState {
     pub pin: Arc<()>,
 }
 
-/// What a follower serves clients from.
+/// The state from which a follower serves clients.
 #[derive(Debug)]
 pub struct FollowerState {
     /// Cluster and topic metadata.

@@ -58,7 +58,7 @@ fn cleanable(log: &StoredLog, below: Offset, limits: &CompactionLimits) -> Optio
     (ratio > limits.min_dirty_ratio || is_overdue).then_some(end)
 }
 
-/// What a step of a [`Compaction`] has done.
+/// The outcome of one step of a [`Compaction`].
 pub(crate) enum Step {
     /// It indexed keys or rewrote part of a group; the log is unchanged.
     Continued,

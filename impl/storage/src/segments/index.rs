@@ -170,7 +170,7 @@ impl LogFiles<'_> {
         };
         let (time, last) = known_time(&index.get(number)?);
         let last = segment.base.plus(i64::from(last));
-        // Whoever asked meant an older one.
+        // The caller needs an entry strictly older than `timestamp`.
         Ok(last.filter(|_| time < timestamp).map(|last| (time, last)))
     }
 }

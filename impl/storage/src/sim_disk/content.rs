@@ -107,8 +107,8 @@ impl Content {
         }
     }
 
-    /// Leaves what a power cut may leave: each unflushed sector as any of its versions. Answers whether some stay and others
-    /// do not.
+    /// Simulates power loss: each unsynced sector ends up as any of its versions. Returns whether some writes survived and others
+    /// were lost.
     pub(super) fn lose_power(&mut self, random: &mut Random) -> bool {
         let kept = [0, 50, 90, 100][random.below(4) as usize];
         let (mut stay, mut lost) = (0, 0);

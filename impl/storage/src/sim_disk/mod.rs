@@ -29,7 +29,7 @@ pub struct SimDisk {
     state: Arc<Mutex<State>>,
 }
 
-/// Without the bytes of all files, which nobody reads in a failing test.
+/// Omits file contents, which would clutter the output of a failing test.
 impl fmt::Debug for SimDisk {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.debug_struct("SimDisk").finish_non_exhaustive()
@@ -103,13 +103,13 @@ impl SimDisk {
         self.state().cut_at = Some(operation);
     }
 
-    /// Makes the operation with this number fail. After a failed flush the disk behaves as Linux does: the next one
-    /// answers that all is well, and it is not.
+    /// Makes the operation with this number fail. As on Linux, the fsync after a failed one reports success although the data is
+    /// not durable.
     pub fn fail_at(&self, operation: u64) {
         self.state().fail_at = Some((operation, io::ErrorKind::Other));
     }
 
-    /// Makes the operation with this number fail for want of room, whatever it is.
+    /// Makes the operation with this number fail with a disk-full error, whatever its kind.
     pub fn fill_at(&self, operation: u64) {
         self.state().fail_at = Some((operation, io::ErrorKind::StorageFull));
     }
@@ -156,7 +156,7 @@ impl SimDisk {
         self.state().torn
     }
 
-    /// How many files are open: each has a handle, and keeps its room also where it is removed.
+    /// The number of open files. Each holds a handle, and keeps its space even after it is unlinked.
     #[must_use]
     pub fn open_files(&self) -> usize {
         Arc::strong_count(&self.state().open) - 1
@@ -202,10 +202,10 @@ impl SimDisk {
     }
 }
 
-/// What becomes of an operation.
+/// The outcome of an operation.
 enum Fate {
     Happens,
-    /// It was on its way when the power went.
+    /// The operation was in progress when power was lost.
     Interrupted,
     Fails(io::Error),
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::random::Random;
 
-/// What a name stands for.
+/// The target of a directory entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Node {
     Dir,

@@ -14,7 +14,7 @@ use crate::security::session::Session;
 /// The error is that of the resource's type.
 pub(crate) type Verdict = Result<(), ResponseError>;
 
-/// What a session may do through one API. It follows later changes of the ACLs.
+/// A session's permissions for one API. They reflect later ACL changes.
 #[derive(Clone, Debug)]
 pub(crate) struct Access {
     authorizer: Authorizer,

@@ -36,7 +36,7 @@ coded!(Operation:
     AlterConfigs = 11, IdempotentWrite = 12, CreateTokens = 13, DescribeTokens = 14, TwoPhaseCommit = 15
 );
 
-/// What a request acts on.
+/// The resource that a request acts on.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Resource<'a> {
     Topic(&'a str),

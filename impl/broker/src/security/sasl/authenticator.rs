@@ -21,7 +21,7 @@ const MIN_REAUTHENTICATION_INTERVAL: Duration = Duration::from_secs(1);
 /// Clients convert the lifetime to nanoseconds, which must not overflow.
 const MAX_SESSION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-/// What the connection does with a frame. Responses include their length prefix.
+/// The connection's action for a frame. Responses include their length prefix.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Pass it to the node.
@@ -199,7 +199,7 @@ impl<'a> Authenticator<'a> {
                 if self.established.get_or_insert((name, user.clone())).1 != user {
                     return rejected(head, name, "re-authentication changed the principal");
                 }
-                // KAFKA-9241: the session also expires if the client's version cannot be told so.
+                // KAFKA-9241: the session expires even if the client's version cannot receive the session lifetime.
                 let lifetime = lifetime
                     .into_iter()
                     .chain(*max_session)

@@ -23,7 +23,7 @@ struct ScramExchange<'a> {
     first: Option<FirstRound>,
 }
 
-/// What the first round trip established.
+/// The state established by the first round trip.
 struct FirstRound {
     user: String,
     gs2_header: String,

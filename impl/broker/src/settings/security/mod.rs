@@ -16,7 +16,7 @@ use super::key::Definition;
 use super::value::Type;
 use super::{SettingError, Settings, keys};
 
-/// What is printed in place of a secret.
+/// The placeholder printed for a secret.
 const HIDDEN: &str = "[hidden]";
 const LISTENER: &str = "listener.name.";
 const MECHANISMS: [&str; 5] = [

@@ -50,7 +50,7 @@ struct Waiting {
     changed_while_reading: bool,
 }
 
-/// What a waiting fetch is woken by.
+/// An event that wakes a delayed fetch.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Trigger {
     Partition(TopicPartition),

@@ -61,7 +61,7 @@ impl Fetcher {
     }
 }
 
-/// What a fetch reads from.
+/// The logs that a fetch reads from.
 pub(crate) struct Logs<'a> {
     pub(crate) replicas: &'a Replicas,
     pub(crate) store: &'a Store,

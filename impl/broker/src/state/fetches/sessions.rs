@@ -92,7 +92,7 @@ impl SessionResponse {
 #[derive(Debug)]
 struct Cached {
     wanted: Wanted,
-    /// Its place in the read order.
+    /// Its position in the read order.
     rank: u64,
     /// The high watermark and log start offset that the client knows.
     reported: Option<(i64, i64)>,
