@@ -1,11 +1,11 @@
-//! The error codes that the protocol's answers carry.
+//! The error codes in the protocol's responses.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 macro_rules! error_codes {
     ($($(#[$doc:meta])* $name:ident = $number:literal $text:literal),+ $(,)?) => {
-        /// A Kafka error code, as it stands in an answer.
+        /// A Kafka error code.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         pub enum ErrorCode { $($(#[$doc])* $name),+ }
 
@@ -27,7 +27,7 @@ macro_rules! error_codes {
 }
 
 error_codes! {
-    /// An internal error: no guard foresaw the request.
+    /// An internal error: no guard covers the request.
     UnknownServerError = -1 "UNKNOWN_SERVER_ERROR",
     /// Success.
     None = 0 "NONE",
@@ -41,7 +41,7 @@ error_codes! {
     CoordinatorNotAvailable = 15 "COORDINATOR_NOT_AVAILABLE",
     /// This broker does not coordinate the id.
     NotCoordinator = 16 "NOT_COORDINATOR",
-    /// Too few replicas; for Produce also "ask again" after a failed verification.
+    /// Too few replicas. Produce also returns it to trigger a retry after a failed verification.
     NotEnoughReplicas = 19 "NOT_ENOUGH_REPLICAS",
     /// The generation is not the group's.
     IllegalGeneration = 22 "ILLEGAL_GENERATION",
@@ -57,7 +57,7 @@ error_codes! {
     InvalidTxnState = 48 "INVALID_TXN_STATE",
     /// No such producer id for this transactional id.
     InvalidProducerIdMapping = 49 "INVALID_PRODUCER_ID_MAPPING",
-    /// The asked timeout is out of range.
+    /// The requested timeout is out of range.
     InvalidTransactionTimeout = 50 "INVALID_TRANSACTION_TIMEOUT",
     /// Another transition is under way.
     ConcurrentTransactions = 51 "CONCURRENT_TRANSACTIONS",
@@ -67,7 +67,7 @@ error_codes! {
     TransactionalIdAuthorizationFailed = 53 "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
     /// Another member has taken over the group.instance.id.
     FencedInstanceId = 82 "FENCED_INSTANCE_ID",
-    /// A staged offset is not decided yet.
+    /// A transactional offset commit is still pending.
     UnstableOffsetCommit = 88 "UNSTABLE_OFFSET_COMMIT",
     /// A newer instance has taken over.
     ProducerFenced = 90 "PRODUCER_FENCED",
@@ -76,7 +76,7 @@ error_codes! {
 }
 
 impl ErrorCode {
-    /// True for the answers after which a client simply asks again.
+    /// True for errors after which a client retries the request.
     pub fn is_retriable(self) -> bool {
         matches!(
             self,

@@ -30,33 +30,33 @@ faults! {
     ResendMarker "resent-marker",
     /// A marker is lost with its connection.
     LoseMarker "lost-marker",
-    /// A marker is written and its answer is lost.
+    /// A marker is written and its response is lost.
     LoseMarkerAnswer "lost-marker-answer",
     /// A partition has no leader when a marker is to be sent to it.
     Leaderless "leaderless-partition",
-    /// A transaction's timeout passes.
+    /// A transaction times out.
     Timer "timer",
-    /// A client gives up a batch whose fate is open.
+    /// A client gives up on a batch without knowing whether it was written.
     GiveUp "given-up-produce",
     /// The transaction-state partition gets a new leader; the old one does not know.
     Election "election",
-    /// The coordinator's broker stops and starts again.
+    /// The coordinator's broker restarts.
     CoordinatorCrash "coordinator-crash",
-    /// A producer stops for good.
+    /// A producer crashes and never restarts.
     ProducerCrash "producer-crash",
     /// An append to the transaction-state log fails.
     FailedAppend "failed-append",
-    /// The question to the coordinator times out at the partition leader.
+    /// A verification request times out at the partition leader.
     FailedVerification "failed-verification",
-    /// A partition forgets an idle producer.
+    /// A partition evicts the state of an idle producer.
     Eviction "producer-eviction",
     /// A partition writes a snapshot of its producer state.
     Snapshot "snapshot",
-    /// A partition's broker stops and starts again.
+    /// A partition's broker restarts.
     Restart "broker-restart",
-    /// A partition gets a new leader, without what was not replicated.
+    /// A partition gets a new leader and loses its unreplicated records.
     FailOver "partition-fail-over",
-    /// A replica that was away becomes the leader.
+    /// A replica that was out of sync becomes the leader.
     Promotion "promoted-replica",
     /// The cleaner runs.
     Compaction "compaction",
@@ -78,13 +78,13 @@ faults! {
     Upgrade "upgrade",
     /// An operator aborts a transaction on one partition.
     OperatorMarker "operator-marker",
-    /// Somebody sends a request of any kind with any identity.
+    /// An arbitrary client sends any request with any producer ID and epoch.
     Stranger "stranger",
     /// A completion test is skipped (only where a mutant allows it).
     SkippedTest "skipped-test",
 }
 
-/// What is left of each fault.
+/// The remaining budget of each fault.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -96,7 +96,7 @@ impl Budgets {
         self.0[fault as usize]
     }
 
-    /// The same with `n` of `fault`.
+    /// These budgets with that of `fault` set to `n`.
     pub fn with(mut self, fault: Fault, n: u8) -> Self {
         self.0[fault as usize] = n;
         self

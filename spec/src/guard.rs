@@ -14,9 +14,9 @@ pub(crate) struct GuardOrder {
 /// A check that can reject InitProducerId.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InitGuard {
-    /// No right to the id, or to two-phase commit: TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+    /// Not authorized for the transactional ID or for two-phase commit: TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
     Authorized,
-    /// KIP-939: whoever keeps a prepared transaction expects no identity: INVALID_REQUEST.
+    /// KIP-939: keepPreparedTxn is combined with an expected producer ID and epoch: INVALID_REQUEST.
     KeepsOrExpects,
     /// A timeout out of range: INVALID_TRANSACTION_TIMEOUT.
     TimeoutInRange,
@@ -24,7 +24,7 @@ pub enum InitGuard {
     NoPendingTransition,
     /// Another producer id is expected: PRODUCER_FENCED.
     SameProducerId,
-    /// A decision is being carried out: CONCURRENT_TRANSACTIONS.
+    /// The transaction is in PrepareCommit or PrepareAbort: CONCURRENT_TRANSACTIONS.
     NothingDecided,
     /// Another epoch is expected: PRODUCER_FENCED.
     CurrentEpoch,
@@ -44,17 +44,17 @@ pub(crate) const INIT_GUARDS: [InitGuard; 7] = [
 /// A check that can reject AddPartitionsToTxn and AddOffsetsToTxn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AddGuard {
-    /// A transition is pending: CONCURRENT_TRANSACTIONS. Verification does not ask.
+    /// A transition is pending: CONCURRENT_TRANSACTIONS. Verification skips this check.
     NoPendingTransition,
     /// No mapping: INVALID_PRODUCER_ID_MAPPING.
     MappingExists,
-    /// KIP-939: the identity of a client that has taken the transaction over may not add: INVALID_TXN_STATE.
+    /// KIP-939: a client that has taken over the transaction may not add to it: INVALID_TXN_STATE.
     NotTakenOver,
     /// Another producer id: INVALID_PRODUCER_ID_MAPPING.
     SameProducerId,
     /// Another epoch, higher or lower: PRODUCER_FENCED.
     CurrentEpoch,
-    /// A decision is being carried out: CONCURRENT_TRANSACTIONS.
+    /// The transaction is in PrepareCommit or PrepareAbort: CONCURRENT_TRANSACTIONS.
     NothingDecided,
 }
 
@@ -94,15 +94,15 @@ pub enum EndTxnGuard {
 /// A check that can reject a batch at append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ProduceGuard {
-    /// The batch was written before: NONE, with the offset that it got then.
+    /// The batch is a duplicate: NONE, with its original offset.
     NotWritten,
     /// An older epoch than the last one seen here: INVALID_PRODUCER_EPOCH.
     CurrentEpoch,
-    /// The coordinator was asked about an earlier transaction: INVALID_TXN_STATE.
+    /// The verification was for an earlier transaction: INVALID_TXN_STATE.
     SameTransaction,
     /// A gap: OUT_OF_ORDER_SEQUENCE_NUMBER.
     NextSequence,
-    /// A plain batch in a transaction: INVALID_TXN_STATE.
+    /// A non-transactional batch during a transaction: INVALID_TXN_STATE.
     NotPlain,
 }
 
@@ -126,11 +126,11 @@ pub enum StagingGuard {
     CurrentGeneration,
     /// An older epoch than the last one seen here: INVALID_PRODUCER_EPOCH.
     CurrentEpoch,
-    /// The coordinator was asked about an earlier transaction: INVALID_TXN_STATE.
+    /// The verification was for an earlier transaction: INVALID_TXN_STATE.
     SameTransaction,
 }
 
-/// Kafka's order. The old form of the request names no member (KIP-447).
+/// Kafka's order. Older request versions carry no member (KIP-447).
 pub(crate) const STAGING_GUARDS: [StagingGuard; 5] = [
     StagingGuard::SameInstance,
     StagingGuard::KnownMember,

@@ -1,39 +1,39 @@
-//! Every message of the protocol, under Kafka's names.
+//! The protocol's messages, named as in Kafka.
 //!
-//! A message is a small value. Copies of one request are identical: nothing in it tells a resend
-//! from the original, except `attempt`, which is 0 unless the scenario answers eagerly (E2).
+//! A message is a small value. A resent request is identical to the original, except for `attempt`, which is 0 unless
+//! the scenario delivers responses eagerly (E2).
 
 use crate::error_code::ErrorCode;
 use crate::transaction_metadata::TransactionMetadata;
 use crate::types::*;
 use serde::{Deserialize, Serialize};
 
-/// What a producer's request and its answer have in common.
+/// Matches a response to a producer's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Correlation {
-    /// The producer that asks.
+    /// The requesting producer.
     pub producer: ProducerIndex,
-    /// Which of its requests this is: the same for every copy of one request. 0 for batches,
-    /// which are known by producer id, epoch, partition and sequence.
+    /// The request number, shared by all copies of a request. 0 for batches, which are identified by producer ID,
+    /// epoch, partition and sequence.
     pub number: u8,
-    /// Which try of the request this is: 0 where answers are not eager (E0).
+    /// The attempt number; 0 unless responses are delivered eagerly (so 0 at E0).
     pub attempt: u8,
 }
 
 /// InitProducerId (KIP-98, KIP-360, KIP-939).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct InitProducerId {
-    /// Who asks.
+    /// Identifies the request.
     pub correlation: Correlation,
-    /// The id, or `None` for an idempotent producer.
+    /// The transactional ID, or `None` for an idempotent producer.
     pub transactional_id: Option<TransactionalId>,
-    /// KIP-360: the identity that the client believes to hold.
+    /// KIP-360: the client's current producer ID and epoch.
     pub expected: Option<Identity>,
     /// KIP-939: the transaction is decided by an external manager.
     pub enable_2pc: bool,
-    /// KIP-939: do not abort what is prepared.
+    /// KIP-939: do not abort a prepared transaction.
     pub keep_prepared_txn: bool,
-    /// The asked timeout lies in 1 ms to `transaction.max.timeout.ms`.
+    /// Whether the requested timeout is between 1 ms and `transaction.max.timeout.ms`.
     pub timeout_in_range: bool,
     /// The principal may use the transactional id.
     pub authorized: bool,
@@ -42,62 +42,62 @@ pub struct InitProducerId {
 /// AddPartitionsToTxn as clients send it (v0 to v3), and AddOffsetsToTxn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AddPartitionsToTxn {
-    /// Who asks.
+    /// Identifies the request.
     pub correlation: Correlation,
-    /// The id.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
-    /// The identity that the client holds.
+    /// The client's producer ID and epoch.
     pub identity: Identity,
     /// The partition to add; for AddOffsetsToTxn the group's offsets partition.
     pub partition: PartitionIndex,
-    /// The transaction meant.
+    /// The intended transaction.
     pub ghost: Ghost,
 }
 
 /// AddPartitionsToTxn as brokers send it (v4 and later): verify only, or add.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct VerifyPartition {
-    /// The partition whose leader asks.
+    /// The partition whose leader sends the request.
     pub partition: PartitionIndex,
-    /// The id that the batch names.
+    /// The batch's transactional ID.
     pub transactional_id: TransactionalId,
-    /// The identity on the batch.
+    /// The batch's producer ID and epoch.
     pub identity: Identity,
-    /// The batch that waits for the answer.
+    /// The sequence of the batch awaiting verification.
     pub sequence: Sequence,
-    /// True: only ask (TV1). False: add the partition (TV2).
+    /// True: verify only (TV1). False: add the partition (TV2).
     pub verify_only: bool,
-    /// The transaction meant.
+    /// The intended transaction.
     pub ghost: Ghost,
 }
 
 /// EndTxn: v0 to v4 under TV1, v5 under TV2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct EndTxn {
-    /// Who asks.
+    /// Identifies the request.
     pub correlation: Correlation,
-    /// The id.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
-    /// The identity that the client holds.
+    /// The client's producer ID and epoch.
     pub identity: Identity,
     /// Commit or abort.
     pub result: TransactionResult,
     /// The request's version decides which table applies.
     pub version: TransactionVersion,
-    /// The transaction meant.
+    /// The intended transaction.
     pub ghost: Ghost,
 }
 
 /// Produce: one batch of one record for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Produce {
-    /// Who asks.
+    /// Identifies the request.
     pub correlation: Correlation,
-    /// The id, or `None` where the producer is only idempotent.
+    /// The transactional ID, or `None` for an idempotent producer.
     pub transactional_id: Option<TransactionalId>,
     /// Producer id and epoch of the batch.
     pub identity: Identity,
-    /// Where to.
+    /// The target partition.
     pub partition: PartitionIndex,
     /// The batch's base sequence.
     pub sequence: Sequence,
@@ -105,37 +105,37 @@ pub struct Produce {
     pub transactional: bool,
     /// v12 and later under TV2: the leader adds the partition to the transaction.
     pub version: TransactionVersion,
-    /// What the record says.
+    /// The record's value.
     pub payload: Payload,
-    /// The transaction meant.
+    /// The intended transaction.
     pub ghost: Ghost,
 }
 
-/// Who a committer says it is in its group (KIP-447).
+/// The group metadata that a committer sends (KIP-447).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct GroupMember {
-    /// The member id: here the producer behind it.
+    /// The member ID, modelled as the index of the member's producer.
     pub id: ProducerIndex,
     /// The generation as the member knows it.
     pub generation: Generation,
 }
 
-/// TxnOffsetCommit (KIP-447): stages one offset in a transaction.
+/// TxnOffsetCommit (KIP-447): adds one pending offset to a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TxnOffsetCommit {
-    /// Who asks.
+    /// Identifies the request.
     pub correlation: Correlation,
-    /// The id.
+    /// The transactional ID.
     pub transactional_id: TransactionalId,
     /// Producer id and epoch.
     pub identity: Identity,
-    /// The member that commits; `None` is the old form, which names none.
+    /// The committing member; `None` in older request versions, which carry no member.
     pub member: Option<GroupMember>,
-    /// The offset to stage.
+    /// The offset to commit.
     pub offset: Payload,
     /// v5 under TV2: the leader adds the offsets partition to the transaction.
     pub version: TransactionVersion,
-    /// The transaction meant.
+    /// The intended transaction.
     pub ghost: Ghost,
 }
 
@@ -146,11 +146,11 @@ pub struct WriteTxnMarkers {
     pub broker: BrokerId,
     /// That coordinator's epoch.
     pub coordinator_epoch: CoordinatorEpoch,
-    /// The transaction's id: the sender's bookkeeping, not on the wire.
+    /// The transactional ID: the sender's bookkeeping, not on the wire.
     pub transactional_id: TransactionalId,
     /// The sender's completion that this marker belongs to: bookkeeping, not on the wire.
     pub round: u8,
-    /// Where to.
+    /// The target partition.
     pub partition: PartitionIndex,
     /// Producer id and the marker's epoch.
     pub identity: Identity,
@@ -162,29 +162,29 @@ pub struct WriteTxnMarkers {
     pub ghost: Ghost,
 }
 
-/// The part of a marker that its answer names again.
+/// A WriteTxnMarkers response, with the fields that match it to its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MarkerAnswer {
-    /// The coordinator that asked.
+    /// The coordinator that sent the marker.
     pub broker: BrokerId,
-    /// Its epoch when it asked.
+    /// The coordinator epoch in the request.
     pub coordinator_epoch: CoordinatorEpoch,
-    /// The id whose completion asked.
+    /// The transactional ID being completed.
     pub transactional_id: TransactionalId,
-    /// Which completion.
+    /// The completion that the marker belongs to.
     pub round: u8,
-    /// The partition that answers.
+    /// The responding partition.
     pub partition: PartitionIndex,
-    /// The verdict.
+    /// The error code.
     pub error: ErrorCode,
 }
 
-/// A record on its way to the transaction-state log.
+/// A request to append a record to the transaction-state log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AppendTxnRecord {
-    /// Who appends.
+    /// The appending broker.
     pub broker: BrokerId,
-    /// The leader epoch it believes in.
+    /// The leader epoch known to that broker.
     pub coordinator_epoch: CoordinatorEpoch,
     /// The record's key.
     pub transactional_id: TransactionalId,
@@ -192,39 +192,39 @@ pub struct AppendTxnRecord {
     pub value: Option<TransactionMetadata>,
 }
 
-/// The log's answer to [`AppendTxnRecord`].
+/// The log's response to [`AppendTxnRecord`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AppendTxnRecordAnswer {
-    /// Who appended.
+    /// The appending broker.
     pub broker: BrokerId,
     /// The leader epoch under which it was appended.
     pub coordinator_epoch: CoordinatorEpoch,
     /// The record's key.
     pub transactional_id: TransactionalId,
-    /// The record's value: which append this is about.
+    /// The record's value, which identifies the append.
     pub value: Option<TransactionMetadata>,
-    /// NONE once replicated, or why not.
+    /// NONE once replicated, otherwise the error.
     pub error: ErrorCode,
 }
 
-/// What a coordinator answers to a producer.
+/// A coordinator's response to a producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CoordinatorAnswer {
-    /// Who asked.
+    /// Identifies the request.
     pub correlation: Correlation,
-    /// Which request is answered.
+    /// The request type.
     pub request: RequestKind,
-    /// The verdict.
+    /// The error code.
     pub error: ErrorCode,
-    /// InitProducerId and EndTxn v5: the identity to go on with.
+    /// InitProducerId and EndTxn v5: the producer ID and epoch to use next.
     pub identity: Option<Identity>,
-    /// KIP-939: the identity of the transaction that goes on.
+    /// KIP-939: the producer ID and epoch of the ongoing transaction.
     pub ongoing: Option<Identity>,
-    /// The epoch of the coordinator that answers: who has it asks no older one again.
+    /// The responding coordinator's epoch. The recipient never contacts an older coordinator again.
     pub coordinator_epoch: CoordinatorEpoch,
 }
 
-/// The requests that a client has one of in flight to a coordinator or a group.
+/// Requests to a transaction or group coordinator. A client has at most one in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum RequestKind {
     /// InitProducerId.
@@ -268,29 +268,29 @@ pub enum Message {
     CoordinatorAnswer(CoordinatorAnswer),
     /// Partition leader to producer.
     ProduceAnswer {
-        /// Who asked.
+        /// Identifies the request.
         correlation: Correlation,
-        /// The epoch of the batch that is answered.
+        /// The batch's producer ID and epoch.
         identity: Identity,
-        /// The partition that answers.
+        /// The responding partition.
         partition: PartitionIndex,
-        /// The batch that is answered.
+        /// The batch's sequence.
         sequence: Sequence,
-        /// The verdict.
+        /// The error code.
         error: ErrorCode,
     },
     /// Group coordinator to producer.
     TxnOffsetCommitAnswer {
-        /// Who asked.
+        /// Identifies the request.
         correlation: Correlation,
-        /// The verdict.
+        /// The error code.
         error: ErrorCode,
     },
     /// Group coordinator to member.
     OffsetFetchAnswer {
-        /// Who asked.
+        /// Identifies the request.
         correlation: Correlation,
-        /// The verdict.
+        /// The error code.
         error: ErrorCode,
         /// The committed offset, 0 where there is none.
         offset: Payload,
@@ -299,15 +299,15 @@ pub enum Message {
     },
     /// Coordinator to partition leader.
     VerifyAnswer {
-        /// The partition that asked.
+        /// The partition whose leader sent the request.
         partition: PartitionIndex,
-        /// The identity on the batch that waits.
+        /// The producer ID and epoch of the batch awaiting verification.
         identity: Identity,
-        /// The batch that waits.
+        /// That batch's sequence.
         sequence: Sequence,
-        /// The verdict.
+        /// The error code.
         error: ErrorCode,
-        /// The epoch of the coordinator that answers.
+        /// The responding coordinator's epoch.
         coordinator_epoch: CoordinatorEpoch,
     },
     /// Partition leader to coordinator.
@@ -317,7 +317,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// True for answers that only their waiting client reads: delivered at once under E2.
+    /// True for responses that only the waiting client reads. E2 delivers them immediately.
     pub fn is_answer_to_producer(&self) -> bool {
         matches!(
             self,

@@ -1,5 +1,5 @@
-//! Mutants: named edits of the rules, one for each way in which a real broker or client has been
-//! wrong. [`MUTANTS`] lists them all; code that runs the rules never asks which one is on.
+//! Mutants: named edits of the rules, one for each bug found in a real broker or client. [`MUTANTS`] lists them all.
+//! Code that runs the rules never tests which mutant is active.
 
 use crate::rules::Rules;
 
@@ -16,18 +16,18 @@ pub use liveness::{FAIR_PLANS, FairPlan};
 pub use plan::{Expect, Plan};
 pub use survivors::{SURVIVORS, Survivor};
 
-/// An edit of the right rules.
+/// An edit of the correct rules.
 #[derive(Clone, Copy, Debug)]
 pub struct Mutant {
     /// Its id in the mutation plan: `M01a`.
     pub id: &'static str,
     /// The public bug that it seeds: `B01`.
     pub bug: &'static str,
-    /// What is wrong, in a sentence.
+    /// The bug, in one sentence.
     pub says: &'static str,
     /// The edit.
     pub edit: fn(&mut Rules),
-    /// Where it is judged, and what is expected there.
+    /// The checks to run, with their expected results.
     pub plans: &'static [Plan],
 }
 

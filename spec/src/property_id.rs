@@ -5,7 +5,7 @@
 pub enum Kind {
     /// Nothing bad ever happens.
     Safety,
-    /// Something good happens in the end.
+    /// Something good eventually happens.
     Liveness,
 }
 
@@ -45,9 +45,9 @@ pub struct Row {
     pub kind: Kind,
     /// A short name.
     pub name: &'static str,
-    /// What it says.
+    /// Its statement.
     pub says: &'static str,
-    /// Where that comes from.
+    /// The source of the statement.
     pub source: &'static str,
 }
 
@@ -114,7 +114,7 @@ impl Id {
         1 << self as u32
     }
 
-    /// The id of this name, in letters of either case.
+    /// Parses a property ID, ignoring case.
     pub fn parse(name: &str) -> Option<Self> {
         PROPERTIES
             .iter()

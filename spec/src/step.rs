@@ -8,12 +8,12 @@ use crate::rules::Rules;
 use crate::types::{CoordinatorEpoch, List, TransactionVersion};
 use std::ops::Deref;
 
-/// Whether an input was taken.
+/// Whether an input was consumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// The input was consumed; the state may have changed.
     Handled,
-    /// The input stays where it is. The state is as before, or is thrown away.
+    /// The input was not consumed. The state is unchanged, or is discarded.
     NotEnabled,
 }
 
@@ -24,8 +24,7 @@ pub struct Context<'a> {
     pub rules: &'a Rules,
     /// The finalized `transaction.version` at this moment.
     pub version: TransactionVersion,
-    /// True: a retriable answer is "not enabled yet", and the request stays in flight.
-    /// False: the answer is really sent.
+    /// True: a retriable error disables the step, and the request stays in flight. False: the error response is sent.
     pub blocking: bool,
 }
 
@@ -78,7 +77,7 @@ pub struct Out {
     pub messages: List<Message, 4>,
     /// The cell that decided, for coverage.
     pub cell: Option<Cell>,
-    /// The epoch that a coordinator's answers carry.
+    /// The epoch that a coordinator's responses carry.
     pub coordinator_epoch: CoordinatorEpoch,
 }
 

@@ -1,14 +1,14 @@
-//! What the coordinator knows of one transactional id, and how each transition builds the next
-//! value. The same value is the record in `__transaction_state`.
+//! The coordinator's metadata for one transactional ID, and its transitions. The same value is the record in
+//! `__transaction_state`.
 
 use crate::types::*;
 use serde::{Deserialize, Serialize};
 
-/// TransactionState. Dead and PrepareEpochFence never stand here: Dead is a tombstone in flight
-/// ([`crate::coordinator::Then::Expire`]), PrepareEpochFence a PrepareAbort whose append is a fence.
+/// TransactionState, without Dead and PrepareEpochFence. Dead is modelled as a tombstone in flight
+/// ([`crate::coordinator::Then::Expire`]), and PrepareEpochFence as the append of a fencing PrepareAbort.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum TransactionState {
-    /// 0: an identity, no transaction yet.
+    /// 0: a producer ID and epoch are assigned, but no transaction has started.
     Empty,
     /// 1: a transaction with partitions.
     Ongoing,
@@ -33,7 +33,7 @@ impl TransactionState {
         Self::CompleteAbort,
     ];
 
-    /// The decided result, where there is one that is not complete yet.
+    /// The result of a transaction that is prepared but not yet complete.
     pub fn prepared(self) -> Option<TransactionResult> {
         match self {
             Self::PrepareCommit => Some(TransactionResult::Commit),
@@ -42,7 +42,7 @@ impl TransactionState {
         }
     }
 
-    /// Whether an id in this state may be forgotten.
+    /// Whether a transactional ID in this state may expire.
     pub fn may_expire(self) -> bool {
         match self {
             Self::Empty | Self::CompleteCommit | Self::CompleteAbort => true,
@@ -76,7 +76,7 @@ impl TransactionState {
 /// TransactionMetadata, and the value of its log record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TransactionMetadata {
-    /// Where the transaction stands.
+    /// The transaction state.
     pub state: TransactionState,
     /// The producer id; while a transaction is open, the one that its markers carry.
     pub producer_id: ProducerId,
@@ -84,10 +84,10 @@ pub struct TransactionMetadata {
     pub producer_epoch: ProducerEpoch,
     /// The epoch before the last bump: a retry with it is recognised (KIP-360, KAFKA-20357).
     pub last_producer_epoch: Option<ProducerEpoch>,
-    /// The producer id that the client used when it asked for the last transition (KIP-939).
+    /// The producer ID in the request that caused the last transition (KIP-939).
     pub prev_producer_id: ProducerId,
-    /// The identity after completion, where it is not the marker's (KIP-890, KIP-939). While
-    /// Ongoing: the client's identity in a two-phase transaction that was taken over.
+    /// The producer ID and epoch after completion, if they differ from the marker's (KIP-890, KIP-939). While Ongoing:
+    /// those of the client that took over a two-phase transaction.
     pub next: Option<Identity>,
     /// The partitions of the transaction.
     pub partitions: PartitionSet,
@@ -100,13 +100,13 @@ pub struct TransactionMetadata {
 }
 
 impl TransactionMetadata {
-    /// The stored identity.
+    /// The stored producer ID and epoch.
     pub fn identity(&self) -> Identity {
         Identity::new(self.producer_id, self.producer_epoch)
     }
 
-    /// The identity that the client holds: the next one if a two-phase transaction was taken
-    /// over, else the stored one (KIP-939).
+    /// The client's producer ID and epoch: `next` if a two-phase transaction was taken over, otherwise the stored ones
+    /// (KIP-939).
     pub fn client_identity(&self) -> Identity {
         match (self.state, self.next) {
             (TransactionState::Ongoing, Some(next)) => next,
@@ -114,7 +114,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// A first identity for a new id.
+    /// The initial metadata of a new transactional ID.
     pub fn created(producer_id: ProducerId, two_phase: bool) -> Self {
         Self {
             state: TransactionState::Empty,
@@ -182,7 +182,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// Prepare* with the given marker epoch and the identity after completion.
+    /// Prepare* with the given marker epoch, and the producer ID and epoch to use after completion.
     pub fn prepared(&self, result: TransactionResult, end: Prepared) -> Self {
         Self {
             state: match result {
@@ -198,7 +198,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// Complete* (prepareComplete): the identity after completion becomes the stored one.
+    /// Complete* (prepareComplete): `next`, if set, becomes the stored producer ID and epoch.
     pub fn completed(&self, result: TransactionResult, clear_partitions: bool) -> Self {
         let identity = self.next.unwrap_or_else(|| self.identity());
         Self {
@@ -229,8 +229,8 @@ pub struct Prepared {
     pub last_producer_epoch: Option<ProducerEpoch>,
     /// The producer id that the client used.
     pub prev_producer_id: ProducerId,
-    /// The identity after completion, where it differs from the marker's.
+    /// The producer ID and epoch after completion, if they differ from the marker's.
     pub next: Option<Identity>,
-    /// The version that decides.
+    /// The transaction version under which the transaction ends.
     pub version: TransactionVersion,
 }

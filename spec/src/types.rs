@@ -1,7 +1,7 @@
-//! The small values that every actor shares, under Kafka's names.
+//! Small value types shared by all actors, named as in Kafka.
 //!
-//! They are as narrow as the bounds allow (a transactional id is a `u8`), except for the
-//! producer epoch, which is Kafka's real `i16`: exhaustion is a matter of its last two values.
+//! They are as narrow as the bounds allow (a transactional ID is a `u8`). The producer epoch is an `i16` as in Kafka,
+//! because exhaustion involves its last two values.
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -23,10 +23,10 @@ impl ProducerEpoch {
     pub const FIRST: Self = Self(0);
     /// The last epoch that a client may hold (32766).
     pub const EXHAUSTED: Self = Self(i16::MAX - 1);
-    /// Reserved for fences and markers (32767): no client is ever handed it.
+    /// Reserved for fencing and markers (32767): never returned to a client.
     pub const MAX: Self = Self(i16::MAX);
 
-    /// True from 32766 on: the next identity needs a new producer id.
+    /// True from 32766 on: the next bump requires a new producer ID.
     pub fn is_exhausted(self) -> bool {
         self >= Self::EXHAUSTED
     }
@@ -37,7 +37,7 @@ impl ProducerEpoch {
     }
 }
 
-/// What a client is known by on the wire: producer id and epoch.
+/// A producer ID and epoch, which identify a client on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Identity {
     /// The producer id.
@@ -100,13 +100,12 @@ pub struct Offset(pub u8);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Generation(pub u8);
 
-/// What a record says, compared by the properties (never by sequence).
+/// A record's value. Properties compare records by value, never by sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Payload(pub u8);
 
-/// A value that no actor may read: the true transaction that a record, a marker or a staged
-/// offset belongs to. Only properties and monitors look inside; a test replaces the numbering and
-/// shows that no count changes.
+/// Ghost state: the transaction that a record, marker or pending offset actually belongs to. Only properties and
+/// monitors may read it, never an actor; a test changes the numbering and checks that no count changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ghost(u8);
 
@@ -139,17 +138,17 @@ pub enum TransactionResult {
     Commit,
 }
 
-/// The rules that a transaction runs under (`transaction.version`): TV1 stands for version 1; 0
-/// differs in the format of the log and in refusing TV2's requests.
+/// The protocol version of a transaction (`transaction.version`). TV1 models version 1; version 0 differs in its log
+/// format and in rejecting TV2 requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum TransactionVersion {
-    /// Classic: the epoch moves only on InitProducerId.
+    /// Classic: only InitProducerId bumps the epoch.
     Tv1,
     /// KIP-890 part 2: the epoch is bumped whenever a transaction is prepared.
     Tv2,
 }
 
-/// What a reader may see (Fetch's `isolation_level`).
+/// What a consumer may read (Fetch's `isolation_level`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum IsolationLevel {
     /// Everything below the high watermark.

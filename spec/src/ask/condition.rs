@@ -1,4 +1,4 @@
-//! A condition as a value, and as the text that reads back to it.
+//! The syntax tree of a condition, and its text form, which round-trips through the parser.
 
 use crate::client::Phase;
 use crate::coordinator::TransactionState;
@@ -18,7 +18,7 @@ pub(super) const OTHER_FAULTS: [&str; 7] = [
     "absent-replica",
 ];
 
-/// What a state, and the way to it, may be like.
+/// A predicate on a state and the path to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
     /// Each of them holds.
@@ -31,20 +31,20 @@ pub enum Condition {
     Ever(Box<Self>),
     /// It holds, and held in every state before.
     Always(Box<Self>),
-    /// Nothing can follow any more, and it holds.
+    /// It holds in a terminal state.
     End(Box<Self>),
-    /// A fact is so.
+    /// A fact holds.
     Is(Fact),
 }
 
-/// What is compared, or is so.
+/// An atomic proposition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fact {
     /// `p0 last stable offset < p0 high watermark`
     Compare(Number, Order, Number),
-    /// `id 0 CompleteCommit`: as the transaction-state log says.
+    /// `id 0 CompleteCommit`: according to the transaction-state log.
     Id(u8, TransactionState),
-    /// `coordinator/1 id 0 Ongoing`: as a broker that may have been deposed believes.
+    /// `coordinator/1 id 0 Ongoing`: according to a broker, which may have been deposed.
     Believes(u8, u8, TransactionState),
     /// `P Fatal`
     Stands(Option<ProducerIndex>, Stage),
@@ -54,8 +54,8 @@ pub enum Fact {
     Holds(Option<PartitionIndex>, Kind, Option<Txn>),
     /// `p0 has an open transaction`
     Open(Option<PartitionIndex>),
-    /// `reader/0 passed P0 by`: a record of it lies below the reader's position, and was not returned. `a reader` is one
-    /// that has read all that is stable.
+    /// `reader/0 passed P0 by`: a record of the transaction is below the consumer's position but was not returned.
+    /// `a reader` is a consumer that has read up to the last stable offset.
     PassedBy(Option<u8>, Txn),
     /// `reader/0 returned P0`
     Returned(Option<u8>, Txn),
@@ -67,10 +67,10 @@ pub enum Fact {
     Happened(&'static str),
 }
 
-/// A number that a state has.
+/// A numeric term, evaluated in a state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Number {
-    /// Itself.
+    /// A constant.
     Literal(i32),
     /// The first offset that is not decided, or the high watermark.
     LastStableOffset(PartitionIndex),
@@ -78,11 +78,11 @@ pub enum Number {
     HighWatermark(PartitionIndex),
     /// The offset after the last record.
     LogEnd(PartitionIndex),
-    /// The epoch of an id, as the transaction-state log has it.
+    /// The epoch of a transactional ID in the transaction-state log.
     IdEpoch(u8),
     /// The epoch that a producer holds.
     ProducerEpoch(ProducerIndex),
-    /// Where a reader stands.
+    /// A consumer's position.
     Position(u8),
     /// The group's committed offset.
     CommittedOffset,
@@ -112,14 +112,14 @@ pub enum Order {
 pub enum Txn {
     /// `P0`: the first one of P.
     Of(ProducerIndex, u8),
-    /// `it`: one transaction, the same wherever the question says so.
+    /// `it`: a variable, bound to the same transaction throughout the query.
     It,
 }
 
 /// A kind of record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A data record, or a staged offset.
+    /// A data record or a transactional offset commit.
     Data,
     /// A commit marker.
     CommitMarker,
@@ -127,29 +127,29 @@ pub enum Kind {
     AbortMarker,
 }
 
-/// What an application has asked of a transaction, or was told.
+/// A transaction's outcome as its application sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It has asked for the commit.
+    /// Commit was requested.
     CommitAsked,
-    /// It has asked for the abort.
+    /// Abort was requested.
     AbortAsked,
-    /// It was told that it is committed.
+    /// The commit was acknowledged.
     Committed,
-    /// It was told that it is aborted.
+    /// The abort was acknowledged.
     Aborted,
-    /// It was told that it is not committed.
+    /// A definite error: the transaction is not committed.
     Refused,
-    /// It was told that nobody knows.
+    /// An error that leaves the outcome unknown.
     Unknown,
 }
 
-/// Where a producer stands.
+/// A producer's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     /// Not started.
     Unstarted,
-    /// Waiting for its first identity.
+    /// Waiting for its first producer ID and epoch.
     Initializing,
     /// In a transaction.
     InTransaction,
@@ -157,15 +157,15 @@ pub enum Stage {
     AbortableError,
     /// Waiting for the external manager (KIP-939).
     Prepared,
-    /// EndTxn is out.
+    /// EndTxn is in flight.
     Ending,
     /// Waiting for a new epoch (KIP-360).
     Bumping,
     /// Finished.
     Done,
-    /// Told that it may not go on.
+    /// Received a fatal error.
     Fatal,
-    /// Stopped for good.
+    /// Crashed; never restarts.
     Crashed,
 }
 
@@ -202,7 +202,7 @@ impl Stage {
 }
 
 impl Fate {
-    /// Every fate, with its words.
+    /// Every outcome, with its keywords.
     pub const ALL: [(&'static str, Self); 6] = [
         ("asked to commit", Self::CommitAsked),
         ("asked to abort", Self::AbortAsked),
@@ -225,7 +225,7 @@ impl Order {
         }
     }
 
-    /// Every order, with its sign.
+    /// Every comparison, with its operator.
     pub const ALL: [(&'static str, Self); 6] = [
         ("<", Self::Less),
         ("<=", Self::AtMost),
@@ -313,7 +313,7 @@ impl fmt::Display for Fact {
     }
 }
 
-/// With parentheses around whatever has parts.
+/// Parenthesizes compound conditions.
 impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |f: &mut fmt::Formatter<'_>, parts: &[Self], between: &str| {

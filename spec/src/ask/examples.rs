@@ -1,15 +1,15 @@
-//! What can be asked: the list that people are shown, and each line of it a test.
+//! The example queries shown to users. Each is also a test.
 
-/// A question with its answer.
+/// A query with its expected result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Example {
-    /// The question.
+    /// The query.
     pub asks: &'static str,
-    /// What it asks, in other words.
+    /// Its description.
     pub says: &'static str,
-    /// Where it is asked, under `transaction.version` 2.
+    /// The scenario that it runs in, under `transaction.version` 2.
     pub scenario: &'static str,
-    /// Whether there is a way.
+    /// Whether a matching trace exists.
     pub found: bool,
 }
 
@@ -29,7 +29,7 @@ const fn never(asks: &'static str, says: &'static str, scenario: &'static str) -
     }
 }
 
-/// Every form of a question.
+/// An example of every form of query.
 pub const EXAMPLES: &[Example] = &[
     yes(
         "p0 last stable offset < high watermark forever and id 0 CompleteCommit",

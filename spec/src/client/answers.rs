@@ -1,5 +1,5 @@
-//! What a client makes of its answers. An answer that nobody waits for is dropped: that is also
-//! how a lost answer looks.
+//! Response handling in the client. A response that matches no outstanding request is dropped, which also models a lost
+//! response.
 
 use super::{ClientContext, ErrorClass, Outcome, Phase, Producer, classify};
 use crate::error_code::ErrorCode;
@@ -8,7 +8,7 @@ use crate::step::{Out, Step};
 use crate::types::*;
 
 impl Producer {
-    /// Whether this answer still has someone waiting.
+    /// Whether this response matches an outstanding request.
     pub fn awaits(&self, message: &Message) -> bool {
         match message {
             Message::CoordinatorAnswer(m) => self.awaits_request(m.request, m.correlation),
@@ -50,7 +50,7 @@ impl Producer {
             && self.attempt == correlation.attempt
     }
 
-    /// Takes an answer.
+    /// Handles a response.
     pub fn handle(&mut self, ctx: &ClientContext<'_>, message: &Message, out: &mut Out) -> Step {
         if !self.awaits(message) {
             return Step::Handled;
@@ -148,8 +148,8 @@ impl Producer {
             ErrorClass::Retriable if !self.in_flight.is_empty() => self.write_first(ctx, out),
             ErrorClass::Retriable => self.ask_again(ctx, out),
             ErrorClass::Abortable | ErrorClass::Fatal => {
-                // A refusal of a request that was sent twice may answer the second copy only;
-                // INVALID_TXN_STATE is definite in any case.
+                // If the request was sent twice, the error may apply only to the second copy. INVALID_TXN_STATE is
+                // definite either way.
                 let definite = !self.resent || answer.error == ErrorCode::InvalidTxnState;
                 self.end_refused(ctx, definite, out);
             }
@@ -239,7 +239,7 @@ impl Producer {
         let waits_for_earlier = error == ErrorCode::OutOfOrderSequenceNumber && earlier;
         match classify(None, error) {
             ErrorClass::Retriable => self.repeat_batch(ctx, at, out),
-            // A gap behind a batch that is not settled closes once that one is.
+            // A sequence gap behind an unacknowledged batch closes once that batch completes.
             ErrorClass::Abortable if waits_for_earlier => self.repeat_batch(ctx, at, out),
             ErrorClass::Fine => {
                 self.in_flight.remove(at);
@@ -270,7 +270,7 @@ impl Producer {
         }
     }
 
-    /// Notes that a send of the current transaction was refused.
+    /// Records that a send in the current transaction was rejected.
     fn refused_now(&mut self) {
         self.ghost_refused |= 1 << self.txn;
     }
@@ -280,11 +280,11 @@ impl Producer {
         self.emit_batch(ctx, at, out);
     }
 
-    /// A refusal that ends this instance.
+    /// Handles a fatal error.
     fn fatal(&mut self, ctx: &ClientContext<'_>, error: ErrorCode, out: &mut Out) {
         let mapping = error == ErrorCode::InvalidProducerIdMapping;
         if mapping && !ctx.rules.client.mapping_error_is_fatal {
-            // The fault of KAFKA-18019: a fresh identity for an instance that was fenced.
+            // The bug of KAFKA-18019: a fenced instance obtains a new producer ID and epoch.
             self.in_flight.clear();
             self.told(Outcome::AbortTold);
             self.txn += 1;
@@ -296,7 +296,7 @@ impl Producer {
         self.finish(Phase::Fatal);
     }
 
-    /// A retriable answer: the same request again.
+    /// Resends the request after a retriable error.
     fn ask_again(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         self.resent = true;
         self.emit_request(ctx, out);

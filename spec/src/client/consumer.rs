@@ -1,7 +1,7 @@
-//! A reader that fetches in steps: it takes its bound, then its data, then the aborted list.
+//! A consumer whose fetch takes three steps: the upper bound, the data, then the aborted transactions.
 //!
-//! SOURCE: KIP-98; `CompletedFetch` (the consumer's filter knows aborted transactions by producer
-//! id); KAFKA-5376 and KAFKA-9807 for what can come between the steps.
+//! SOURCE: KIP-98; `CompletedFetch` (the consumer tracks aborted transactions by producer ID); KAFKA-5376 and
+//! KAFKA-9807 for races between the steps.
 
 use crate::partition::{Bound, Partition, Record, read_committed_view};
 use crate::rules::FetchRules;
@@ -9,25 +9,25 @@ use crate::step::Step;
 use crate::types::*;
 use serde::{Deserialize, Serialize};
 
-/// Where a fetch stands.
+/// The phase of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ReaderStage {
     /// Between fetches.
     Idle,
-    /// Nothing was there: the fetch is parked until the bound moves.
+    /// No data was available: the fetch is delayed until the bound advances.
     Parked,
-    /// The bound is taken.
+    /// The bound is computed.
     Bounded {
         /// The bound.
         bound: Bound,
-        /// The fetch was parked before.
+        /// Whether the fetch was delayed.
         delayed: bool,
     },
-    /// The data below `upper` is taken.
+    /// The data below `upper` has been read.
     HasData {
         /// The end of the data.
         upper: Offset,
-        /// The fetch was parked before.
+        /// Whether the fetch was delayed.
         delayed: bool,
     },
 }
@@ -35,18 +35,18 @@ pub enum ReaderStage {
 /// A consumer of one partition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Reader {
-    /// What it reads.
+    /// The partition that it reads.
     pub partition: PartitionIndex,
-    /// What it may see.
+    /// Its isolation level.
     pub isolation: IsolationLevel,
     /// Everything below was delivered or filtered.
     pub position: Offset,
-    /// Where its fetch stands.
+    /// The phase of its fetch.
     pub stage: ReaderStage,
 }
 
 impl Reader {
-    /// A reader at the start of a partition.
+    /// A consumer at the start of a partition.
     pub fn new(partition: PartitionIndex, isolation: IsolationLevel) -> Self {
         Self {
             partition,
@@ -56,7 +56,7 @@ impl Reader {
         }
     }
 
-    /// The leader takes the bound of the fetch; a fetch with nothing to return is parked.
+    /// The leader computes the bound of the fetch; a fetch with nothing to return is delayed.
     pub fn take_bound(&mut self, partition: &Partition, rules: &FetchRules) -> Step {
         let parked = match self.stage {
             ReaderStage::Idle => false,

@@ -1,4 +1,4 @@
-//! Ending a transaction: the application's choice, EndTxn, and what the application is told.
+//! Ending a transaction: the application's choice, EndTxn, and the result returned to the application.
 //!
 //! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
 
@@ -50,9 +50,10 @@ impl Producer {
         Step::Handled
     }
 
-    /// The first batches of a transaction whose EndTxn may leave before them; none but with the fault of kafka-clients
-    /// 4.4.0 under TV2. Its sending thread looks whether a batch is left, then the application sends the transaction and
-    /// commits it, and EndTxn is the next request (docs/DEVIATIONS.md). There the first batch registers its partition.
+    /// The first batches of a transaction, if its EndTxn may overtake them. Empty except with the TV2 race in
+    /// kafka-clients 4.4.0: the sender thread checks for remaining batches, the application then sends and commits the
+    /// transaction, and EndTxn becomes the next request (docs/DEVIATIONS.md). Under TV2 the first batch adds its
+    /// partition.
     pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
         let waits = ctx.rules.client.end_waits_for_registration;
         if waits || self.resent || self.version != TransactionVersion::Tv2 || ctx.workload.two_phase
@@ -82,7 +83,7 @@ impl Producer {
         (0..self.in_flight.len()).for_each(|at| self.emit_batch(ctx, at, out));
     }
 
-    /// SeaTunnel's fault: "nothing was started" is read before the registration returns.
+    /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
     fn ends_unregistered(&self, ctx: &ClientContext<'_>) -> bool {
         let registering = self.request == Some(RequestKind::AddPartitionsToTxn);
         registering && !ctx.rules.client.end_waits_for_registration && self.registered.is_empty()
@@ -104,7 +105,7 @@ impl Producer {
         Step::Handled
     }
 
-    /// KIP-939: the manager has decided and tells the instance that prepared.
+    /// KIP-939: delivers the manager's decision to the instance that prepared.
     pub fn decided(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
         let Some((_, Some(result))) = ctx.prepared else {
             return Step::NotEnabled;
@@ -116,8 +117,8 @@ impl Producer {
         Step::Handled
     }
 
-    /// KIP-939: a new instance ends what an older one has left: as the manager decided if the
-    /// transaction is the one that was prepared, else with an abort.
+    /// KIP-939: a new instance ends its predecessor's transaction. It applies the manager's decision if this is the
+    /// prepared transaction, and aborts otherwise.
     pub(super) fn take_over(&mut self, ctx: &ClientContext<'_>, ongoing: Identity, out: &mut Out) {
         let result = match ctx.prepared {
             Some((prepared, Some(result))) if prepared == ongoing => result,
@@ -138,7 +139,7 @@ impl Producer {
         }
     }
 
-    /// Aborts after a failed send, once no request is out.
+    /// Aborts after a failed send, once no request is in flight.
     pub(super) fn abort_if_possible(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         if self.phase != Phase::AbortableError || self.request.is_some() {
             return;
@@ -160,7 +161,7 @@ impl Producer {
         self.emit_request(ctx, out);
     }
 
-    /// EndTxn was answered with NONE.
+    /// Handles a successful EndTxn response.
     pub(super) fn ended(
         &mut self,
         ctx: &ClientContext<'_>,
@@ -190,7 +191,7 @@ impl Producer {
         }
     }
 
-    /// EndTxn was refused for good.
+    /// Handles a non-retriable EndTxn error.
     pub(super) fn end_refused(&mut self, ctx: &ClientContext<'_>, definite: bool, out: &mut Out) {
         let Phase::Ending(result) = self.phase else {
             return;

@@ -1,24 +1,24 @@
-//! How a client takes an error: ask again, abort and go on, or stop.
+//! Error classification in the client: retriable, abortable or fatal.
 //!
 //! SOURCE: KIP-98, KIP-360, KIP-588, KIP-1050; KAFKA-18019 (a mapping error is fatal).
 
 use crate::error_code::ErrorCode;
 use crate::message::RequestKind;
 
-/// What a client makes of an answer.
+/// How a client handles an error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ErrorClass {
     /// Success.
     Fine,
-    /// Ask again.
+    /// Retry.
     Retriable,
-    /// Abort, then go on.
+    /// Abort, then continue.
     Abortable,
     /// Stop.
     Fatal,
 }
 
-/// The class of an answer to a request; `None` stands for Produce.
+/// Classifies the error in a response to `request`; `None` stands for Produce.
 pub fn classify(request: Option<RequestKind>, error: ErrorCode) -> ErrorClass {
     use ErrorClass::*;
     match error {

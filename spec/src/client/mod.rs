@@ -24,9 +24,9 @@ use serde::{Deserialize, Serialize};
 pub enum Item {
     /// Send one record to a partition.
     Send(PartitionIndex),
-    /// Ask where to read from; the answer decides whether there is work at all.
+    /// Fetch the committed offset, which determines whether any input remains.
     FetchOffset,
-    /// Stage the offset after the input record just read.
+    /// Commit, within the transaction, the offset after the input record just read.
     CommitOffset,
 }
 
@@ -52,19 +52,19 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// Whether it processes input and goes on from where it has read, whatever became of its transactions: an application
-    /// that does not read the committed offset again.
+    /// Whether the application consumes input without refetching the committed offset, so that it continues from its
+    /// own position whatever the outcome of its transactions.
     pub(crate) fn reads_on(&self) -> bool {
         self.inputs > 0 && !self.items.contains(&Item::FetchOffset)
     }
 }
 
-/// Where the client stands.
+/// The client's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Phase {
     /// Not started.
     Unstarted,
-    /// Waiting for its first identity.
+    /// Waiting for its first producer ID and epoch.
     Initializing,
     /// In a transaction (or, without an id, sending).
     InTransaction,
@@ -72,15 +72,15 @@ pub enum Phase {
     AbortableError,
     /// KIP-939: flushed and recorded, waiting for the manager's decision.
     Prepared,
-    /// EndTxn is out.
+    /// EndTxn is in flight.
     Ending(TransactionResult),
-    /// KIP-360: waiting for a bumped identity.
+    /// KIP-360: waiting for an epoch bump.
     Bumping,
     /// Finished its script.
     Done,
-    /// Told that it may not go on.
+    /// Received a fatal error.
     Fatal,
-    /// Stopped for good.
+    /// Crashed; never restarts.
     Crashed,
 }
 
@@ -89,45 +89,45 @@ pub enum Phase {
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub enum Outcome {
-    /// Not begun, or begun and nothing asked.
+    /// Not begun, or neither commit nor abort requested yet.
     #[default]
     Open,
-    /// Commit was asked.
+    /// Commit was requested.
     CommitAsked,
-    /// Abort was asked.
+    /// Abort was requested.
     AbortAsked,
     /// Commit was confirmed.
     CommitTold,
     /// Abort was confirmed.
     AbortTold,
-    /// A definite refusal: "it is not committed".
+    /// A definite error: the transaction is not committed.
     ErrorTold,
-    /// An error that leaves the outcome open.
+    /// An error that leaves the outcome unknown.
     Unknown,
 }
 
 /// A batch in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct InFlight {
-    /// Where to.
+    /// The target partition.
     pub partition: PartitionIndex,
     /// Its sequence.
     pub sequence: Sequence,
     /// Its epoch and producer id.
     pub identity: Identity,
-    /// What it says.
+    /// The record's value.
     pub payload: Payload,
-    /// Which try (0 at E0).
+    /// The attempt number (0 at E0).
     pub attempt: u8,
-    /// How many copies were sent unasked.
+    /// The number of copies sent, excluding retries after an error response.
     pub copies: u8,
-    /// It was answered once and sent again: it keeps no place in the order any more.
+    /// Whether it was retried after a response, and so is no longer subject to the send order.
     pub answered: bool,
     /// Whether it carries the transactional flag.
     pub transactional: bool,
 }
 
-/// The epochs of one producer id that an instance has held: every one from the first to the last.
+/// The inclusive range of epochs that an instance has held for one producer ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Held {
     /// The producer id.
@@ -139,14 +139,14 @@ pub struct Held {
 }
 
 impl Held {
-    /// Whether an identity is among these.
+    /// Whether the range contains this producer ID and epoch.
     pub fn contains(&self, identity: Identity) -> bool {
         self.producer_id == identity.producer_id
             && self.first <= identity.producer_epoch
             && identity.producer_epoch <= self.last
     }
 
-    /// Whether one identity is among both.
+    /// Whether the two ranges share a producer ID and epoch.
     pub fn overlaps(&self, other: &Self) -> bool {
         self.producer_id == other.producer_id
             && self.first <= other.last
@@ -159,15 +159,15 @@ impl Held {
 pub struct Producer {
     /// Which instance.
     pub index: ProducerIndex,
-    /// Where it stands.
+    /// Its state.
     pub phase: Phase,
-    /// The identity that it holds.
+    /// Its current producer ID and epoch.
     pub identity: Option<Identity>,
-    /// The first identity that it was given.
+    /// The first producer ID and epoch that it received.
     pub first_identity: Option<Identity>,
-    /// The identities that it held before its producer id was rotated.
+    /// The epochs that it held before its producer ID was rotated.
     pub ghost_former: List<Held, 1>,
-    /// An identity was given that is not after the ones before.
+    /// Whether it received an older epoch, or one that it held under a former producer ID.
     pub ghost_went_back: bool,
     /// The current transaction.
     pub txn: u8,
@@ -177,15 +177,15 @@ pub struct Producer {
     pub item: u8,
     /// Partitions registered in the current transaction (TV1).
     pub registered: PartitionSet,
-    /// The request that waits for an answer.
+    /// The request awaiting a response.
     pub request: Option<RequestKind>,
-    /// How many requests it has asked.
+    /// The number of requests issued.
     pub number: u8,
-    /// Which try of the request (0 at E0).
+    /// The request's attempt number (0 at E0).
     pub attempt: u8,
-    /// The newest coordinator that has answered: it asks no older one again.
+    /// The newest coordinator epoch seen in a response. The client never contacts an older coordinator again.
     pub known_coordinator: CoordinatorEpoch,
-    /// It was sent more than once.
+    /// Whether the request was sent more than once.
     pub resent: bool,
     /// Batches in flight, oldest first.
     pub in_flight: List<InFlight, 2>,
@@ -193,11 +193,11 @@ pub struct Producer {
     pub next_sequence: [Sequence; 3],
     /// The epoch must be bumped before the next transaction (KIP-360).
     pub needs_bump: bool,
-    /// A send was given up in this life.
+    /// Whether this instance has given up on a send.
     pub ghost_gave_up: bool,
     /// Its first InitProducerId was sent twice: the late copy fences it.
     pub ghost_resent_init: bool,
-    /// The transactions in which an answer refused a send, as a set of bits.
+    /// A bit set of the transactions in which a send was rejected.
     pub ghost_refused: u8,
     /// Acknowledged payloads of a producer without transactions.
     pub acked: u8,
@@ -207,7 +207,7 @@ pub struct Producer {
     pub generation: Option<Generation>,
     /// What the application knows of each transaction.
     pub outcome: [Outcome; 3],
-    /// KIP-939: the verdict that was asked for the transaction taken over.
+    /// KIP-939: the outcome of the transaction that it took over.
     pub takeover: Outcome,
 }
 
@@ -252,11 +252,11 @@ pub struct ClientContext<'a> {
     pub workload: &'a Workload,
     /// The offsets partition, where the scenario has one.
     pub offsets: PartitionIndex,
-    /// Whether requests carry the number of the try (E2).
+    /// Whether requests carry their attempt number (E2).
     pub tagged: bool,
     /// The ghost numbering.
     pub ghost_key: u8,
-    /// KIP-939: what the external manager has recorded: the prepared identity, and its decision.
+    /// KIP-939: the external manager's record of the prepared producer ID and epoch, and its decision.
     pub prepared: Option<(Identity, Option<TransactionResult>)>,
 }
 
@@ -298,7 +298,7 @@ impl Producer {
         matches!(self.phase, Phase::Done | Phase::Fatal | Phase::Crashed)
     }
 
-    /// Whether EndTxn is out: a batch that is left has not been sent.
+    /// Whether EndTxn is in flight. Any remaining batch has not been sent.
     fn is_ending(&self) -> bool {
         matches!(self.phase, Phase::Ending(_))
     }
@@ -324,7 +324,7 @@ impl Producer {
         }
     }
 
-    /// What it has held of its current producer id: every epoch from its first one on.
+    /// The range of epochs that it has held for its current producer ID.
     pub fn ghost_held(&self) -> Option<Held> {
         let (first, last) = (self.first_identity?, self.identity?);
         let own = first.producer_id == last.producer_id;
@@ -339,7 +339,7 @@ impl Producer {
         })
     }
 
-    /// Takes an identity from an answer; a new one restarts every sequence.
+    /// Adopts the producer ID and epoch from a response. A change resets all sequences.
     fn adopt(&mut self, identity: Identity) {
         if let (Some(old), Some(held)) = (self.identity, self.ghost_held()) {
             let rotated = identity.producer_id != old.producer_id;

@@ -1,10 +1,10 @@
-//! The broker is gone and back: its connections are lost, and with them whatever was on its way.
+//! Reconnection after a broker restart, which drops its connections and everything in flight on them.
 
 use super::{ClientContext, Producer};
 use crate::step::Out;
 
 impl Producer {
-    /// Sends again, over new connections, all that has no answer: batches in the order of their first sending.
+    /// Resends every outstanding request over new connections, with batches in their original order.
     pub fn reconnect(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         if !self.is_started() || self.is_finished() {
             return;

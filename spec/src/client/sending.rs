@@ -1,4 +1,4 @@
-//! Sending: the script of a transaction, registration under TV1, batches and their numbers.
+//! Sending: a transaction's script, partition registration under TV1, and batches with their sequences.
 //!
 //! SOURCE: KIP-98 (registration before data), KIP-890 part 2 (none under TV2), KIP-360 (the bump
 //! after a given-up batch), KAFKA-18227 (the bump before the first TV2 transaction).
@@ -9,7 +9,7 @@ use crate::step::{Out, Step};
 use crate::types::*;
 
 impl Producer {
-    /// Starts the instance: InitProducerId without an expected identity.
+    /// Starts the instance: InitProducerId without an expected producer ID and epoch.
     pub fn start(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
         if self.phase != Phase::Unstarted {
             return Step::NotEnabled;
@@ -20,7 +20,7 @@ impl Producer {
         Step::Handled
     }
 
-    /// Sends InitProducerId: the first one, or a bump that names the identity held (KIP-360).
+    /// Sends InitProducerId: the first one, or a bump that carries the current producer ID and epoch (KIP-360).
     pub(super) fn send_init(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         self.ask(ctx, RequestKind::InitProducerId);
         self.emit_request(ctx, out);
@@ -37,7 +37,7 @@ impl Producer {
         self.resent = false;
     }
 
-    /// Sends the outstanding request again, unasked: the first copy may still arrive.
+    /// Resends the outstanding request before any response; the first copy may still arrive.
     pub fn resend_request(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
         if self.request.is_none() || self.is_finished() {
             return Step::NotEnabled;
@@ -51,7 +51,7 @@ impl Producer {
         Step::Handled
     }
 
-    /// Sends a batch in flight again, unasked.
+    /// Resends an in-flight batch before any response.
     pub fn resend_batch(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) -> Step {
         if at >= self.in_flight.len() || self.is_finished() || self.is_ending() {
             return Step::NotEnabled;
@@ -177,7 +177,7 @@ impl Producer {
         self.proceed(ctx, out);
     }
 
-    /// Goes on with the script as far as it can without an answer.
+    /// Runs the script until it must wait for a response.
     pub(super) fn proceed(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         while self.phase == Phase::InTransaction && self.request.is_none() {
             if self.in_flight.len() >= usize::from(ctx.workload.max_in_flight) {
@@ -261,7 +261,7 @@ impl Producer {
         }
     }
 
-    /// Leaves the stage: fields that nothing reads any more are cleared.
+    /// Enters a final phase and clears the fields that are no longer read.
     pub(super) fn finish(&mut self, phase: Phase) {
         self.phase = phase;
         self.request = None;
@@ -283,7 +283,7 @@ impl Producer {
         self.phase = super::Phase::Crashed;
     }
 
-    /// The instance stops for good.
+    /// Crashes the instance, which never restarts.
     pub fn crash(&mut self) -> Step {
         if !self.is_started() || self.is_finished() {
             return Step::NotEnabled;
@@ -292,7 +292,7 @@ impl Producer {
         Step::Handled
     }
 
-    /// A batch's delivery timeout passes: its fate stays open.
+    /// Expires a batch at its delivery timeout; whether it was written remains unknown.
     /// In a transaction only an abort may follow (KIP-360, KAFKA-9279).
     pub fn give_up(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) -> Step {
         if self.is_finished() || self.is_ending() {
@@ -326,8 +326,8 @@ impl Producer {
         Step::Handled
     }
 
-    /// Without a transaction the client bumps its own epoch, once every other batch is settled:
-    /// a number whose fate is open must not be written again (KAFKA-14034).
+    /// An idempotent producer bumps its epoch locally once every other batch has completed, because a sequence with an
+    /// unknown outcome must not be reused (KAFKA-14034).
     fn give_up_idempotent(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         if ctx.rules.client.drain_before_bump && !self.in_flight.is_empty() {
             self.needs_bump = true;
@@ -360,7 +360,7 @@ impl Producer {
         self.proceed(ctx, out);
     }
 
-    /// A send of this transaction failed: the latch that forbids the commit.
+    /// Enters the abortable error state after a failed send, which forbids a commit.
     pub(super) fn fail_transaction(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         if !ctx.rules.client.error_latch {
             self.proceed(ctx, out);

@@ -1,8 +1,9 @@
-//! AddPartitionsToTxn: the transaction learns of a partition before data is written there.
+//! AddPartitionsToTxn: adds a partition to the transaction before data is written to it.
 //!
 //! WHO: producer to coordinator (v0 to v3; AddOffsetsToTxn likewise), or partition leader to
 //! coordinator (v4 and later: verify only under TV1, implicit add under TV2).
-//! SOURCE: KIP-98; KIP-890 parts 1 and 2; KAFKA-18660 (pending before identity).
+//! SOURCE: KIP-98; KIP-890 parts 1 and 2; KAFKA-18660 (check for a pending transition before the producer ID and
+//! epoch).
 
 use super::{Coordinator, Slot, Then, TransactionState};
 use crate::coverage::{Cell, CellRequest};
@@ -12,13 +13,13 @@ use crate::message::{AddPartitionsToTxn, Message, RequestKind, VerifyPartition};
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
-/// What adding does to a settled id.
+/// The outcome of the request for a transactional ID with no pending transition.
 enum Row {
-    /// The partition is there already.
+    /// The partition is already in the transaction.
     AlreadyThere,
-    /// Ongoing with the partition, through the log.
+    /// Append an Ongoing record that includes the partition.
     Add,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
@@ -130,7 +131,7 @@ impl Coordinator {
         Step::Handled
     }
 
-    /// Guards in order, then the state.
+    /// Checks the guards in order, then the state.
     fn add_row(
         &self,
         ctx: &RequestContext<'_>,
@@ -161,7 +162,7 @@ impl Coordinator {
         }
     }
 
-    /// Verify only: never writes, and on purpose does not look at what is pending.
+    /// Verify only: never writes, and deliberately ignores a pending transition.
     fn verify_row(
         &self,
         ctx: &RequestContext<'_>,
@@ -222,7 +223,7 @@ pub(super) fn of_verification(guards: [AddGuard; 6]) -> impl Iterator<Item = Add
     guards.into_iter().filter(asked)
 }
 
-/// What a guard answers where it refuses.
+/// The guard's error, if it rejects the request.
 fn refusal(guard: AddGuard, slot: &Slot, identity: Identity) -> Option<ErrorCode> {
     use TransactionState::*;
     let metadata = slot.metadata.as_ref();

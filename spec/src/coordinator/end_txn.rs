@@ -2,7 +2,7 @@
 //!
 //! WHO: producer to coordinator; the request's version decides which table applies.
 //! SOURCE: KIP-98; KIP-890 part 2 (v5: bump at the decision, retry recognition, empty abort);
-//! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's identity).
+//! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
 
 use super::{Coordinator, Prepared, Slot, Then, TransactionMetadata, TransactionState};
 use crate::coverage::{Cell, CellRequest};
@@ -98,8 +98,8 @@ impl Coordinator {
         self.begin_append(ctx, request.transactional_id, Some(to), then, out);
     }
 
-    /// TV2: markers carry the bumped epoch; the identity after completion is a fresh producer id
-    /// where the client's epoch is exhausted, or the client's next one after a take-over (KIP-939).
+    /// TV2: markers carry the bumped epoch. After completion the client gets a new producer ID if its epoch is
+    /// exhausted, or its own next epoch if it took the transaction over (KIP-939).
     pub(super) fn prepare_tv2(
         &mut self,
         metadata: &TransactionMetadata,
@@ -129,7 +129,7 @@ impl Coordinator {
     }
 }
 
-/// Guards in order, then the table.
+/// Checks the guards in order, then looks up the decision table.
 fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
     let guards = match request.version {
         TransactionVersion::Tv1 => &ctx.guards.end_txn_tv1,
@@ -176,7 +176,7 @@ fn table_row(ctx: &Context<'_>, cell: EndTxnCell) -> EndTxnRow {
     cell.row()
 }
 
-/// A retry names the identity before the decision; only a decided transaction can have one.
+/// A retry carries the producer ID and epoch from before the decision, so only a decided transaction can see one.
 fn freshness(metadata: &TransactionMetadata, identity: Identity) -> Freshness {
     use TransactionState::*;
     match metadata.state {
@@ -191,7 +191,7 @@ fn freshness(metadata: &TransactionMetadata, identity: Identity) -> Freshness {
     }
 }
 
-/// What a guard answers where it refuses.
+/// The guard's error, if it rejects the request.
 fn refusal(
     ctx: &Context<'_>,
     guard: EndTxnGuard,
@@ -257,7 +257,7 @@ fn request_cell(request: &EndTxn) -> CellRequest {
     }
 }
 
-/// Whether the request names the identity before the last decision.
+/// Whether the request carries the producer ID and epoch from before the last decision.
 fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bool {
     retry_on_epoch_bump(metadata, identity) || retry_on_overflow(metadata, identity)
 }

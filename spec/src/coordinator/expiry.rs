@@ -1,14 +1,14 @@
-//! Expiry: an id that has been idle for seven days is forgotten with a tombstone.
+//! Expiry: a tombstone removes a transactional ID that has been idle for seven days.
 //!
-//! WHO: the coordinator's hourly sweep. SOURCE: `transactional.id.expiration.ms`; KAFKA-18019 for
-//! what a producer must make of it.
+//! WHO: the coordinator's hourly sweep. SOURCE: `transactional.id.expiration.ms`; KAFKA-18019 for how a producer must
+//! react.
 
 use super::{Coordinator, Role, Then};
 use crate::step::{Context, Out, Step};
 use crate::types::TransactionalId;
 
 impl Coordinator {
-    /// `id` has been idle for long enough.
+    /// Expires the idle transactional ID `id`.
     pub fn expire(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
         let slot = *self.slot(id);
         let Some(metadata) = slot.metadata else {

@@ -1,7 +1,7 @@
-//! InitProducerId: gives a producer its identity, fences older instances of its id.
+//! InitProducerId: assigns a producer ID and epoch, and fences older instances of the transactional ID.
 //!
-//! WHO: producer to coordinator. SOURCE: KIP-98; KIP-360 (expected identity); KIP-890 (one bump
-//! for fence and abort); KIP-939 (enable2Pc, keepPreparedTxn).
+//! WHO: producer to coordinator. SOURCE: KIP-98; KIP-360 (expected producer ID and epoch); KIP-890 (one bump for fence
+//! and abort); KIP-939 (enable2Pc, keepPreparedTxn).
 
 use super::{
     Coordinator, Pending, Prepared, Slot, Stage, Then, TransactionMetadata, TransactionState,
@@ -13,19 +13,19 @@ use crate::message::{InitProducerId, Message, RequestKind};
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
-/// What InitProducerId does to a settled id.
+/// The outcome of InitProducerId for a transactional ID with no pending transition.
 enum Row {
-    /// The same identity again: a retry of what was already done.
+    /// A retry of a completed request: return the same producer ID and epoch.
     Retry,
-    /// The next epoch; the field is the epoch that a retry may name.
+    /// Bump the epoch. The field is the epoch that a retry may carry.
     Bump(Option<ProducerEpoch>),
-    /// A fresh producer id; the field is the epoch that a retry may name.
+    /// Allocate a new producer ID. The field is the epoch that a retry may carry.
     Rotate(Option<ProducerEpoch>),
-    /// Fence, abort, answer CONCURRENT_TRANSACTIONS.
+    /// Fence, abort, and return CONCURRENT_TRANSACTIONS.
     Fence,
-    /// Keep the transaction and hand out the next client identity.
+    /// Keep the transaction and return the client's next producer ID and epoch.
     Keep,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }
 
@@ -89,7 +89,7 @@ impl Coordinator {
         }
     }
 
-    /// A new id: producer id from the block, epoch 0.
+    /// Creates a transactional ID, with a producer ID from the block and epoch 0.
     fn create(
         &mut self,
         ctx: &Context<'_>,
@@ -148,7 +148,7 @@ impl Coordinator {
         Step::Handled
     }
 
-    /// KIP-939: the transaction goes on under its own identity; the client gets the next one.
+    /// KIP-939: the transaction keeps its producer ID and epoch, and the client gets the next ones.
     fn keep_prepared(
         &mut self,
         ctx: &Context<'_>,
@@ -176,7 +176,7 @@ impl Coordinator {
         Step::Handled
     }
 
-    /// The identity after `client`: the next epoch, or a fresh producer id at epoch 0.
+    /// The successor of `client`: the next epoch, or a new producer ID at epoch 0.
     pub(super) fn identity_after(&mut self, client: Identity, rotate: bool) -> Identity {
         if rotate && client.producer_epoch.is_exhausted() {
             Identity::new(self.allocate_producer_id(), ProducerEpoch::FIRST)
@@ -185,8 +185,8 @@ impl Coordinator {
         }
     }
 
-    /// A fencing abort: raises the epoch and aborts the open transaction.
-    /// Kafka's PrepareEpochFence lives only between these two lines.
+    /// A fencing abort: bumps the epoch and aborts the open transaction. Kafka's PrepareEpochFence is never stored; it
+    /// corresponds to the inside of this function.
     pub(super) fn fence(
         &mut self,
         ctx: &Context<'_>,
@@ -212,7 +212,7 @@ impl Coordinator {
         };
         let to = metadata.prepared(TransactionResult::Abort, end);
         if end.version == TransactionVersion::Tv1 {
-            // TV1's fence counts from the decision on, whether or not it becomes durable.
+            // Under TV1 the fence takes effect in memory immediately, whether or not it becomes durable.
             self.slot(id).metadata = Some(TransactionMetadata {
                 producer_epoch: to.producer_epoch,
                 last_producer_epoch: None,
@@ -222,7 +222,7 @@ impl Coordinator {
         self.begin_append(ctx, id, Some(to), then, out);
     }
 
-    /// A fence whose append failed: what stays in memory.
+    /// Updates the in-memory state after the append of a fence has failed.
     pub(super) fn fence_failed(
         &mut self,
         ctx: &Context<'_>,
@@ -282,8 +282,8 @@ fn fenced_tv1(metadata: &TransactionMetadata, bumps: bool, already: bool) -> Pre
     }
 }
 
-/// Whether the request is answered before anybody asks who coordinates its id: it has none, or it is
-/// refused for what it is.
+/// Whether the broker responds before it looks up the coordinator: the request has no transactional ID, or fails a
+/// guard that does not depend on the ID's state.
 pub(super) fn is_before_lookup(ctx: &Context<'_>, request: &InitProducerId) -> bool {
     let wrong = |guard: &InitGuard| request_refusal(ctx, *guard, request).is_some();
     request.transactional_id.is_none() || INIT_GUARDS.iter().any(wrong)
@@ -303,7 +303,7 @@ pub(super) fn first_refusal(
     })
 }
 
-/// What a guard answers that looks only at the request and the broker's configuration.
+/// The error of a guard that depends only on the request and the broker's configuration.
 fn request_refusal(
     ctx: &Context<'_>,
     guard: InitGuard,
@@ -331,7 +331,8 @@ fn request_refusal(
     refuses.then_some(error)
 }
 
-/// What a guard answers that looks at the id. An id without a mapping gets one, whatever is expected.
+/// The error of a guard that depends on the transactional ID's state. An unmapped ID is created whatever the request
+/// expects.
 fn refusal(
     ctx: &Context<'_>,
     guard: InitGuard,
@@ -366,7 +367,7 @@ fn refusal(
     }
 }
 
-/// What becomes of an id whose producer id is the right one, by the epoch.
+/// The outcome once the producer ID matches, which depends on the epoch.
 fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     use TransactionState::*;
     match metadata.state {
@@ -381,13 +382,13 @@ fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transaction
     }
 }
 
-/// Whether the expected identity, where there is one, is the stored one.
+/// Whether the expected epoch, if any, is the client's stored epoch.
 fn is_current(request: &InitProducerId, metadata: &TransactionMetadata) -> bool {
     let expected = request.expected;
     expected.is_none_or(|it| it.producer_epoch == metadata.client_identity().producer_epoch)
 }
 
-/// Nothing open: bump, rotate, recognise a retry, or refuse (KIP-360).
+/// With no open transaction: bump, rotate, recognise a retry, or reject (KIP-360).
 fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     let stored = metadata.producer_epoch;
     let rotates = stored.is_exhausted() && ctx.rules.init.init_rotates;
@@ -395,7 +396,7 @@ fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transacti
         None if rotates => Row::Rotate(None),
         None => Row::Bump(None),
         Some(epoch) if epoch == stored && rotates => Row::Rotate(Some(stored)),
-        // Observed on Kafka 4.4.0: incrementEpoch refuses an exhausted epoch as an illegal state.
+        // Observed on Kafka 4.4.0: incrementEpoch rejects an exhausted epoch as an illegal state.
         Some(_) if rotates => Row::Refuse(ErrorCode::UnknownServerError),
         Some(epoch) if epoch == stored => Row::Bump(Some(stored)),
         Some(epoch) if Some(epoch) == metadata.last_producer_epoch => Row::Retry,

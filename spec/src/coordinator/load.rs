@@ -1,5 +1,5 @@
-//! Election: the new leader of the transaction-state partition loads the log, resumes what is
-//! prepared, and sends its markers again; the old one resigns when it learns of it.
+//! Election: the new leader of the transaction-state partition loads the log, resumes prepared transactions and resends
+//! their markers. The old leader resigns when it learns of the election.
 //!
 //! WHO: the broker itself. SOURCE: KIP-98; KAFKA-9307 (load replaces the cache).
 
@@ -10,7 +10,7 @@ use crate::step::{Context, Out, Step};
 use crate::types::{CoordinatorEpoch, TransactionalId};
 
 impl Coordinator {
-    /// Learns that it leads at `epoch`, and starts to load.
+    /// Becomes the leader at `epoch` and starts loading.
     pub fn elected(&mut self, ctx: &Context<'_>, epoch: CoordinatorEpoch) {
         self.role = Role::Loading;
         self.epoch = epoch;
@@ -19,8 +19,8 @@ impl Coordinator {
         }
     }
 
-    /// Reads the replicated part of the log: the last record of each id wins. What is prepared is
-    /// taken up again, with markers for every partition in the record.
+    /// Reads the replicated part of the log; the last record of each transactional ID wins. Prepared transactions
+    /// resume, with markers for every partition in the record.
     pub fn load(&mut self, ctx: &Context<'_>, log: &TransactionLog, out: &mut Out) -> Step {
         if self.role != Role::Loading || self.epoch != log.epoch {
             return Step::NotEnabled;
@@ -50,7 +50,7 @@ impl Coordinator {
         Step::Handled
     }
 
-    /// Learns that another broker leads: whoever waits for an append is told to ask there.
+    /// Resigns as leader. Requests waiting for an append fail with NOT_COORDINATOR.
     pub fn resign(&mut self, ctx: &Context<'_>, out: &mut Out) {
         self.role = Role::Follower;
         out.coordinator_epoch = self.epoch;
@@ -69,7 +69,7 @@ impl Coordinator {
         }
     }
 
-    /// The broker stops and starts again: everything in memory is gone.
+    /// Restarts the broker, losing all in-memory state.
     pub fn crash(&mut self) {
         self.role = Role::Follower;
         self.clear();
@@ -82,7 +82,7 @@ impl Coordinator {
     }
 }
 
-/// Tells whoever waits that its append came to nothing.
+/// Fails the request, if any, that is waiting for an append.
 pub(super) fn refuse_then(then: Then, error: ErrorCode, out: &mut Out) {
     use crate::message::Message;
     match then {

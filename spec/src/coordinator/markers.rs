@@ -67,7 +67,7 @@ impl Coordinator {
         }
     }
 
-    /// A marker, or its answer, was lost with its connection: queue it again.
+    /// Requeues a marker whose request or response was lost in a disconnect.
     pub fn marker_lost(&mut self, ctx: &Context<'_>, marker: &WriteTxnMarkers) {
         if marker.coordinator_epoch != self.epoch || !ctx.rules.markers.resend_lost {
             return;
@@ -87,8 +87,8 @@ impl Coordinator {
         }
     }
 
-    /// Metadata knows no leader for the partition. Kafka 4.4.0 drops the marker as it does for a
-    /// deleted topic; a rule that tells the two apart sends it again.
+    /// Handles a partition with no leader in the metadata. Kafka 4.4.0 drops the marker, as it does for a deleted
+    /// topic; under a rule that distinguishes the two cases, the marker is resent.
     pub fn no_leader(
         &mut self,
         ctx: &Context<'_>,
@@ -111,7 +111,7 @@ impl Coordinator {
         self.marker_answered(ctx, &answer, true, out)
     }
 
-    /// A partition leader has answered a marker. `test` is false only for the fault of KAFKA-9777.
+    /// Handles a WriteTxnMarkers response. `test` is false only to inject the bug of KAFKA-9777.
     pub fn marker_answered(
         &mut self,
         ctx: &Context<'_>,
@@ -176,7 +176,7 @@ impl Coordinator {
         Step::Handled
     }
 
-    /// Every marker is written: append Complete*.
+    /// Appends Complete* once every marker is written.
     fn complete_if_done(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) {
         let slot = self.slot(id);
         let Some((queued, awaiting)) = writing(slot) else {

@@ -1,7 +1,7 @@
 //! The transaction coordinator: one per broker that can lead the transaction-state partition.
 //!
-//! Pure: a step takes a message or a tick, changes the coordinator and says what it sends.
-//! Each request has a file of its own: its doc, its guards in order, its table, its effect.
+//! A step is pure: it takes a message or a tick, updates the coordinator and outputs the messages to send. Each request
+//! has its own file, with its documentation, ordered guards, decision table and effect.
 
 mod add_partitions_to_txn;
 mod end_txn;
@@ -29,70 +29,69 @@ use crate::types::*;
 use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
-/// What the broker believes of its role.
+/// The broker's own view of its role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Role {
     /// It does not lead the transaction-state partition.
     Follower,
-    /// It was elected and reads the log.
+    /// It was elected and is loading the log.
     Loading,
-    /// It serves.
+    /// It serves requests.
     Leader,
 }
 
-/// Who waits for an append, and what the append was for.
+/// The continuation of an append: its purpose and the request waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Then {
-    /// Answer InitProducerId.
+    /// Respond to InitProducerId.
     AnswerInit {
-        /// Who asked.
+        /// Identifies the request.
         correlation: Correlation,
-        /// KIP-939: the transaction that goes on.
+        /// KIP-939: the producer ID and epoch of the ongoing transaction.
         ongoing: Option<Identity>,
     },
-    /// Answer AddPartitionsToTxn or AddOffsetsToTxn.
+    /// Respond to AddPartitionsToTxn or AddOffsetsToTxn.
     AnswerAdd {
-        /// Who asked.
+        /// Identifies the request.
         correlation: Correlation,
-        /// Which of the two.
+        /// The request type.
         request: RequestKind,
     },
-    /// Answer a partition leader.
+    /// Respond to a partition leader.
     AnswerVerify {
-        /// The partition that asked.
+        /// The partition whose leader sent the request.
         partition: PartitionIndex,
-        /// The identity on the waiting batch.
+        /// The waiting batch's producer ID and epoch.
         identity: Identity,
-        /// The waiting batch.
+        /// The waiting batch's sequence.
         sequence: Sequence,
     },
-    /// Answer EndTxn, then write markers.
+    /// Respond to EndTxn, then write markers.
     AnswerEnd {
-        /// Who asked.
+        /// Identifies the request.
         correlation: Correlation,
-        /// TV2 answers with an identity.
+        /// A TV2 response includes a producer ID and epoch.
         version: TransactionVersion,
     },
-    /// InitProducerId met an open transaction: fence it, write markers, answer
-    /// CONCURRENT_TRANSACTIONS.
+    /// InitProducerId found an open transaction: fence it, write markers and return CONCURRENT_TRANSACTIONS.
     Fence {
-        /// Who asked, where the answer is really sent.
+        /// Identifies the request, if a response is actually sent.
         correlation: Option<Correlation>,
     },
-    /// The timer aborts: write markers.
+    /// The transaction timed out: write abort markers.
     Timeout,
     /// Every marker is written.
     Complete,
-    /// The id is forgotten.
+    /// The transactional ID expires.
     Expire,
-    /// Nobody waits.
+    /// No request is waiting.
     Nothing,
 }
 
-/// Where a pending transition stands.
+/// The phase of a pending transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Stage {
-    /// The record is on its way to the log.
+    /// The record is being appended to the log.
     Appending(Then),
     /// Prepare* is durable; markers are being written.
     WritingMarkers {
@@ -101,7 +100,7 @@ pub enum Stage {
         /// Markers sent and not acknowledged.
         awaiting: PartitionSet,
     },
-    /// Given up until a fail-over: a participant refused the marker for good.
+    /// Abandoned until a failover: a participant rejected the marker with a non-retriable error.
     Abandoned,
 }
 
@@ -110,7 +109,7 @@ pub enum Stage {
 pub struct Pending {
     /// The value to become current; `None` for a tombstone.
     pub to: Option<TransactionMetadata>,
-    /// Where it stands.
+    /// Its phase.
     pub stage: Stage,
 }
 
@@ -127,13 +126,13 @@ pub struct Slot {
     pub pending: Option<Pending>,
     /// TV1: an earlier fence could not be written (KAFKA-9666).
     pub has_failed_epoch_fence: bool,
-    /// Counts completions, so that an answer finds its own.
+    /// Counts completions, to match each marker response to its completion.
     pub round: u8,
 }
 
 impl Slot {
-    /// How an id whose first identity is not logged compares: it has a producer id and no epoch
-    /// yet, so nobody is who it waits for.
+    /// The error for a transactional ID whose first record is not in the log. It has a producer ID but no epoch yet, so
+    /// no request matches it.
     fn unlogged_refusal(&self, asked: Identity) -> Option<ErrorCode> {
         let created = self.created.filter(|_| self.metadata.is_none())?;
         Some(if created == asked.producer_id {
@@ -149,9 +148,9 @@ impl Slot {
 pub struct Coordinator {
     /// Its broker.
     pub broker: BrokerId,
-    /// What it believes.
+    /// Its own view of its role.
     pub role: Role,
-    /// The leader epoch of that belief.
+    /// The leader epoch of that view.
     pub epoch: CoordinatorEpoch,
     /// The cache, by transactional id.
     pub slots: List<Slot, 2>,
@@ -182,7 +181,7 @@ impl Coordinator {
         }
     }
 
-    /// Takes a message addressed to the coordinator role.
+    /// Handles a message addressed to the coordinator role.
     pub(crate) fn receive(
         &mut self,
         ctx: &RequestContext<'_>,
@@ -224,7 +223,7 @@ impl Coordinator {
         }
     }
 
-    /// The common prefix of every call: not leading, loading, then the request itself.
+    /// Checks that this broker leads and has finished loading, then handles the request.
     fn serving(
         &mut self,
         ctx: &Context<'_>,
@@ -240,7 +239,7 @@ impl Coordinator {
         }
     }
 
-    /// Answers a request that never reached its table.
+    /// Rejects a request before it reaches its decision table.
     fn refuse(
         &mut self,
         ctx: &Context<'_>,
@@ -308,7 +307,7 @@ impl Coordinator {
         &mut self.slots[usize::from(id.0)]
     }
 
-    /// How a request finds the id, for coverage.
+    /// The state in which a request finds the transactional ID, for coverage.
     fn cell_state(&self, id: TransactionalId) -> CellState {
         let slot = &self.slots[usize::from(id.0)];
         match (slot.metadata, slot.pending) {
@@ -351,7 +350,7 @@ impl Coordinator {
         }));
     }
 
-    /// A refusal or an immediate answer of a request's table.
+    /// Sends the error or immediate response that a decision table selected.
     fn conclude(
         &self,
         ctx: &Context<'_>,

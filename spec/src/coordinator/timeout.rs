@@ -1,7 +1,7 @@
 //! The timer: a transaction that has been open for longer than its timeout is fenced and aborted.
 //!
 //! WHO: the coordinator's sweep. SOURCE: KIP-98; KAFKA-6119 (fence first); KIP-939 (two-phase
-//! transactions are left alone).
+//! transactions never time out).
 
 use super::{Coordinator, Role, Then, TransactionMetadata, TransactionState};
 use crate::rules::Rules;
@@ -20,7 +20,7 @@ impl Coordinator {
         (open && !skipped).then_some(metadata)
     }
 
-    /// The timeout of `id`'s transaction has passed.
+    /// Times out the open transaction of `id`.
     pub fn timeout(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
         let Some(ghost) = self.may_time_out(ctx.rules, id).map(|m| m.ghost) else {
             return Step::NotEnabled;

@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 /// The log of `__transaction_state`, for the ids of the scenario.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TransactionLog {
-    /// Who leads.
+    /// The leader.
     pub leader: BrokerId,
-    /// The leader epoch: what coordinators call their epoch.
+    /// The leader epoch, which is also the coordinator epoch.
     pub epoch: CoordinatorEpoch,
     /// Replicated: the last record by transactional id; `None` where there is none or a tombstone.
     pub committed: List<Option<TransactionMetadata>, 2>,
@@ -40,8 +40,7 @@ impl TransactionLog {
         }
     }
 
-    /// Takes a record from a coordinator: only the leader's is appended. `fails` is the fault of
-    /// too few replicas.
+    /// Appends a coordinator's record if it is from the current leader. `fails` injects NOT_ENOUGH_REPLICAS.
     pub fn append(&mut self, record: &AppendTxnRecord, fails: bool, out: &mut Out) {
         if record.coordinator_epoch != self.epoch {
             self.answer(record, ErrorCode::NotLeaderOrFollower, out);
@@ -63,7 +62,7 @@ impl TransactionLog {
         Step::Handled
     }
 
-    /// A new leader: what was not replicated is gone.
+    /// Elects a new leader and truncates unreplicated records.
     pub fn elect(&mut self, leader: BrokerId) {
         self.leader = leader;
         self.epoch = CoordinatorEpoch(self.epoch.0 + 1);

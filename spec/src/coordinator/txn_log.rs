@@ -1,5 +1,5 @@
-//! What follows an append to the transaction-state log: the transition is applied and whoever
-//! waits is answered, or it is given up.
+//! Handles the result of an append to the transaction-state log: applies the transition and responds to the waiting
+//! request, or abandons the transition.
 //!
 //! WHO: the log to the coordinator. SOURCE: KIP-98; KAFKA-5351 and KAFKA-5416 (the pending flag);
 //! KAFKA-9666 and KAFKA-19367 (a failed fence).
@@ -12,7 +12,7 @@ use crate::step::{Context, Out, Step};
 use crate::types::*;
 
 impl Coordinator {
-    /// The log has answered an append of this coordinator.
+    /// Handles the result of one of this coordinator's appends.
     pub fn append_finished(
         &mut self,
         ctx: &Context<'_>,
@@ -34,7 +34,7 @@ impl Coordinator {
         }
         if answer.error == ErrorCode::None && !ctx.rules.log.tolerate_clock_back && self.clock_back
         {
-            // KAFKA-5415's fault: the assertion on timestamps fails and the callback is lost.
+            // The bug of KAFKA-5415: the assertion on timestamps fails and the callback is lost.
             return Step::Handled;
         }
         if answer.error == ErrorCode::None {
@@ -77,7 +77,7 @@ impl Coordinator {
         }
     }
 
-    /// The answer that a finished transition owes.
+    /// Sends the response for a completed transition.
     pub(super) fn answer_then(
         &mut self,
         ctx: &Context<'_>,
@@ -207,8 +207,8 @@ impl Coordinator {
         }
     }
 
-    /// KAFKA-5416's fault: the completion was retried with its flag cleared. It applies if the
-    /// transition still fits, and is lost if another request got in between.
+    /// The bug of KAFKA-5416: the completion was retried with its pending flag cleared. It applies if the transition is
+    /// still valid, and is lost if another request intervened.
     fn retried_completion_finished(
         &mut self,
         ctx: &Context<'_>,
@@ -228,8 +228,8 @@ impl Coordinator {
     }
 }
 
-/// Whether the log answers the append of this transition, and not an earlier one: Kafka's callback
-/// refuses to complete a transition that is not the pending one.
+/// Whether the result is for this transition's append rather than an earlier one. Kafka's callback completes only the
+/// pending transition.
 /// SOURCE: `TransactionMetadata.completeTransitionTo`.
 fn is_append_of(ctx: &Context<'_>, pending: &Pending, answer: &AppendTxnRecordAnswer) -> bool {
     // No actor knows which transaction a record truly belongs to.
@@ -242,7 +242,7 @@ fn is_append_of(ctx: &Context<'_>, pending: &Pending, answer: &AppendTxnRecordAn
     seen(logged(ctx, pending.to)) == seen(answer.value)
 }
 
-/// A value as its record holds it.
+/// The metadata as stored in its log record.
 pub(super) fn logged(
     ctx: &Context<'_>,
     value: Option<TransactionMetadata>,
@@ -255,7 +255,7 @@ pub(super) fn logged(
     })
 }
 
-/// How an append's error reaches the caller.
+/// Maps an append error to the error returned to the caller.
 fn append_error(error: ErrorCode) -> ErrorCode {
     if error == ErrorCode::NotLeaderOrFollower {
         ErrorCode::NotCoordinator

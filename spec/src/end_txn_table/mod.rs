@@ -10,25 +10,25 @@ use crate::error_code::ErrorCode;
 use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
 
-/// Whether the request names the identity before the last decision (TV2).
+/// Whether the request carries the producer ID and epoch from before the last decision (TV2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Freshness {
-    /// The stored identity.
+    /// The stored producer ID and epoch.
     Current,
-    /// The identity before the last bump or rotation.
+    /// The producer ID and epoch before the last bump or rotation.
     Retry,
 }
 
-/// A cell of the decision table. TV1 has no retry column: it stands as [`Freshness::Current`].
+/// A cell of the decision table. TV1 has no retry column and always uses [`Freshness::Current`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EndTxnCell {
     /// Which table.
     pub version: TransactionVersion,
     /// The settled state.
     pub state: TransactionState,
-    /// The verb.
+    /// Commit or abort.
     pub result: TransactionResult,
-    /// Which identity the request names.
+    /// Which producer ID and epoch the request carries.
     pub freshness: Freshness,
 }
 
@@ -51,7 +51,7 @@ impl EndTxnCell {
         )
     }
 
-    /// What Kafka's table says there.
+    /// Kafka's outcome for this cell.
     pub fn row(self) -> EndTxnRow {
         match self.version {
             TransactionVersion::Tv1 => end_txn_row_tv1(self.state, self.result),
@@ -60,15 +60,15 @@ impl EndTxnCell {
     }
 }
 
-/// What a cell says.
+/// The outcome in a cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum EndTxnRow {
-    /// Write Prepare*, answer, send markers.
+    /// Write Prepare*, respond, send markers.
     Begin,
     /// Write PrepareAbort without partitions (TV2's empty abort).
     BeginEmpty,
     /// NONE without a write.
     AlreadyDone,
-    /// Refuse.
+    /// Reject the request.
     Refuse(ErrorCode),
 }

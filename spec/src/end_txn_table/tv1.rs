@@ -4,7 +4,7 @@ use super::{EndTxnRow, TransactionState};
 use crate::error_code::ErrorCode;
 use crate::types::TransactionResult;
 
-/// What EndTxn does in `state`, with nothing pending and the identity right.
+/// The outcome of EndTxn in `state`, given no pending transition and a matching producer ID and epoch.
 pub fn end_txn_row_tv1(state: TransactionState, result: TransactionResult) -> EndTxnRow {
     use EndTxnRow::*;
     use TransactionResult::*;

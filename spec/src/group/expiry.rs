@@ -1,6 +1,6 @@
-//! Expiry: offsets that nobody has committed for long are forgotten.
+//! Offset expiry: committed offsets are deleted after the retention period.
 //!
-//! SOURCE: `offsets.retention.minutes`; KAFKA-19163 (staged offsets pin the group).
+//! SOURCE: `offsets.retention.minutes`; KAFKA-19163 (pending transactional offsets pin the group).
 
 use super::Group;
 use crate::rules::GroupRules;
@@ -8,7 +8,7 @@ use crate::step::Step;
 use crate::types::Payload;
 
 impl Group {
-    /// Whether there are offsets that may expire: only where nothing is staged (KAFKA-19163).
+    /// Whether any offsets may expire, which requires that no transactional offset is pending (KAFKA-19163).
     pub fn may_expire_offsets(&self, rules: &GroupRules) -> bool {
         if self.staged.is_empty() {
             self.committed != Payload(0)

@@ -1,4 +1,4 @@
-//! The group's broker stops, and whoever leads the offsets partition next reads it again.
+//! Group loading: after the group's broker stops, the next leader of the offsets partition replays its log.
 //!
 //! SOURCE: KIP-98; Redpanda #10669 (nothing is served before the whole log is read). Members and
 //! generation are in the log too: a restart does not change them.
@@ -12,7 +12,7 @@ use crate::step::Out;
 use crate::types::*;
 
 impl Group {
-    /// Everything in memory is gone; markers that were not acknowledged are asked for again.
+    /// Drops all in-memory state and fails unacknowledged markers, so that they are resent.
     pub fn unload(&mut self, out: &mut Out) {
         self.committed = Payload(0);
         self.staged.clear();
@@ -21,7 +21,7 @@ impl Group {
         }
     }
 
-    /// Reads the log of the offsets partition: staged offsets, and what markers made of them.
+    /// Replays the offsets partition: transactional offset commits and their markers.
     pub fn load(&mut self, rules: &GroupRules, partition: &Partition) {
         self.ghost_published.clear();
         for record in &partition.log {

@@ -1,4 +1,4 @@
-//! Markers on the offsets partition: staged offsets are published or dropped, then acknowledged.
+//! Markers on the offsets partition: pending offsets are committed or dropped, then the marker is acknowledged.
 //!
 //! WHO: transaction coordinator to group coordinator. SOURCE: KIP-98; KAFKA-17507 (acknowledged
 //! only once applied).
@@ -49,7 +49,8 @@ impl Group {
         let mine = |s: &Staged| {
             s.decided
                 && s.identity.producer_id == marker.identity.producer_id
-                // Where nobody waits for a marker to be applied, it finds what its producer has staged since.
+                // If markers are acknowledged before they are applied, this one also matches its producer's newer
+                // pending offsets.
                 && !(rules.ack_after_apply && self.is_decided_later(s, marker.identity))
         };
         let (decided, left): (Vec<_>, Vec<_>) = self.staged.iter().partition(|s| mine(s));
@@ -67,7 +68,7 @@ impl Group {
         Step::Handled
     }
 
-    /// Whether another marker has decided it, which lies behind this one in the log: this one is then a late copy, and had
+    /// Whether a later marker in the log decided the pending offset. If so, this marker is a late duplicate with
     /// nothing to decide.
     fn is_decided_later(&self, staged: &Staged, marker: Identity) -> bool {
         let is_later = |other: &WriteTxnMarkers| {
@@ -78,7 +79,7 @@ impl Group {
             && self.unapplied.iter().any(is_later)
     }
 
-    /// A marker decides what its producer has staged before it in the log.
+    /// Marks as decided the producer's pending offsets that precede the marker in the log.
     fn decide(&mut self, ctx: &Context<'_>, marker: &WriteTxnMarkers) {
         for staged in &mut self.staged {
             staged.decided |= staged.is_decided_by(&ctx.rules.group, marker.identity);

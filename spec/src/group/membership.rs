@@ -1,4 +1,4 @@
-//! Membership: who may stage the offsets of the input beside its owner.
+//! Group membership: which members, besides the input's owner, may commit its offsets.
 //!
 //! SOURCE: the classic group protocol; KIP-345 (static members); KIP-447.
 
@@ -7,7 +7,7 @@ use crate::step::Step;
 use crate::types::ProducerIndex;
 use serde::{Deserialize, Serialize};
 
-/// Members, by the producer behind each.
+/// A set of members, each identified by its producer.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -19,19 +19,19 @@ impl MemberSet {
         self.0 & (1 << member.0) != 0
     }
 
-    /// The same with this member.
+    /// The set with this member added.
     pub fn with(self, member: ProducerIndex) -> Self {
         Self(self.0 | 1 << member.0)
     }
 
-    /// The same without this member.
+    /// The set with this member removed.
     pub fn without(self, member: ProducerIndex) -> Self {
         Self(self.0 & !(1 << member.0))
     }
 }
 
 impl Group {
-    /// The session of the owner ends: it is no member any more, and a rebalance begins.
+    /// Expires the owner's session: it leaves the group and a rebalance begins.
     pub fn expire_member(&mut self) -> Step {
         if !self.members.contains(self.member) {
             return Step::NotEnabled;

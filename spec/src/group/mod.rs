@@ -1,5 +1,4 @@
-//! The group coordinator: generations, staged offsets and published ones, beside the offsets
-//! partition whose log holds them.
+//! The group coordinator: generations, and the pending and committed offsets that the offsets partition stores.
 
 mod expiry;
 mod generation;
@@ -27,10 +26,10 @@ pub enum GroupState {
     PreparingRebalance,
 }
 
-/// A staged offset: invisible until the marker.
+/// A pending transactional offset, invisible until its marker is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Staged {
-    /// Who staged it.
+    /// The committer's producer ID and epoch.
     pub identity: Identity,
     /// The offset.
     pub offset: Payload,
@@ -41,7 +40,7 @@ pub struct Staged {
 }
 
 impl Staged {
-    /// Whether a marker of this identity decides it.
+    /// Whether a marker with this producer ID and epoch decides it.
     fn is_decided_by(&self, rules: &GroupRules, marker: Identity) -> bool {
         let not_newer = self.identity.producer_epoch <= marker.producer_epoch;
         let same_id = self.identity.producer_id == marker.producer_id;
@@ -58,17 +57,17 @@ pub struct Group {
     pub generation: Generation,
     /// The member that owns the input.
     pub member: ProducerIndex,
-    /// Who is a member.
+    /// The current members.
     pub members: MemberSet,
-    /// Whose instance id another member has taken over.
+    /// The members whose instance ID another member has taken over.
     pub replaced: MemberSet,
-    /// The published offset; 0 where there is none.
+    /// The committed offset; 0 if there is none.
     pub committed: Payload,
-    /// Staged offsets: of each producer id one, and those whose marker is not applied yet.
+    /// Pending offsets: one per producer ID, plus those whose marker is not applied yet.
     pub staged: List<Staged, 2>,
     /// Markers in the log that are not applied yet.
     pub unapplied: List<WriteTxnMarkers, 1>,
-    /// The transactions whose offsets were published.
+    /// The transactions whose offsets were committed.
     pub ghost_published: List<Ghost, 2>,
 }
 

@@ -1,7 +1,7 @@
-//! TxnOffsetCommit: stages an offset in a transaction.
+//! TxnOffsetCommit: adds a pending offset to a transaction.
 //!
 //! WHO: producer to group coordinator. SOURCE: KIP-98; KIP-447 (generation and member);
-//! KIP-890 (verification, implicit add); KAFKA-15449 and KAFKA-15784 (check and append are one).
+//! KIP-890 (verification, implicit add); KAFKA-15449 and KAFKA-15784 (check and append are atomic).
 
 use super::{Group, GroupState, Staged};
 use crate::coverage::{Cell, CellRequest, CellState};
@@ -60,7 +60,7 @@ impl Group {
         }
     }
 
-    /// Generation, guard, epoch and append in one step.
+    /// Checks the generation, guard and epoch, and appends, in one step.
     fn stage(
         &mut self,
         partition: &mut Partition,

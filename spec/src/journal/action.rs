@@ -1,23 +1,23 @@
-//! What can happen next at a node.
+//! The actions of the journal model.
 
 use crate::world;
 
 /// One step of a node and its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Action {
-    /// A step of an actor, and what the node does of itself because of it.
+    /// An actor's step, with the internal steps that it triggers.
     Step(world::Action),
-    /// A reader's fetch is answered.
+    /// The node handles a consumer's fetch.
     Fetch(u8),
     /// A block of producer ids is recorded.
     ReserveProducerIds,
-    /// With `fsync=never`: the system has taken this many more records from the process.
+    /// With `fsync=never`: this many more records are written to the page cache.
     Write(u8),
-    /// The disk has this many more records.
+    /// This many more records are fsynced.
     Flush(u8),
-    /// The power fails: what the disk does not have is gone. The node starts again.
+    /// Power loss: unflushed records are lost, and the node restarts.
     CutPower,
-    /// The process ends: what the system has not taken is gone. It had taken this many of the records that the disk does
-    /// not have. The node starts again.
+    /// The process is killed after writing this many unflushed records to the page cache. The rest are lost, and the
+    /// node restarts.
     Kill(u8),
 }

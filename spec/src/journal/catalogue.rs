@@ -1,4 +1,4 @@
-//! The named scenarios of a node, with what each rule set is expected to break.
+//! The journal model's scenarios, with the expected violations under each rule set.
 
 use super::mutants::Mutant;
 use super::{Node, Rules, Scenario};
@@ -14,11 +14,11 @@ use crate::types::*;
 pub struct Entry {
     /// Its name.
     pub name: &'static str,
-    /// What it is about.
+    /// Its description.
     pub says: &'static str,
-    /// In which set it runs.
+    /// The profile that searches it.
     pub profile: Profile,
-    /// Under which rules it runs, and exactly what they break.
+    /// The rule sets that it runs under, each with exactly its expected violations.
     pub runs: &'static [(RuleSet, &'static [Id])],
     build: fn() -> Scenario,
 }
@@ -37,7 +37,7 @@ impl Entry {
         }
     }
 
-    /// The node under a rule set, with a mutant on.
+    /// The node under a rule set, optionally with a mutant.
     pub fn node(&self, rules: RuleSet, mutant: Option<&Mutant>) -> Node {
         let mut rules = Rules::right(match rules {
             Tv1 | Upgrade => TransactionVersion::Tv1,
@@ -49,7 +49,7 @@ impl Entry {
         Node::new(self.scenario(), rules)
     }
 
-    /// What the right rules are expected to break under a rule set.
+    /// The known violations under an unmutated rule set.
     pub fn known_broken(&self, rules: RuleSet) -> &'static [Id] {
         let run = self.runs.iter().find(|(set, _)| *set == rules);
         run.map_or(&[], |(_, broken)| broken)
@@ -76,7 +76,7 @@ fn two_members() -> scenario::Scenario {
     plain(&[Workload::processing(0, 1), Workload::processing(1, 1)], 1)
 }
 
-/// Three producers that only ask for a producer id, from blocks of one.
+/// Three producers that only request a producer ID, from blocks of one.
 fn asking_for_ids() -> Scenario {
     let p = Workload::sending(&[], 1).idempotent();
     Scenario::of(plain(&[p.clone(), p.clone(), p], 1)).producer_ids(1)

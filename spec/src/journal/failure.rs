@@ -1,4 +1,4 @@
-//! What a power cut or a killed process takes, and how the node starts again.
+//! Data loss on a power failure or process kill, and the node's restart.
 
 use super::{Node, Record, State};
 use crate::coordinator::TransactionState;
@@ -8,14 +8,14 @@ use crate::step::Out;
 use crate::types::*;
 
 impl Node {
-    /// The power fails. That the disk had more than the node was told is a flush right before.
+    /// Power loss. Records that reached the disk without the node's knowledge are modelled as a flush just before it.
     pub(super) fn cut_power(&self, state: &mut State) {
         state.power_cuts -= 1;
         self.lose(state, 0);
         self.start(state);
     }
 
-    /// The process ends when the system had taken `written` of the records that the disk does not have.
+    /// Kills the process after `written` of the unflushed records have reached the page cache.
     pub(super) fn kill(&self, state: &mut State, written: u8) {
         state.kills -= 1;
         self.lose(state, written);
@@ -27,8 +27,8 @@ impl Node {
         self.start(state);
     }
 
-    /// Takes all but `kept` of the records that the disk does not have, from every log at once, and all that was in memory
-    /// or on its way.
+    /// Drops all but `kept` of the unflushed records from all logs at once, along with all in-memory state and messages
+    /// in flight.
     pub(crate) fn lose(&self, state: &mut State, kept: u8) {
         let State { world, journal, .. } = state;
         let lost: List<Record, 4> = journal.unflushed.drain(usize::from(kept)..).collect();
@@ -42,7 +42,7 @@ impl Node {
             let gone = count(Record::Partition(partition.index));
             partition.recovering = false;
             partition.high_watermark = Offset(partition.log_end.0 - gone);
-            // Whoever would be told that the leader has gone has lost the connection.
+            // Discard the error responses: their recipients are disconnected.
             partition.fail_over(&mut Out::default());
         }
         if let (Some(group), Some(members)) = (&mut world.group, left.membership) {
@@ -100,7 +100,7 @@ impl Node {
         state.world.network.sort_unstable();
     }
 
-    /// S10: what a reader has passed is still there, and as decided as it was.
+    /// S10: the records below a consumer's position still exist and are still stable.
     fn judge_readers(&self, state: &mut State) {
         let rules = &self.rules.protocol;
         for reader in &state.world.readers {

@@ -1,4 +1,5 @@
-//! A fetch at a node: bound, data and aborted list are taken in one step, and the answer waits for what it shows.
+//! Fetch in the journal model: the bound, data and aborted transactions are read in one step, and the response waits
+//! until the records that it depends on are durable.
 
 use super::rules::FetchRule;
 use super::{Node, Record, State};
@@ -7,7 +8,7 @@ use crate::types::{List, Offset, PartitionIndex};
 use crate::world::Action;
 
 impl Node {
-    /// Answers a reader's fetch, if there is something to return.
+    /// Handles a consumer's fetch, if there is data to return.
     pub(super) fn fetch(&self, state: &mut State, reader: u8) -> bool {
         let at = usize::from(reader);
         if state.journal.fetches[at].is_some() {
@@ -35,7 +36,7 @@ impl Node {
         true
     }
 
-    /// For how many records that the disk does not have the answer waits.
+    /// The number of unflushed records that the response waits for.
     fn shown(&self, state: &State, partition: PartitionIndex, position: Offset) -> u8 {
         let records = (1..).zip(&state.journal.unflushed);
         let own: List<u8, 4> = records

@@ -1,45 +1,45 @@
-//! Mutants of the journal: named edits of its rules, each judged where its plans say.
+//! Mutants of the journal: named edits of its rules, each checked in the scenarios of its plans.
 
 use super::{AnswerRule, FetchRule, ProducerIdRule, Rules};
 use crate::properties::Id::{self, *};
 use crate::scenario::RuleSet::{self, *};
 
-/// An edit of the right rules.
+/// An edit of the correct rules.
 #[derive(Clone, Copy, Debug)]
 pub struct Mutant {
     /// Its id.
     pub id: &'static str,
-    /// What is wrong, in a sentence.
+    /// The bug, in one sentence.
     pub says: &'static str,
     /// The edit.
     pub edit: fn(&mut Rules),
-    /// Where it is judged, and what is expected there.
+    /// The checks to run, with their expected results.
     pub plans: &'static [Plan],
 }
 
-/// One judgement of a mutant.
+/// One check of a mutant.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
-    /// In which scenario.
+    /// The scenario.
     pub scenario: &'static str,
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
-    /// What is expected.
+    /// The expected result.
     pub expect: Expect,
 }
 
-/// What a judgement is expected to give.
+/// The expected result of a check.
 #[derive(Clone, Copy, Debug)]
 pub enum Expect {
-    /// This property is broken, which the right rules keep there.
+    /// The mutant violates this property, which holds under the correct rules.
     Killed(Id),
-    /// Nothing is broken that the right rules keep: another guard masks the fault. With that one off, too, a property is.
+    /// No new violation, because another guard masks the bug. Disabling that guard too violates a property.
     Equivalent {
         /// The guard that masks it.
         masked_by: &'static str,
-        /// The guard off.
+        /// Disables that guard.
         guard_off: fn(&mut Rules),
-        /// What the pair breaks.
+        /// The property that the two edits violate together.
         pair_breaks: Id,
     },
 }
@@ -52,7 +52,7 @@ const fn killed(scenario: &'static str, rules: RuleSet, id: Id) -> Plan {
     }
 }
 
-/// Nothing is broken there while answers wait; `pair_breaks` is where they do not.
+/// No violation while responses wait for the journal; `pair_breaks` is violated if they do not.
 const fn masked(
     scenario: &'static str,
     rules: RuleSet,

@@ -1,4 +1,4 @@
-//! The journal: what the disk has, what it does not have yet, and what waits for that.
+//! The journal: durable state, unflushed records, and the responses waiting for them.
 
 use crate::coordinator::TransactionMetadata;
 use crate::group::MemberSet;
@@ -15,22 +15,22 @@ pub enum Record {
     Partition(PartitionIndex),
     /// A record of the transaction-state log.
     Transaction(TransactionalId, Option<TransactionMetadata>),
-    /// Who is in the group.
+    /// The group's membership.
     Membership(Membership),
     /// The next block of producer ids.
     ProducerIds,
 }
 
-/// What the log says of the members of the group.
+/// The group membership as logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Membership {
     /// The generation.
     pub generation: Generation,
     /// The member that owns the input.
     pub member: ProducerIndex,
-    /// Who is a member.
+    /// The current members.
     pub members: MemberSet,
-    /// Whose instance id another member has taken over.
+    /// The members whose instance ID another member has taken over.
     pub replaced: MemberSet,
 }
 
@@ -46,29 +46,30 @@ impl Membership {
     }
 }
 
-/// An answer that waits for records.
+/// A response held until records are durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Waiting {
-    /// The answer.
+    /// The response.
     pub answer: Message,
-    /// For how many of the records that the disk does not have.
+    /// The number of unflushed records that it waits for.
     pub after: u8,
 }
 
-/// The one journal under every log of a node.
+/// The journal shared by all of a node's logs.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Journal {
-    /// The last record of each transactional id on disk. What the disk has of a partition is all but its records below.
+    /// The last durable record of each transactional ID. A partition's durable log is all but its records in
+    /// `unflushed`.
     pub transactions: List<Option<TransactionMetadata>, 2>,
-    /// What the disk says of the group, where there is one.
+    /// The durable group membership, if there is a group.
     pub membership: Option<Membership>,
-    /// Records that the disk does not have, oldest first.
+    /// Records that are not fsynced yet, oldest first.
     pub unflushed: List<Record, 4>,
-    /// How many of them the node takes for safe: nothing waits for these.
+    /// How many of them the node treats as durable. No response waits for these.
     pub trusted: u8,
-    /// Answers to producers that wait.
+    /// Held responses to producers.
     pub waiting: List<Waiting, 2>,
-    /// For each reader the answer to its fetch that waits: the position after it, and for how many records it waits.
+    /// Each consumer's held Fetch response: the position after it, and the number of records that it waits for.
     pub fetches: List<Option<(Offset, u8)>, 2>,
     /// The first producer id after the last block that was recorded.
     pub reserved: ProducerId,
@@ -80,7 +81,7 @@ written_over!(Journal {
 });
 
 impl Journal {
-    /// A journal of which the disk has everything, with a first block of producer ids.
+    /// A fully flushed journal with a first block of producer IDs.
     pub(super) fn new(world: &world::State, block: u8) -> Self {
         Self {
             transactions: world.log.committed.clone(),
@@ -93,12 +94,12 @@ impl Journal {
         }
     }
 
-    /// How many records there are that the disk does not have.
+    /// The number of unflushed records.
     pub(crate) fn end(&self) -> u8 {
         self.unflushed.len() as u8
     }
 
-    /// Takes into the journal what a step has appended to the logs.
+    /// Journals the records that a step has appended to the logs.
     pub(super) fn append_difference(&mut self, before: &world::State, after: &world::State) {
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             let appended = new.log_end.0 - old.log_end.0;
@@ -116,7 +117,7 @@ impl Journal {
         self.unflushed.extend(members.map(Record::Membership));
     }
 
-    /// The disk has `count` more records.
+    /// Makes `count` more records durable.
     pub(crate) fn flush(&mut self, count: u8) {
         let flushed: List<Record, 4> = self.unflushed.drain(..usize::from(count)).collect();
         self.keep(&flushed);
@@ -129,7 +130,7 @@ impl Journal {
         }
     }
 
-    /// Takes records into what the disk says of ids and members.
+    /// Applies records to the durable transaction metadata and group membership.
     pub(super) fn keep(&mut self, records: &[Record]) {
         for record in records {
             match *record {

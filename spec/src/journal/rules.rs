@@ -1,4 +1,4 @@
-//! The rules of the journal, as a value: what is right, and what mutants edit.
+//! The journal's rules as a value, which mutants edit.
 
 use crate::rules;
 use crate::types::TransactionVersion;
@@ -6,16 +6,16 @@ use crate::types::TransactionVersion;
 /// When the journal is flushed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Fsync {
-    /// After each group of records: answers wait for the disk.
+    /// Group commit: responses wait for the fsync.
     Group,
-    /// Only for blocks of producer ids: answers wait for the system to take the records.
+    /// Only for blocks of producer IDs: responses wait for the write to the page cache.
     Never,
 }
 
-/// What an answer waits for.
+/// The record that a response waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AnswerRule {
-    /// The last record that any core had appended when it was made.
+    /// The last record appended by any state machine when the response was created.
     LastRecord,
     /// The last record that its own request has appended.
     OwnRecord,
@@ -23,10 +23,10 @@ pub enum AnswerRule {
     Nothing,
 }
 
-/// What the answer to a fetch waits for.
+/// The record that a Fetch response waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum FetchRule {
-    /// The last record of the partition: a marker behind the data may have made it readable.
+    /// The partition's last record, because a marker after the data may have made it readable.
     LastOfPartition,
     /// The last record that it returns.
     LastReturned,
@@ -34,10 +34,10 @@ pub enum FetchRule {
     Nothing,
 }
 
-/// When the ids of a block may be given out.
+/// When the producer IDs of a block may be issued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ProducerIdRule {
-    /// Once the disk has the block.
+    /// Once the block is durable.
     Durable,
     /// Once the block is in the journal.
     Recorded,
@@ -45,29 +45,30 @@ pub enum ProducerIdRule {
     Unrecorded,
 }
 
-/// What a node does.
+/// The rules of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Rules {
     /// The rules of the protocol.
     pub protocol: rules::Rules,
-    /// What the answer to a Produce that was appended waits for.
+    /// What the response to an appended Produce waits for.
     pub produce: AnswerRule,
-    /// What every other answer without an error waits for.
+    /// What every other successful response waits for.
     pub answers: AnswerRule,
-    /// What an answer with an error waits for.
+    /// What an error response waits for.
     pub refusals: AnswerRule,
-    /// What the answer to a fetch waits for.
+    /// What a Fetch response waits for.
     pub fetches: FetchRule,
-    /// When producer ids may be given out.
+    /// When producer IDs may be issued.
     pub producer_ids: ProducerIdRule,
-    /// A node that starts flushes the journal before it reads it: the process may have ended without a power cut.
+    /// On startup the node fsyncs the journal before reading it, because a killed process may have left unflushed
+    /// records.
     pub flush_before_recovery: bool,
-    /// A node that starts aborts every open transaction, where it takes a request to its end in one step.
+    /// On startup the node aborts every open transaction, if it runs each request to completion in one step.
     pub start_aborts_open: bool,
 }
 
 impl Rules {
-    /// The right rules, with Apache Kafka's for the protocol.
+    /// The correct rules, with Apache Kafka's for the protocol.
     pub fn right(version: TransactionVersion) -> Self {
         Self {
             protocol: rules::Rules::kafka(version),

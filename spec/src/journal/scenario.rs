@@ -1,4 +1,4 @@
-//! A scenario of a node: the actors' own, and what happens to the machine.
+//! A scenario of the journal model: the actors' scenario plus machine failures.
 
 use super::Fsync;
 use crate::scenario;
@@ -6,7 +6,7 @@ use crate::scenario;
 /// A configuration of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Scenario {
-    /// Who takes part, and which faults of the protocol: one broker, every delivery a step (E0).
+    /// The actors and protocol faults, with one broker and a step for every delivery (E0).
     pub actors: scenario::Scenario,
     /// When the journal is flushed.
     pub fsync: Fsync,
@@ -16,13 +16,13 @@ pub struct Scenario {
     pub kills: u8,
     /// How many producer ids a block has.
     pub producer_ids: u8,
-    /// What the cores say to each other is delivered in steps of its own; else the node takes a request to its end before
-    /// it takes the next.
+    /// Whether messages between the node's state machines are delivered in separate steps. Otherwise the node runs each
+    /// request to completion before the next.
     pub stepwise: bool,
 }
 
 impl Scenario {
-    /// A node that flushes each group, with no failures.
+    /// A node with group commit and no failures.
     pub fn of(actors: scenario::Scenario) -> Self {
         Self {
             actors,
@@ -63,7 +63,7 @@ impl Scenario {
         }
     }
 
-    /// The same with what the cores say to each other delivered in steps of its own.
+    /// The same with messages between state machines delivered in separate steps.
     pub fn stepwise(self) -> Self {
         Self {
             stepwise: true,

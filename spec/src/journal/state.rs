@@ -5,10 +5,10 @@ use crate::world;
 use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
-/// Everything at one moment.
+/// The global state.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct State {
-    /// The actors as their memory has them, and the network. Its answers to clients include those that wait.
+    /// The actors' in-memory state and the network, which includes held responses.
     pub world: world::State,
     /// The journal.
     pub journal: Journal,
@@ -25,12 +25,12 @@ written_over!(State {
 });
 
 impl State {
-    /// Appends the state's bytes. They are good for this build alone.
+    /// Appends the state's encoding, which only this build can decode.
     pub fn encode(&self, bytes: &mut Vec<u8>) {
         postcard::to_io(self, bytes).expect("a state can be written to memory");
     }
 
-    /// The state of these bytes; `None` if they are no state's, or more than one's.
+    /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (mut state, rest): (Self, _) = postcard::take_from_bytes(bytes).ok()?;
         state.world.seal();
@@ -39,7 +39,7 @@ impl State {
 }
 
 impl Node {
-    /// The state at the start: the disk has all there is.
+    /// The initial state, in which everything is durable.
     pub fn initial(&self) -> State {
         let world = self.world.initial();
         State {

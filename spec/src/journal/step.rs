@@ -1,4 +1,4 @@
-//! Which steps there are, and what each does to the journal.
+//! The next-state relation of the journal model.
 
 use super::{Action, AnswerRule, Fsync, Node, ProducerIdRule, Record, State, Waiting};
 use crate::error_code::ErrorCode;
@@ -7,7 +7,7 @@ use crate::types::ProducerId;
 use crate::world;
 
 impl Node {
-    /// Every step worth trying in `state`, in a fixed order.
+    /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         let mut steps = Vec::new();
         self.world.candidates(&state.world, &mut steps);
@@ -44,8 +44,8 @@ impl Node {
         self.take_into(state, action, &mut next).then_some(next)
     }
 
-    /// The same, written over `next`, any state of a run of this node. False where the action is not enabled; `next` is
-    /// then only good for being written over.
+    /// The same, overwriting `next`, which is any state of this node. If the action is disabled, returns false and
+    /// leaves `next` unspecified.
     pub fn take_into(&self, state: &State, action: &Action, next: &mut State) -> bool {
         let taken = self.apply(state, action, next);
         if taken {
@@ -74,7 +74,7 @@ impl Node {
         }
     }
 
-    /// What happens to the journal and the machine.
+    /// Applies a journal action or a machine failure.
     fn happen(&self, state: &mut State, action: &Action) {
         let journal = &mut state.journal;
         match *action {
@@ -103,8 +103,8 @@ impl Node {
         true
     }
 
-    /// Takes every step that the node takes of itself, one after the other. `from` is how many records were not on disk
-    /// when it began.
+    /// Runs the node's internal steps until none is enabled. `from` is the number of unflushed records when the
+    /// triggering step began.
     pub(super) fn go_on(&self, state: &mut State, from: u8) {
         let mut steps = Vec::new();
         let mut room = None;
@@ -124,8 +124,8 @@ impl Node {
         }
     }
 
-    /// Writes the world after a step of an actor over `next`; false where the step is not enabled, or would give out a
-    /// producer id too early.
+    /// Overwrites `next` with the world after an actor's step. Returns false if the step is disabled or would issue a
+    /// producer ID too early.
     fn may_take(&self, state: &State, step: &world::Action, next: &mut world::State) -> bool {
         let free = match self.rules.producer_ids {
             ProducerIdRule::Durable => self.durable_ids(state),
@@ -136,7 +136,7 @@ impl Node {
             && next.coordinators[0].next_producer_id <= free
     }
 
-    /// The first producer id after the last block that the disk has.
+    /// The first producer ID after the last durable block.
     fn durable_ids(&self, state: &State) -> ProducerId {
         let (journal, width) = (&state.journal, self.scenario.producer_ids);
         let blocks = journal.unflushed.iter();
@@ -144,7 +144,7 @@ impl Node {
         ProducerId(journal.reserved.0 - blocks.count() as u8 * width)
     }
 
-    /// Takes into the journal what a step of an actor has appended and answered.
+    /// Journals the records that an actor's step appended, and holds its responses.
     fn note(&self, before: &world::State, state: &mut State, from: u8) {
         let State { world, journal, .. } = state;
         journal.append_difference(before, world);
@@ -177,7 +177,7 @@ impl Node {
         }
     }
 
-    /// Whether the node takes this step of itself, before it takes the next request.
+    /// Whether this is an internal step, which the node takes before the next request.
     fn follows_at_once(&self, step: &world::Action) -> bool {
         let between_cores = |m: &Message| !m.is_from_producer() && !m.is_answer_to_producer();
         match step {
@@ -195,8 +195,8 @@ impl Node {
         }
     }
 
-    /// Brings a state into the form in which states are compared: what waits for nothing leaves, and what no failure can
-    /// take any more counts as flushed.
+    /// Normalises a state for comparison: releases the responses that are ready, and treats records that no remaining
+    /// failure can lose as flushed.
     fn settle(&self, state: &mut State) {
         let journal = &mut state.journal;
         let never = self.scenario.fsync == Fsync::Never;
@@ -211,13 +211,13 @@ impl Node {
 }
 
 impl State {
-    /// Whether a copy of an answer waits for nothing.
+    /// Whether a copy of this response is ready to be sent.
     pub(crate) fn may_leave(&self, answer: &Message) -> bool {
         let waiting = self.journal.waiting.iter().filter(|w| w.answer == *answer);
         copies(&self.world, answer) > waiting.count()
     }
 
-    /// Lets go of what waits for nothing any more.
+    /// Releases the responses whose records are durable.
     pub(crate) fn release(&mut self) {
         let (world, journal) = (&self.world, &mut self.journal);
         let trusted = journal.trusted;

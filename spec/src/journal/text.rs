@@ -1,4 +1,4 @@
-//! Actions and states as text: a line of a trace, a sentence of a story, the facts of a state.
+//! Actions and states as text: trace lines, prose descriptions and state fields.
 
 use super::{Action, Journal, Membership, Record, State};
 use crate::trace::{self, Fact, Line};
@@ -58,7 +58,7 @@ impl fmt::Display for Record {
     }
 }
 
-/// Everything that is so in `state`: the actors' facts, then the journal's.
+/// The fields of `state`: the actors', then the journal's.
 pub fn facts(state: &State) -> Vec<Fact> {
     let journal = &state.journal;
     let fact = |field: String, value: String| Fact {

@@ -1,4 +1,4 @@
-//! Traces of a node: files as those of the protocol's scenarios, whose lines are the texts of its actions.
+//! Traces of the journal model. The file format is that of protocol traces, with one action per line.
 
 use super::catalogue::{self, Entry};
 use super::mutants::{self, Mutant};
@@ -12,15 +12,15 @@ use thiserror::Error;
 /// A trace.
 #[derive(Clone, Debug)]
 pub struct TraceFile {
-    /// What it tells, in a sentence.
+    /// A one-sentence description.
     pub story: String,
-    /// Where it happens.
+    /// The scenario.
     pub scenario: &'static Entry,
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
-    /// With which mutant on.
+    /// The active mutant, if any.
     pub mutant: Option<&'static Mutant>,
-    /// What it shows: that nothing is violated, or these properties at the end.
+    /// The expected result: no violation, or these properties violated in the last state.
     pub expect: Expect,
     /// The actions, with the number of their line in the file (from 1).
     pub lines: Vec<(usize, String)>,
@@ -37,7 +37,7 @@ pub struct Replayed {
     pub violated: Vec<Id>,
 }
 
-/// A line that is not the text of an action that is enabled where it stands.
+/// A line that matches no enabled action at its step.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("line {line}: step {step} is not enabled: {action}")]
 pub struct NotEnabled {
@@ -45,9 +45,9 @@ pub struct NotEnabled {
     pub line: usize,
     /// The step, from 1.
     pub step: usize,
-    /// The action as it stands in the file.
+    /// The action as written in the file.
     pub action: String,
-    /// What was enabled.
+    /// The enabled actions.
     pub enabled: Vec<String>,
 }
 
@@ -64,7 +64,7 @@ impl TraceFile {
     /// Reads a trace.
     ///
     /// # Errors
-    /// [`Unreadable`], with the line, for a header that is not complete or names something that there is not.
+    /// [`Unreadable`], with the line, if the header is incomplete or has an unknown name.
     pub fn read(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
         let scenarios = catalogue::CATALOGUE.iter().map(|entry| entry.name);
@@ -126,7 +126,7 @@ impl TraceFile {
         })
     }
 
-    /// Whether a replay shows what the header says.
+    /// Whether a replay matches the header's expectation.
     pub fn shows(&self, run: &Replayed) -> bool {
         match &self.expect {
             Expect::Holds => run.violated.is_empty(),
@@ -136,7 +136,7 @@ impl TraceFile {
     }
 }
 
-/// Whether somebody typed this action, in whatever letter case and with whatever space between its words.
+/// Whether `typed` matches the action, ignoring case and spacing.
 fn is_typed(action: &str, typed: &str) -> bool {
     let (action, typed) = (action.split_whitespace(), typed.split_whitespace());
     action

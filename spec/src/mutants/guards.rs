@@ -1,41 +1,41 @@
-//! The guards: every rule that refuses, waits or remembers, with the mutant that lets through what it stops (safety)
-//! and the one that stops what it lets through (liveness). Where there is none, a search to the end shows it.
+//! The guards: every rule that rejects, waits or retains state. Each has a mutant that makes it too weak (safety) and
+//! one that makes it too strict (liveness). Where no such mutant exists, an exhaustive search confirms it.
 //!
-//! The two mutants of a guard need not edit the same rule: a guard that is missing and one that is too strict are
-//! often two rules (a marker at the epoch of the open transaction: M05 and M06a).
+//! A guard's two mutants need not edit the same rule: a missing guard and an overly strict one are often two rules (for
+//! a marker at the epoch of the open transaction, M05 and M06a).
 
 use crate::scenario::RuleSet;
 
 /// A guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guard {
-    /// Its place in [`crate::rules::Rules`].
+    /// Its key in [`crate::rules::Rules`].
     pub rule: &'static str,
-    /// What breaks a safety property.
+    /// The mutant that violates a safety property.
     pub safety: Side,
-    /// What breaks a liveness property.
+    /// The mutant that violates a liveness property.
     pub liveness: Side,
 }
 
 /// One side of a guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
-    /// This mutant of the ledger breaks it, if need be with the guard off that masks it.
+    /// This mutant causes the violation, if necessary with the masking guard disabled.
     By(&'static str),
-    /// Nothing can.
+    /// No mutant can.
     Cannot(Cannot),
 }
 
-/// Why a guard has no mutant on one side: the mutant that opens it breaks nothing there.
+/// Why a guard has no mutant on one side: the mutant that disables it causes no violation there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cannot {
     /// The mutant.
     pub mutant: &'static str,
-    /// Under which rules it is searched.
+    /// The rule set of the search.
     pub rules: RuleSet,
-    /// In which scenario.
+    /// The scenario.
     pub scenario: &'static str,
-    /// Why.
+    /// The reason.
     pub why: &'static str,
 }
 
@@ -64,8 +64,8 @@ macro_rules! guards {
     };
 }
 
-/// The rules that are no guards: what the run is about, switches of Kafka's own, and Kafka's rules that are holes
-/// themselves (docs/DEVIATIONS.md; a test closes each of them and the same bounds hold).
+/// The rules that are not guards: run parameters, Kafka's configuration switches, and Kafka's rules that are defects
+/// themselves (docs/DEVIATIONS.md; a test fixes each defect, and the properties hold at the same bounds).
 pub const NO_GUARDS: &[&str] = &[
     "transaction_version",
     "upgrade",

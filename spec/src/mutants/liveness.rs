@@ -1,25 +1,25 @@
-//! Judgements of mutants on fair cycles: every retriable answer is really sent, so that a livelock is a cycle, and a
-//! dead end is a state in which a fair run stays.
+//! Checks of mutants on fair cycles. Every retriable error is actually sent, so a livelock is a cycle, and a deadlock
+//! is a state that a fair run never leaves.
 
 use crate::properties::Id;
 use crate::scenario::RuleSet;
 
-/// One judgement of a mutant of the ledger.
+/// One liveness check of a mutant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FairPlan {
     /// The mutant's id.
     pub mutant: &'static str,
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
-    /// In which scenario, with retriable answers really sent.
+    /// The scenario, run with retriable errors actually sent.
     pub scenario: &'static str,
-    /// What a fair run breaks that the right rules keep there.
+    /// The property that a fair run violates, and that holds under the correct rules.
     pub breaks: Id,
 }
 
 macro_rules! plans {
     ($($mutant:literal $rules:ident $scenario:literal $breaks:ident),+ $(,)?) => {
-        /// Every judgement on fair cycles.
+        /// Every check on fair cycles.
         pub const FAIR_PLANS: &[FairPlan] = &[$(FairPlan {
             mutant: $mutant,
             rules: RuleSet::$rules,

@@ -1,50 +1,50 @@
-//! Where a mutant is judged, and what is expected there.
+//! The scenarios in which a mutant is checked, and the expected results.
 
 use crate::properties::Id;
 use crate::rules::Rules;
 use crate::scenario::RuleSet;
 
-/// One judgement of a mutant.
+/// One check of a mutant.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
-    /// In which scenario.
+    /// The scenario.
     pub scenario: &'static str,
-    /// What is expected.
+    /// The expected result.
     pub expect: Expect,
 }
 
-/// What a judgement is expected to give.
+/// The expected result of a check.
 #[derive(Clone, Copy, Debug)]
 pub enum Expect {
-    /// At least this property is broken that the right rules keep there.
+    /// The mutant violates at least this property, which holds under the correct rules.
     Killed(Id),
-    /// Nothing more is broken than under the right rules: another guard masks the fault. The pair
-    /// of the mutant and that guard off is killed by this property.
+    /// No new violation, because another guard masks the bug. With that guard also disabled, `pair_breaks` kills the
+    /// mutant.
     Equivalent {
         /// The guard that masks it.
         masked_by: &'static str,
-        /// The guard off.
+        /// Disables that guard.
         guard_off: fn(&mut Rules),
-        /// What the pair breaks.
+        /// The property that the two edits violate together.
         pair_breaks: Id,
     },
-    /// A known limitation of the right rules: this property is broken, and stays so.
+    /// A known limitation: the unmutated rules violate this property.
     Expected {
-        /// What is broken.
+        /// The violated property.
         breaks: Id,
-        /// Why that is no fault of ours.
+        /// Why the violation is not a bug in the model.
         why: &'static str,
     },
-    /// Only fair-cycle liveness can see it.
+    /// Only a liveness check on fair cycles can detect the mutant.
     Pending {
-        /// Why the search of states cannot.
+        /// Why the state search cannot.
         why: &'static str,
     },
 }
 
-/// The mutant breaks `id` there.
+/// A check in which the mutant violates `id`.
 pub(super) const fn killed(rules: RuleSet, scenario: &'static str, id: Id) -> Plan {
     Plan {
         rules,
@@ -53,7 +53,7 @@ pub(super) const fn killed(rules: RuleSet, scenario: &'static str, id: Id) -> Pl
     }
 }
 
-/// The mutant breaks nothing there, for what `masked_by` says; with that guard off, too, `pair_breaks` is broken.
+/// A check in which `masked_by` masks the mutant. With that guard also disabled, `pair_breaks` is violated.
 pub(super) const fn equivalent(
     rules: RuleSet,
     scenario: &'static str,
@@ -72,7 +72,7 @@ pub(super) const fn equivalent(
     }
 }
 
-/// The right rules themselves break `breaks` there, for what `why` says.
+/// A check in which the unmutated rules violate `breaks`, for the reason `why`.
 pub(super) const fn expected(
     rules: RuleSet,
     scenario: &'static str,

@@ -1,4 +1,4 @@
-//! Where the bugs were reported that the mutants seed.
+//! Public reports of the bugs that the mutants inject.
 
 use super::Mutant;
 

@@ -1,24 +1,25 @@
-//! Other values of rules that break nothing anywhere, each with the reason. `fencepost mutants --values` tries them all.
+//! Alternative rule values that cause no violation in any scenario, each with the reason. `fencepost mutants --values`
+//! tries them all.
 
 use std::fmt;
 
 /// Values that survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Survivor {
-    /// The rule with its value, or what several begin with: `end_txn.cell=tv1:empty:`.
+    /// A setting, or a prefix shared by several: `end_txn.cell=tv1:empty:`.
     pub value: &'static str,
-    /// Why nothing can break.
+    /// Why no property is violated.
     pub why: &'static str,
 }
 
 impl Survivor {
-    /// Whether it speaks of this value: a [setting](crate::rules::Setting) or a [swap](crate::precedence::Swap).
+    /// Whether this entry covers the value: a [setting](crate::rules::Setting) or a [swap](crate::precedence::Swap).
     pub fn covers(&self, value: &impl fmt::Display) -> bool {
         value.to_string().starts_with(self.value)
     }
 }
 
-/// docs/DEVIATIONS.md has the holes.
+/// docs/DEVIATIONS.md lists the defects.
 const REPAIR: &str = "it fixes a defect in Kafka's rules";
 
 const FEW_IN_FLIGHT: &str =
@@ -26,10 +27,10 @@ const FEW_IN_FLIGHT: &str =
 
 const ANY_GUARD: &str = "either guard gives a stale producer a fatal error, immediately or after the pending transition";
 
-/// `current_epoch` lets nobody else through, and nothing that is Ongoing or Empty has a retry.
+/// `current_epoch` rejects all other requests, and no request is a retry in Ongoing or Empty.
 const NO_SUCH_CELL: &str = "unreachable: in Prepare* only a retry passes the epoch check, and in Empty or Ongoing no request is a retry";
 
-/// Where a coordinator that leads cannot find it: another broker has opened the transaction, or completed it.
+/// For cells that the current coordinator never reaches: another broker has opened or completed the transaction.
 const DEPOSED: &str = "reachable only on a deposed coordinator, which cannot append, so the client retries at the new one";
 
 const EITHER_ERROR: &str = "both errors are fatal; at worst the client does not learn the outcome";
@@ -49,7 +50,7 @@ const BROKEN_BEFORE: &str = "reachable only after a late EndTxn has ended the tr
 const ABORTED_BEFORE: &str =
     "the sender is a fenced instance whose transaction was aborted, so the response is correct";
 
-/// Every value that survives. Of several rows that speak of a value the first one counts.
+/// Every surviving value. If several entries cover a value, the first applies.
 pub const SURVIVORS: &[Survivor] = &[
     Survivor {
         value: "init.ongoing_compares_epoch=on",

@@ -1,4 +1,4 @@
-//! The named scenarios of a group, with what they are expected to break.
+//! The offsets model's scenarios, with their expected violations.
 
 use super::mutants::Mutant;
 use super::{Group, Rules, Scenario};
@@ -11,18 +11,18 @@ use crate::types::TransactionVersion;
 pub struct Entry {
     /// Its name.
     pub name: &'static str,
-    /// What it is about.
+    /// Its description.
     pub says: &'static str,
-    /// Under which rules it runs, and exactly what they break.
+    /// The rule sets that it runs under, each with exactly its expected violations.
     pub runs: &'static [(RuleSet, &'static [Id])],
-    /// Who takes part.
+    /// The bounds.
     pub scenario: Scenario,
     /// Whether requests name topics by name alone, as before TxnOffsetCommit 6.
     pub by_name: bool,
 }
 
 impl Entry {
-    /// The model under a rule set, with a mutant on.
+    /// The model under a rule set, optionally with a mutant.
     pub fn group(&self, rules: RuleSet, mutant: Option<&Mutant>) -> Group {
         let mut edited = Rules {
             topics_have_ids: !self.by_name,
@@ -41,7 +41,7 @@ impl Entry {
         }
     }
 
-    /// What the right rules are expected to break under a rule set.
+    /// The known violations under an unmutated rule set.
     pub fn known_broken(&self, rules: RuleSet) -> &'static [Id] {
         let run = self.runs.iter().find(|(set, _)| *set == rules);
         run.map_or(&[], |(_, broken)| broken)

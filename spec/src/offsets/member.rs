@@ -4,46 +4,46 @@ use super::TOPICS;
 use crate::coordinator::TransactionState;
 use crate::types::List;
 
-/// Where the member stands.
+/// The member's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Phase {
-    /// It has to read where to go on.
+    /// It must fetch its committed offsets.
     Reading,
-    /// It knows, and has begun a transaction.
+    /// It has its positions and has begun a transaction.
     Begun,
-    /// Its offsets are staged, or there was nothing to process.
+    /// Its offsets are pending, or there was nothing to process.
     Sent,
-    /// Something was refused: only an abort may follow.
+    /// An offset was rejected: only an abort may follow.
     Failed,
-    /// It has finished, or was refused for good.
+    /// It has finished, or received a fatal error.
     Done,
 }
 
 /// An input that a transaction has processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Input {
-    /// Of which name.
+    /// The topic name, as an index.
     pub topic: u8,
-    /// Of which topic of that name.
+    /// The topic ID.
     pub id: u8,
-    /// Which input.
+    /// The input's offset.
     pub number: u8,
 }
 
 /// The member.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Member {
-    /// Where it stands.
+    /// Its state.
     pub phase: Phase,
     /// Its transaction.
     pub transaction: u8,
     /// The next input of each topic.
     pub position: [u8; TOPICS],
-    /// Which topic of each name it reads.
+    /// The topic ID that it reads for each topic name.
     pub reads: [u8; TOPICS],
     /// What it has processed in this transaction.
     pub processed: List<Input, 2>,
-    /// What the coordinator has of its transactions.
+    /// Its transaction state at the coordinator.
     pub coordinator: TransactionState,
 }
 

@@ -1,9 +1,9 @@
-//! The offsets of one group, closely: what the model of the protocol leaves out. A member processes two input topics in
-//! several transactions and stages the offsets of both in one request, while somebody else commits an offset without a
-//! transaction, and a topic is deleted and created again.
+//! A detailed model of one group's offsets, covering what the protocol model omits. A member processes two input topics
+//! in several transactions and commits the offsets of both in one request. Meanwhile another client commits an offset
+//! without a transaction, and a topic is deleted and recreated.
 //!
-//! A model of its own beside [`World`](crate::world::World), which has one input and no other way to commit. Here a
-//! transaction ends in one step: what can come between its marker and its end is searched there.
+//! This model is separate from [`World`](crate::world::World), which has one input and only transactional commits. A
+//! transaction ends in one step here; `World` explores the interleavings between its marker and its completion.
 //!
 //! SOURCE: KIP-447; `OffsetMetadataManager` of Kafka 4.4.0.
 
@@ -25,7 +25,7 @@ use crate::types::{TransactionResult, TransactionVersion};
 /// The input topics.
 pub const TOPICS: usize = 2;
 
-/// Who takes part, and how much may happen.
+/// The bounds of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Scenario {
     /// How many topics the member reads: one or both.
@@ -34,28 +34,28 @@ pub struct Scenario {
     pub inputs: u8,
     /// How many transactions the member may try.
     pub transactions: u8,
-    /// How often somebody commits an offset without a transaction.
+    /// The number of non-transactional offset commits.
     pub plain_commits: u8,
-    /// How often a topic is deleted. It is created again at any time.
+    /// The number of topic deletions. A deleted topic may be recreated at any time.
     pub deletions: u8,
-    /// How often one partition of a request is refused, for want of a right to it, say.
+    /// How often one partition of a request is rejected, for example by an authorization failure.
     pub refusals: u8,
 }
 
 /// The rules, Kafka's by default; a mutant is an edit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Rules {
-    /// Of two commits the one that is later in the log counts, whichever became visible first.
+    /// Of two commits, the later one in the log wins, whichever became visible first.
     pub later_record_wins: bool,
-    /// The tombstone of a deleted topic's offset takes what is staged along.
+    /// The tombstone for a deleted topic's offset also removes its pending transactional offsets.
     pub tombstone_takes_staged: bool,
-    /// A request names its topics by id, so that one that was created again is another one (TxnOffsetCommit 6).
+    /// Requests identify topics by ID, so a recreated topic is distinct (TxnOffsetCommit v6).
     pub topics_have_ids: bool,
-    /// One partition that is refused fails the transaction, whatever became of the others.
+    /// One rejected partition fails the transaction, whatever the results for the others.
     pub each_refusal_counts: bool,
     /// After each transaction the member reads the committed offsets again.
     pub reads_again: bool,
-    /// A transaction in which nothing was sent ends at the client: the coordinator knows nothing of it.
+    /// The client ends an empty transaction locally, because the coordinator has no record of it.
     pub empty_ends_at_client: bool,
 }
 
@@ -74,26 +74,26 @@ impl Rules {
 /// The offsets of a group: a scenario under rules, as a stateright model.
 #[derive(Clone, Copy, Debug)]
 pub struct Group {
-    /// Who takes part.
+    /// The bounds.
     pub scenario: Scenario,
     /// The rules.
     pub rules: Rules,
-    /// The version of the transactions: which of EndTxn's tables decides.
+    /// The transaction version, which selects EndTxn's decision table.
     pub version: TransactionVersion,
 }
 
-/// What can happen next.
+/// The actions of the offsets model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
-    /// The member reads where to go on.
+    /// The member fetches its committed offsets.
     Read,
-    /// The member processes an input of each topic, and stages the offsets after them in one request.
+    /// The member processes one input from each topic and sends the next offsets in one TxnOffsetCommit.
     Stage,
-    /// The same, and the offset of this topic is refused.
+    /// The same, but the offset for this topic is rejected.
     StageWithout(u8),
     /// The member ends its transaction.
     End(TransactionResult),
-    /// Somebody commits an offset without a transaction.
+    /// Another client commits an offset without a transaction.
     CommitPlainly(u8, u8),
     /// A topic is deleted.
     Delete(u8),

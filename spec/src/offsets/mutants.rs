@@ -1,23 +1,23 @@
-//! Mutants of a group's offsets: named edits of its rules, each with what it breaks.
+//! Mutants of the offsets model: named edits of its rules, each with the property that it violates.
 
 use super::Rules;
 use crate::properties::Id::{self, *};
 use crate::scenario::RuleSet::{self, *};
 
-/// An edit of the right rules.
+/// An edit of the correct rules.
 #[derive(Clone, Copy, Debug)]
 pub struct Mutant {
     /// Its id.
     pub id: &'static str,
-    /// What is wrong, in a sentence.
+    /// The bug, in one sentence.
     pub says: &'static str,
     /// The edit.
     pub edit: fn(&mut Rules),
-    /// Where it is judged.
+    /// The scenario that kills it.
     pub scenario: &'static str,
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
-    /// What it breaks there.
+    /// The property that it violates there.
     pub breaks: Id,
 }
 

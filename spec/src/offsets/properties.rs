@@ -1,4 +1,4 @@
-//! What must hold, judged by the log and by what was processed, never by what the coordinator has in memory.
+//! The invariants, checked against the log and the processed inputs rather than derived from the coordinator's memory.
 
 use super::state::{Kind, State};
 use super::{Group, TOPICS};
@@ -11,7 +11,7 @@ pub fn violated(group: &Group, state: &State) -> u32 {
     if (0..TOPICS).any(|topic| is_overwritten(state, topic as u8)) {
         broken |= Id::S1.bit();
     }
-    // Whoever commits an offset by hand may pass inputs over, and have them processed again.
+    // A non-transactional commit may skip inputs or cause them to be reprocessed.
     let by_hand = group.scenario.plain_commits > 0;
     if !by_hand && (state.ghost_twice || (0..TOPICS).any(|topic| is_passed_over(state, topic))) {
         broken |= Id::S6.bit();
@@ -22,7 +22,7 @@ pub fn violated(group: &Group, state: &State) -> u32 {
     broken
 }
 
-/// S1: the last commit in the log is not the one that counts.
+/// S1: the committed offset differs from the last commit in the log.
 fn is_overwritten(state: &State, topic: u8) -> bool {
     let log = state.log.iter().enumerate();
     let after = log

@@ -1,14 +1,14 @@
-//! The log of the offsets partition, what the coordinator has made of it, and everybody else.
+//! The state of the offsets model: the offsets partition, the coordinator's cache, the topics and the member.
 
 use super::{Member, Scenario, TOPICS};
 use crate::types::{List, TransactionResult};
 
-/// A topic: each one that is created under the name is another one.
+/// A topic. Recreating it under the same name gives it a new ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Topic {
-    /// Which one of that name it is.
+    /// The topic ID.
     pub id: u8,
-    /// Whether it is there.
+    /// Whether it exists.
     pub exists: bool,
 }
 
@@ -17,53 +17,53 @@ pub struct Topic {
 pub struct Commit {
     /// The next input to read.
     pub offset: u8,
-    /// Where its record lies in the log.
+    /// The offset of its record in the log.
     pub at: u8,
-    /// Of which topic of that name it speaks. No rule reads it but that of requests that name topics by id.
+    /// The ID of the topic that it refers to. Only the `topics_have_ids` rule reads it.
     pub ghost_id: u8,
 }
 
 /// A record of the offsets partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Record {
-    /// What it says.
+    /// Its content.
     pub kind: Kind,
-    /// Whose transaction it belongs to; none for a plain commit and a tombstone.
+    /// Its transaction; `None` for a non-transactional commit or a tombstone.
     pub transaction: Option<u8>,
 }
 
-/// What a record says.
+/// The content of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
-    /// An offset of a topic, committed or staged.
+    /// A topic's offset, committed or pending.
     Offset(u8, Commit),
-    /// The offsets of a topic are gone.
+    /// Deletes a topic's offsets.
     Tombstone(u8),
     /// A transaction has ended.
     Marker(TransactionResult),
 }
 
-/// An offset that waits for its marker.
+/// A pending transactional offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Staged {
-    /// Whose transaction.
+    /// The transaction.
     pub transaction: u8,
-    /// Of which topic.
+    /// The topic.
     pub topic: u8,
     /// The offset.
     pub commit: Commit,
 }
 
-/// What the coordinator has in memory.
+/// The coordinator's in-memory state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Offsets {
     /// The committed offset of each topic.
     pub committed: [Option<Commit>; TOPICS],
-    /// What transactions have staged.
+    /// The pending transactional offsets.
     pub staged: List<Staged, 4>,
 }
 
-/// Everything at one moment.
+/// The global state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// The offsets partition.
@@ -74,22 +74,22 @@ pub struct State {
     pub topics: [Topic; TOPICS],
     /// The member.
     pub member: Member,
-    /// Plain commits that may still come.
+    /// The remaining budget of non-transactional commits.
     pub plain_commits: u8,
-    /// Deletions that may still come.
+    /// The remaining budget of topic deletions.
     pub deletions: u8,
-    /// Refusals that may still come.
+    /// The remaining budget of rejected partitions.
     pub refusals: u8,
     /// What committed transactions have processed: topic, its id, the input.
     pub ghost_processed: List<(u8, u8, u8), 8>,
     /// An input was processed by two committed transactions.
     pub ghost_twice: bool,
-    /// A definite refusal came although nothing was wrong.
+    /// Whether a definite error was returned without a cause.
     pub ghost_refused: bool,
 }
 
 impl State {
-    /// Every topic is there, and nothing is committed.
+    /// The initial state: every topic exists and nothing is committed.
     pub fn initial(scenario: &Scenario) -> Self {
         Self {
             log: List::new(),
@@ -108,7 +108,7 @@ impl State {
         }
     }
 
-    /// Appends a record, and says where.
+    /// Appends a record and returns its offset.
     pub(super) fn append(&mut self, kind: Kind, transaction: Option<u8>) -> u8 {
         self.log.push(Record { kind, transaction });
         self.log.len() as u8 - 1

@@ -1,4 +1,4 @@
-//! What can happen, and what comes of it.
+//! The next-state relation of the offsets model.
 
 use super::member::{Input, Phase};
 use super::state::{Commit, Kind, Staged, State};
@@ -7,7 +7,7 @@ use crate::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
 use crate::types::{List, TransactionResult};
 
 impl Group {
-    /// Every action worth trying, in a fixed order.
+    /// Every candidate action, in a fixed order.
     pub(super) fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         match state.member.phase {
             Phase::Reading => actions.push(Action::Read),
@@ -59,7 +59,7 @@ impl Group {
         Some(next)
     }
 
-    /// OffsetFetch with require-stable waits for what is staged.
+    /// OffsetFetch with require-stable, which waits for pending transactional offsets.
     fn read(&self, state: &mut State) -> Option<()> {
         if !state.offsets.staged.is_empty() {
             return None;
@@ -80,8 +80,8 @@ impl Group {
         };
     }
 
-    /// The next input of each topic, and TxnOffsetCommit with the offsets after them: each partition has an answer of its
-    /// own.
+    /// Processes the next input of each topic and sends TxnOffsetCommit with the next offsets. Each partition has its
+    /// own error code.
     fn stage(&self, state: &mut State, without: Option<u8>) {
         let member = &state.member;
         let next = (0..self.scenario.topics).filter_map(|topic| {
@@ -146,7 +146,7 @@ impl Group {
         }
     }
 
-    /// What the coordinator says to an EndTxn for a transaction that it knows nothing of.
+    /// Whether the coordinator rejects an EndTxn for a transaction that it has no record of.
     fn refuses_empty(&self, state: &State, result: TransactionResult) -> bool {
         let cell = EndTxnCell {
             version: self.version,
@@ -157,7 +157,7 @@ impl Group {
         matches!(cell.row(), EndTxnRow::Refuse(_))
     }
 
-    /// The marker decides what its transaction has staged.
+    /// Applies a marker to its transaction's pending offsets.
     fn publish(&self, state: &mut State, transaction: u8, result: TransactionResult) {
         let staged = std::mem::take(&mut state.offsets.staged);
         let is_decided = |it: &Staged| it.transaction == transaction;
@@ -172,7 +172,7 @@ impl Group {
         state.offsets.staged = staged.into_iter().filter(|it| !is_decided(it)).collect();
     }
 
-    /// The coordinator forgets the offsets of a topic that is deleted, staged ones as well.
+    /// Deletes a topic and its offsets, including pending ones.
     fn delete(&self, state: &mut State, topic: u8) {
         state.deletions -= 1;
         state.topics[usize::from(topic)].exists = false;
@@ -202,7 +202,7 @@ fn stage_offset(state: &mut State, input: Input) {
     });
 }
 
-/// OffsetCommit: it counts at once, whatever is staged.
+/// OffsetCommit takes effect immediately, regardless of pending offsets.
 fn commit_plainly(state: &mut State, topic: u8, offset: u8) {
     state.plain_commits -= 1;
     let mut commit = Commit {

@@ -1,4 +1,4 @@
-//! Steps as lines, and as people read them.
+//! Actions as trace lines and as prose.
 
 use super::state::State;
 use super::{Action, TOPICS};
@@ -43,11 +43,12 @@ impl Action {
     }
 }
 
-/// A run, a line for each step, with what it changes of the committed offsets. There is a state more than steps.
+/// Describes a run, with a line for each step and its changes to the committed offsets. `states` has one more element
+/// than `actions`.
 pub fn told(actions: &[Action], states: &[State]) -> String {
     let mut text = String::new();
     for (number, (action, ends)) in (1..).zip(actions.iter().zip(states.windows(2))) {
-        // A string takes every write.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "  {number:>3}. {}", action.sentence());
         for topic in 0..TOPICS {
             let offset = |state: &State| state.offsets.committed[topic].map(|it| it.offset);

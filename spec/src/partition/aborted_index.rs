@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// An entry of the aborted index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AbortedTxn {
-    /// Whose transaction.
+    /// The transaction's producer ID.
     pub producer_id: ProducerId,
     /// Its first offset here.
     pub first: Offset,

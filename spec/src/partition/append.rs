@@ -1,4 +1,4 @@
-//! Appending to the leader's log, and answering once the record is replicated.
+//! Appends to the leader's log, and responds once the record is replicated.
 
 use super::{Partition, Record, RecordKind, Waiting};
 use crate::message::Message;
@@ -7,7 +7,7 @@ use crate::step::Out;
 use crate::types::*;
 
 impl Partition {
-    /// Appends a record and takes it into the producer state.
+    /// Appends a record and updates the producer state.
     pub(crate) fn append(&mut self, rules: &Rules, record: Record) -> Offset {
         let offset = self.log_end;
         let record = Record { offset, ..record };
@@ -26,7 +26,7 @@ impl Partition {
         offset
     }
 
-    /// Sends an answer once `offset` is replicated.
+    /// Sends a response once `offset` is replicated.
     pub(crate) fn answer_when_replicated(
         &mut self,
         rules: &Rules,

@@ -53,7 +53,7 @@ impl Partition {
         }
     }
 
-    /// The replica that was away fetches the next record that the leader still has.
+    /// The out-of-sync replica fetches the next record that the leader still has.
     pub fn follower_fetch(&mut self) -> Step {
         let Some(follower) = self.follower.as_mut() else {
             return Step::NotEnabled;

@@ -7,7 +7,7 @@ use crate::step::Step;
 use crate::types::ProducerId;
 
 impl Partition {
-    /// Forgets a producer that has nothing open.
+    /// Evicts the state of a producer with no open transaction.
     pub fn evict(&mut self, id: ProducerId) -> Step {
         let idle = self.producer(id).is_some_and(|e| e.open.is_none());
         if self.recovering || !idle {

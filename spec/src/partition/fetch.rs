@@ -1,14 +1,14 @@
-//! Fetch: the bound, the data below it, and the aborted list; and what a read_committed consumer
-//! makes of them.
+//! Fetch: the upper bound, the data below it and the list of aborted transactions, and how a read_committed consumer
+//! filters the data.
 //!
-//! SOURCE: KIP-98; KAFKA-9807 (one bound per fetch), KAFKA-5376 (the list of a fetch that waited).
+//! SOURCE: KIP-98; KAFKA-9807 (one bound per fetch), KAFKA-5376 (aborted transactions of a delayed fetch).
 
 use super::{AbortedTxn, Partition, Record, RecordKind};
 use crate::rules::FetchRules;
 use crate::types::*;
 use serde::{Deserialize, Serialize};
 
-/// The bound of a fetch, and whether nothing was open when it was taken.
+/// The upper bound of a fetch, and whether no transaction was open when it was computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Bound {
     /// No record at or past this offset is returned.
@@ -18,7 +18,7 @@ pub struct Bound {
 }
 
 impl Partition {
-    /// Takes the bound of a fetch; `None` while the leader does not serve.
+    /// Computes the upper bound of a fetch; `None` while the leader is not serving.
     pub fn fetch_bound(&self, rules: &FetchRules, level: IsolationLevel) -> Option<Bound> {
         if self.deleted || (self.recovering && rules.serve_after_recovery) {
             return None;
@@ -45,7 +45,7 @@ impl Partition {
         let stable = match (rules.bound_by_applied, known) {
             (true, _) => stable.min(self.applied),
             (false, true) => stable,
-            // The fault: "nothing is open" was concluded from a state that lags.
+            // The injected bug: stale state shows no open transaction.
             (false, false) => hw,
         };
         if rules.bound_exclusive || stable >= hw {
@@ -65,8 +65,8 @@ impl Partition {
     }
 }
 
-/// What a read_committed consumer delivers of `records`, given the list that came with them:
-/// it knows aborted transactions by producer id, until their abort marker passes.
+/// The `records` that a read_committed consumer delivers, given the response's aborted transactions. The consumer
+/// tracks each aborted transaction by producer ID until it reaches the abort marker.
 pub fn read_committed_view<'a>(
     records: impl Iterator<Item = &'a Record>,
     listed: &[AbortedTxn],
@@ -97,8 +97,8 @@ pub fn read_committed_view<'a>(
     delivered
 }
 
-/// What the log says of a record: the next marker of its producer decides. Independent of the
-/// index, of the last stable offset and of any epoch.
+/// A record's outcome according to the log: the next marker of its producer decides it. Independent of the index, the
+/// last stable offset and any epoch.
 pub fn decided(log: &[Record], record: &Record) -> Option<TransactionResult> {
     if !record.transactional {
         return Some(TransactionResult::Commit);

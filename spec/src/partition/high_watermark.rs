@@ -1,4 +1,4 @@
-//! Replication and application: the high watermark, what waits for it, and the last stable offset.
+//! Replication and application: the high watermark, the responses waiting for it, and the last stable offset.
 //!
 //! SOURCE: KIP-98; `UnifiedLog.fetchLastStableOffsetMetadata`.
 
@@ -21,7 +21,7 @@ impl Partition {
         Step::Handled
     }
 
-    /// One more record is applied to the state that readers ask.
+    /// Applies one more record to the state that fetches read.
     pub fn apply(&mut self) -> Step {
         if self.recovering || self.applied >= self.log_end {
             return Step::NotEnabled;

@@ -28,10 +28,10 @@ use crate::types::*;
 use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
-/// What a record is.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum RecordKind {
-    /// A data record, or on the offsets partition a staged offset.
+    /// A data record or, on the offsets partition, a transactional offset commit.
     Data,
     /// A batch that compaction emptied: it keeps the producer's sequence.
     Emptied,
@@ -54,25 +54,25 @@ pub struct Record {
     pub transactional: bool,
     /// A marker's coordinator epoch.
     pub coordinator_epoch: Option<CoordinatorEpoch>,
-    /// What it says.
+    /// The record's value.
     pub payload: Payload,
     /// The transaction that wrote it, or that the marker was meant for.
     pub ghost: Ghost,
 }
 
-/// An answer that waits for the high watermark to pass `offset`.
+/// A response held until the high watermark passes `offset`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Waiting {
     /// The record that must be replicated.
     pub offset: Offset,
-    /// The answer.
+    /// The response.
     pub answer: Message,
 }
 
 /// A partition at its leader.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Partition {
-    /// Which one.
+    /// The partition's index.
     pub index: PartitionIndex,
     /// The log.
     pub log: List<Record, 6>,
@@ -80,19 +80,19 @@ pub struct Partition {
     pub log_end: Offset,
     /// Everything below is replicated.
     pub high_watermark: Offset,
-    /// Everything below is applied to the producer state that readers ask.
+    /// Everything below is applied to the producer state that fetches read.
     pub applied: Offset,
     /// Producer state, by producer id.
     pub producers: List<ProducerEntry, 2>,
-    /// Batches that wait for the coordinator.
+    /// Requests awaiting verification by the coordinator.
     pub parked: List<Parked, 1>,
-    /// Guards of transactions that were asked about, not written yet.
+    /// Verification guards of transactions that have requested verification but not written yet.
     pub verification: List<VerificationEntry, 1>,
     /// Aborted transactions.
     pub aborted: List<AbortedTxn, 2>,
     /// First offset and marker of decided transactions whose marker is not replicated.
     pub unreplicated: List<(Offset, Offset), 1>,
-    /// Answers that wait for the high watermark.
+    /// Responses waiting for the high watermark.
     pub waiting: List<Waiting, 1>,
     /// The topic was deleted.
     pub deleted: bool,
@@ -102,9 +102,9 @@ pub struct Partition {
     pub snapshot: Option<Box<Snapshot>>,
     /// A replica that may be out of sync (compaction scenarios only).
     pub follower: Option<Box<List<Record, 6>>>,
-    /// The newest coordinator that has answered this leader: it asks no older one again.
+    /// The newest coordinator epoch seen in a response. The leader never contacts an older coordinator again.
     pub known_coordinator: CoordinatorEpoch,
-    /// How replication and application go in this scenario.
+    /// Whether replication and application lag in this scenario.
     pub pace: Pace,
 }
 
@@ -124,14 +124,14 @@ written_over!(Partition {
     others: [snapshot, follower],
 });
 
-/// Which steps of a partition are apart in a scenario.
+/// Which of a partition's operations are separate steps in a scenario.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Pace {
-    /// The high watermark moves in steps of its own.
+    /// The high watermark advances in separate steps.
     pub replica_behind: bool,
-    /// Application moves in steps of its own.
+    /// Records are applied in separate steps.
     pub apply_lag: bool,
 }
 
@@ -185,8 +185,8 @@ impl Partition {
         self.applied = self.high_watermark;
     }
 
-    /// KIP-664: an operator writes an abort marker for the first open transaction, at the
-    /// producer's current epoch and past the coordinator.
+    /// KIP-664: an operator writes an abort marker for the first open transaction at the producer's current epoch,
+    /// bypassing the coordinator.
     pub fn operator_marker(&mut self, ctx: &Context<'_>) -> Step {
         let open = self.producers.iter().find(|e| e.open.is_some());
         let Some((identity, first, coordinator_epoch)) = open.and_then(|e| {

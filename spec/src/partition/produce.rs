@@ -2,8 +2,7 @@
 //!
 //! WHO: producer to partition leader. SOURCE: KIP-98 (epoch, sequence, five-batch window);
 //! KIP-890 (verification under TV1, implicit add under TV2); KAFKA-14916 (plain batches).
-//! The checks at append stand in Kafka's order: duplicate, epoch (KAFKA-19690), verification,
-//! sequence, transactional flag.
+//! The append checks run in Kafka's order: duplicate, epoch (KAFKA-19690), verification, sequence, transactional flag.
 
 use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
 use crate::coverage::{Cell, CellRequest, CellState};
@@ -47,8 +46,8 @@ impl Partition {
         }
     }
 
-    /// Whether the first batch of a transaction has to ask the coordinator. TV2 always asks: the
-    /// question is also the registration.
+    /// Whether the batch is the first of its transaction and needs a request to the coordinator. Under TV2 the first
+    /// batch always does, because the request also adds the partition.
     pub(crate) fn must_ask(
         &self,
         ctx: &Context<'_>,
@@ -66,7 +65,7 @@ impl Partition {
             && !self.has_open(ctx.rules, identity)
     }
 
-    /// The coordinator has answered for a parked batch.
+    /// Resumes a Produce request after its verification.
     pub(crate) fn produce_verified(
         &mut self,
         ctx: &RequestContext<'_>,
@@ -117,7 +116,7 @@ impl Partition {
         Step::Handled
     }
 
-    /// Where an identical batch of this epoch was written, among the remembered ones.
+    /// The offset of an identical batch of this epoch, if one is among the cached batches.
     fn duplicate(&self, identity: Identity, sequence: Sequence) -> Option<Offset> {
         let entry = self.producer(identity.producer_id)?;
         if entry.epoch != identity.producer_epoch {
@@ -150,7 +149,7 @@ impl Partition {
         guards.iter().find_map(refusal)
     }
 
-    /// The coordinator's answer must be about the transaction that is written now.
+    /// Checks that the verification applies to the transaction now being written.
     pub(crate) fn guard_error(
         &self,
         ctx: &Context<'_>,
@@ -166,7 +165,7 @@ impl Partition {
         (asked && compares && !guard_stands).then_some(ErrorCode::InvalidTxnState)
     }
 
-    /// An older epoch than the last one seen here.
+    /// Rejects an epoch older than the last one seen on this partition.
     pub(crate) fn epoch_error(&self, identity: Identity) -> Option<ErrorCode> {
         let entry = self.producer(identity.producer_id)?;
         (identity.producer_epoch < entry.epoch).then_some(ErrorCode::InvalidProducerEpoch)
@@ -202,7 +201,8 @@ impl Partition {
         }
     }
 
-    /// Whether a TV2 request of the producer has asked: its epoch is new, so its sequences start at 0.
+    /// Whether a TV2 request of this producer has started verification. Its epoch is then new, so its sequences start
+    /// at 0.
     fn asked_under_tv2(&self, id: ProducerId) -> bool {
         let mut asked = self.verification.iter();
         asked.any(|v| v.producer_id == id && v.version == TransactionVersion::Tv2)
@@ -239,7 +239,7 @@ impl Partition {
         }
     }
 
-    /// How a request finds the producer, for coverage.
+    /// The state in which a request finds the producer, for coverage.
     pub(crate) fn producer_cell(&self, id: ProducerId) -> CellState {
         match self.producer(id) {
             None => CellState::NoProducerState,
@@ -249,8 +249,8 @@ impl Partition {
     }
 }
 
-/// How the coordinator's verdict reaches the sender of a batch: what passes by itself becomes an
-/// error that every producer retries. A TV2 producer knows CONCURRENT_TRANSACTIONS.
+/// Maps the coordinator's error to the Produce error. Transient errors become one that every producer retries; a TV2
+/// producer handles CONCURRENT_TRANSACTIONS itself.
 /// SOURCE: `ReplicaManager.handleProduceAppend`.
 fn verified_error(error: ErrorCode, version: TransactionVersion) -> ErrorCode {
     let unknown_to_producers = match error {
@@ -285,7 +285,7 @@ fn verified_error(error: ErrorCode, version: TransactionVersion) -> ErrorCode {
     }
 }
 
-/// The coordinator's verdict as a leader passes it on.
+/// Maps the coordinator's error to the one that a partition leader forwards.
 /// SOURCE: `AddPartitionsToTxnManager`.
 pub(crate) fn passed_error(error: ErrorCode) -> ErrorCode {
     if error == ErrorCode::ProducerFenced {
@@ -295,7 +295,7 @@ pub(crate) fn passed_error(error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// The answer to a batch.
+/// Builds the Produce response for a batch.
 pub(crate) fn answer_of(request: &Produce, error: ErrorCode) -> Message {
     Message::ProduceAnswer {
         correlation: request.correlation,

@@ -1,5 +1,5 @@
-//! What a partition remembers of each producer id: epoch, coordinator epoch, the last five
-//! batches, and the first offset of an open transaction.
+//! A partition's state for each producer ID: epoch, coordinator epoch, the last five batches, and the first offset of
+//! an open transaction.
 //!
 //! SOURCE: KIP-98 (idempotence); KIP-360; KIP-890 (an epoch change clears the batches).
 
@@ -9,12 +9,12 @@ use crate::types::*;
 use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
-/// A remembered batch.
+/// A cached batch, for duplicate detection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Batch {
     /// Its sequence.
     pub sequence: Sequence,
-    /// Where it was written.
+    /// Its offset.
     pub offset: Offset,
 }
 
@@ -39,7 +39,7 @@ written_over!(ProducerEntry {
 });
 
 impl Partition {
-    /// What is known of a producer id.
+    /// The state of a producer ID.
     pub fn producer(&self, id: ProducerId) -> Option<&ProducerEntry> {
         self.producers.iter().find(|e| e.producer_id == id)
     }
@@ -80,7 +80,7 @@ impl Partition {
         })
     }
 
-    /// Takes a record of the log into the producer state: at append, and again at recovery.
+    /// Applies a log record to the producer state, at append and again during recovery.
     pub(super) fn remember(&mut self, rules: &Rules, record: &Record) {
         let window = usize::from(rules.produce.window);
         let entry = self.producer_mut(record.identity.producer_id, record.identity.producer_epoch);

@@ -50,14 +50,14 @@ impl Partition {
         Step::Handled
     }
 
-    /// Another replica leads: it has what is replicated, and has yet to rebuild its state.
+    /// Fails over to another replica, which has only the replicated records and must rebuild its state.
     pub fn fail_over(&mut self, out: &mut Out) -> Step {
         if self.recovering {
             return Step::NotEnabled;
         }
         let hw = self.high_watermark;
         self.log.retain(|r| r.offset < hw);
-        // Who has fetched more than that gives it up, too (KIP-101).
+        // A follower that has fetched further truncates too (KIP-101).
         if let Some(follower) = &mut self.follower {
             follower.retain(|r| r.offset < hw);
         }
@@ -67,7 +67,7 @@ impl Partition {
         Step::Handled
     }
 
-    /// The broker stops and starts again with its whole log.
+    /// Restarts the broker with its whole log.
     pub fn restart(&mut self, out: &mut Out) -> Step {
         if self.recovering {
             return Step::NotEnabled;
@@ -76,7 +76,7 @@ impl Partition {
         Step::Handled
     }
 
-    /// A replica that was away, and has fetched all that the leader still has, becomes the leader.
+    /// Promotes the out-of-sync replica, once it has fetched everything that the leader still has.
     pub fn promote_follower(&mut self, out: &mut Out) -> Step {
         let Some(follower) = self.follower.as_ref() else {
             return Step::NotEnabled;
@@ -94,7 +94,8 @@ impl Partition {
         Step::Handled
     }
 
-    /// The topic is deleted. Whoever waits here is sent to look for the leader, and finds none.
+    /// Deletes the topic. Waiting requests fail with an error that makes the client look up the leader, which no longer
+    /// exists.
     pub fn delete(&mut self, out: &mut Out) {
         self.stop(out);
         *self = Partition {
@@ -151,8 +152,8 @@ impl Partition {
         self.unreplicated = index.unreplicated;
     }
 
-    /// What the log alone says: a partition rebuilt from its first record. The aborted index is a
-    /// file of its own and survives a restart; it is taken from here.
+    /// Rebuilds a partition from its whole log, without a snapshot. Recovery takes the aborted index from here, because
+    /// that index is a separate file and survives a restart.
     pub fn replayed(rules: &Rules, partition: &Partition) -> Partition {
         let mut fresh = Partition::new(partition.index, partition.pace);
         fresh.high_watermark = partition.high_watermark;
@@ -174,7 +175,7 @@ fn unavailable(parked: &Parked) -> Message {
     }
 }
 
-/// An answer that waited for a replication that did not come.
+/// Fails a response whose record was still awaiting replication.
 fn lost(answer: Message) -> Message {
     match answer {
         Message::ProduceAnswer {

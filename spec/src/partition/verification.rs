@@ -1,9 +1,8 @@
-//! The verification guard: the answer of the coordinator is only good for the transaction it was
-//! asked about.
+//! The verification guard: the coordinator's response is valid only for the transaction that requested it.
 //!
-//! SOURCE: KIP-890 part 1; KAFKA-14884 (the guard); KAFKA-14920 (the lowest sequence seen). A
-//! guard is a unique object in Kafka; here a parked batch knows whether its guard still stands,
-//! which is the same without a counter.
+//! SOURCE: KIP-890 part 1; KAFKA-14884 (the guard); KAFKA-14920 (the lowest sequence seen). Kafka's guard is a unique
+//! object. Here each waiting request has a flag for whether its guard is still valid, which is equivalent and needs no
+//! counter.
 
 use super::{Partition, Record, RecordKind};
 use crate::message::{Produce, TxnOffsetCommit, VerifyPartition};
@@ -11,39 +10,39 @@ use crate::rules::Rules;
 use crate::types::*;
 use serde::{Deserialize, Serialize};
 
-/// What is parked.
+/// A request that needs verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ParkedRequest {
     /// A batch.
     Produce(Produce),
-    /// A staged offset.
+    /// A transactional offset commit.
     TxnOffsetCommit(TxnOffsetCommit),
 }
 
-/// A request that waits for the coordinator's answer.
+/// A request awaiting verification by the coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Parked {
-    /// What waits.
+    /// The request.
     pub request: ParkedRequest,
-    /// Whether its guard still stands: data or a marker of the producer wipes it.
+    /// Whether its guard is still valid. Appending data or a marker of the producer clears it.
     pub guard_stands: bool,
 }
 
-/// A transaction that was asked about.
+/// A transaction for which verification was requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct VerificationEntry {
-    /// Whose.
+    /// The producer ID.
     pub producer_id: ProducerId,
-    /// At which epoch.
+    /// The producer epoch.
     pub epoch: ProducerEpoch,
-    /// The lowest sequence that has asked.
+    /// The lowest sequence submitted for verification.
     pub lowest_sequence: Sequence,
-    /// The version of the request that asked first: Kafka never changes it.
+    /// The version of the first request. Kafka never updates it.
     pub version: TransactionVersion,
 }
 
 impl ParkedRequest {
-    /// The identity on the request.
+    /// The request's producer ID and epoch.
     pub fn identity(&self) -> Identity {
         match self {
             Self::Produce(m) => m.identity,
@@ -51,8 +50,8 @@ impl ParkedRequest {
         }
     }
 
-    /// What tells parked requests of one producer apart: the sequence, or for offsets, which have
-    /// none, the number of the request.
+    /// Distinguishes a producer's waiting requests: the sequence or, for an offset commit, which has none, the request
+    /// number.
     pub fn sequence(&self) -> Sequence {
         match self {
             Self::Produce(m) => m.sequence,
@@ -62,7 +61,7 @@ impl ParkedRequest {
 }
 
 impl Partition {
-    /// Parks a request and says what to ask.
+    /// Holds a request for verification and returns the verification request to send.
     pub(crate) fn park(
         &mut self,
         request: ParkedRequest,
@@ -87,7 +86,7 @@ impl Partition {
         }
     }
 
-    /// Takes the parked request that an answer belongs to.
+    /// Removes and returns the waiting request that matches a verification response.
     pub(crate) fn unpark(&mut self, identity: Identity, sequence: Sequence) -> Option<Parked> {
         let at = self
             .parked
@@ -96,8 +95,8 @@ impl Partition {
         Some(self.parked.remove(at))
     }
 
-    /// Data and markers wipe the guards of their producer. A TV2 marker leaves a guard of its own
-    /// epoch: that one was made for the next transaction.
+    /// Clears a producer's guards when its data or marker is appended. A TV2 marker keeps a guard at its own epoch,
+    /// which belongs to the next transaction.
     pub(super) fn wipe_guards(&mut self, rules: &Rules, record: &Record) {
         let id = record.identity.producer_id;
         let is_next = self.verification.iter().any(|v| {

@@ -1,4 +1,4 @@
-//! WriteTxnMarkers: a marker decides what its producer has open here.
+//! WriteTxnMarkers: a marker commits or aborts its producer's open transaction on the partition.
 //!
 //! WHO: coordinator to partition leader. SOURCE: KIP-98 (coordinator epoch); KIP-890 (the marker
 //! carries the bumped epoch); KIP-1228 (it must be higher under TV2); KAFKA-19999 (a repeat with
@@ -12,7 +12,7 @@ use crate::step::{Context, Out, Step};
 use crate::types::*;
 
 impl Partition {
-    /// Handles WriteTxnMarkers: appends the marker, or says why not. `Ok` is the marker's offset.
+    /// Handles WriteTxnMarkers: appends the marker and returns its offset, or returns the error.
     pub fn write_marker(
         &mut self,
         ctx: &Context<'_>,
@@ -66,7 +66,7 @@ impl Partition {
         Step::Handled
     }
 
-    /// First refusal wins: the epoch before the coordinator epoch (observed on Kafka 4.4.0).
+    /// The first failing check wins: the producer epoch before the coordinator epoch (observed on Kafka 4.4.0).
     fn marker_error(&self, ctx: &Context<'_>, request: &WriteTxnMarkers) -> Option<ErrorCode> {
         if self.deleted {
             return Some(ErrorCode::UnknownTopicOrPartition);
@@ -93,7 +93,7 @@ impl Partition {
     }
 }
 
-/// The answer to a marker.
+/// Builds the WriteTxnMarkers response.
 pub(crate) fn marker_answer(request: &WriteTxnMarkers, error: ErrorCode) -> Message {
     Message::WriteTxnMarkersAnswer(MarkerAnswer {
         broker: request.broker,

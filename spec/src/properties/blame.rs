@@ -1,5 +1,5 @@
-//! Which records show that a property is broken, for whoever explains a counterexample. The verdict itself is
-//! [`violated`](super::violated)'s: properties that no single record shows name none.
+//! Finds the records that demonstrate a violation, to explain a counterexample. The check itself is
+//! [`violated`](super::violated). Properties that no single record demonstrates yield no records.
 
 use super::Id;
 use super::safety::{commit_asked, deciding_marker, outcome};
@@ -8,11 +8,11 @@ use crate::partition::{Record, RecordKind};
 use crate::types::*;
 use crate::world::{State, World};
 
-/// A record by its place.
+/// A record's partition and offset.
 pub type Place = (PartitionIndex, Offset);
 
-/// The records of `state` for which `id` does not hold: decided by another transaction's marker (S4), committed though
-/// nobody asked for it (S2), aborted though the application was told otherwise (S1), or decided both ways (S3).
+/// The records of `state` that violate `id`: decided by another transaction's marker (S4), committed without a commit
+/// request (S2), aborted after an acknowledged commit (S1), or part of a transaction with both outcomes (S3).
 pub fn blamed(world: &World, state: &State, id: Id) -> Vec<Place> {
     let mut decided = Vec::new();
     for partition in &state.partitions {
@@ -52,7 +52,7 @@ mod tests {
     use crate::scenario::{RuleSet, find};
     use fencepost_search::{Checks, Options, run_bfs};
 
-    /// In the first states that break them, these properties are shown by a record.
+    /// In the first state that violates each of these properties, a record demonstrates the violation.
     #[test]
     fn what_a_marker_breaks_is_shown_by_a_record() {
         let entry = find("retry").expect("a scenario of the catalogue");

@@ -1,8 +1,8 @@
-//! Liveness on cycles: what a fair run has to do, and what it must reach.
+//! Liveness on cycles: the fairness constraints, and the states that a fair run must reach.
 //!
-//! Deliveries, replication, markers, timeouts and the rest of the protocol's own steps are fair, so are a
-//! client's start and its application's choice to end. Faults never are: nothing has to fail. Nor is
-//! a lost wake-up: what nobody will do again stays undone.
+//! Deliveries, replication, markers, timeouts and the other protocol steps are fair, as are a client's start and its
+//! application's decision to end a transaction. Faults are never fair, since none has to occur. Nor is a lost wake-up:
+//! work that no actor retries is never done.
 
 use super::{Id, violated_terminally};
 use crate::message::Message;
@@ -12,10 +12,10 @@ use crate::world::{Action, State, World};
 /// A fairness class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FairClass {
-    /// What it is.
+    /// Its description.
     pub name: &'static str,
-    /// False: taken again and again if it stays enabled. True: even if it is only enabled again
-    /// and again, as a request is that is refused and sent again.
+    /// False: weak fairness, taken infinitely often if continuously enabled. True: strong fairness, taken infinitely
+    /// often if enabled infinitely often, like a request that is rejected and resent.
     pub strong: bool,
 }
 
@@ -70,7 +70,7 @@ pub const FAIR_CLASSES: &[FairClass] = &[
     weak("a transaction times out"),
 ];
 
-/// The class of an action, as an index into [`FAIR_CLASSES`]; `None` for faults and readers.
+/// The class of an action, as an index into [`FAIR_CLASSES`]; `None` for faults and consumers.
 pub fn fair_class(action: &Action) -> Option<usize> {
     match action {
         Action::Deliver { message, broker } => Some(delivery_class(message, *broker)),
@@ -121,12 +121,12 @@ pub fn fair_class(action: &Action) -> Option<usize> {
     }
 }
 
-/// P is the first producer; the others share the second place.
+/// 0 for the first producer, P, and 1 for all others.
 fn second(producer: ProducerIndex) -> usize {
     usize::from(producer.0 > 0)
 }
 
-/// Batches that are in flight together have sequences that differ here, so that none waits for ever behind another.
+/// Puts batches that are in flight together into different classes, so that none starves another.
 fn modulo_4(sequence: Sequence) -> usize {
     (sequence.0 & 3) as usize
 }
@@ -154,17 +154,16 @@ fn delivery_class(message: &Message, broker: Option<BrokerId>) -> usize {
     }
 }
 
-/// Whether `state` is one in which the liveness property `id` is satisfied for now: every fair run
-/// comes to such a state again and again.
+/// Whether `state` satisfies the liveness property `id`. Every fair run must visit such a state infinitely often.
 pub fn settled(world: &World, state: &State, id: Id) -> bool {
     violated_terminally(world, state) & id.bit() == 0
 }
 
-/// The liveness properties that are judged on cycles.
+/// The liveness properties that are checked on cycles.
 pub const ON_CYCLES: [Id; 4] = [Id::L1, Id::L2, Id::L3, Id::L4];
 
-/// The scenarios that `fencepost check` judges on fair cycles too, with every retriable answer really sent: small ones
-/// that meet every kind of step after which somebody must act.
+/// The scenarios that `fencepost check` also checks on fair cycles, with every retriable error actually sent. They are
+/// small, and cover every kind of step that obliges an actor to follow up.
 pub const FAIR_SCENARIOS: &[&str] = &[
     "smoke",
     "zombie",

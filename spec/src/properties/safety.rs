@@ -1,4 +1,4 @@
-//! Safety, judged in one state: the logs against what the applications asked and were told.
+//! Safety invariants of a single state: compares the logs with the applications' requests and acknowledgements.
 
 use super::Id;
 use crate::client::{Held, Item, Outcome, Producer};
@@ -9,14 +9,14 @@ use crate::types::*;
 use crate::world::exemptions::is_rejected_without_cause;
 use crate::world::{State, World};
 
-/// The verdicts on one transaction, over all logs.
+/// The outcomes of one transaction across all logs.
 #[derive(Clone, Copy, Default)]
 struct Verdicts {
     committed: bool,
     aborted: bool,
 }
 
-/// The safety properties that `state` violates, apart from those that a step has noted.
+/// The safety properties that `state` violates, excluding violations recorded during a step.
 pub(super) fn violated(world: &World, state: &State) -> u32 {
     let mut broken = 0;
     let mut verdicts = [[Verdicts::default(); 4]; 4];
@@ -36,7 +36,7 @@ pub(super) fn violated(world: &World, state: &State) -> u32 {
     broken | identities_broken(state) | coordinators_broken(world, state)
 }
 
-/// S2 for offsets: what was published, somebody asked to commit.
+/// S2 for offsets: every committed offset belongs to a transaction whose commit was requested.
 fn published_broken(world: &World, state: &State) -> u32 {
     let unasked = state
         .group
@@ -50,7 +50,7 @@ fn published_broken(world: &World, state: &State) -> u32 {
     if unasked { Id::S2.bit() } else { 0 }
 }
 
-/// S6: the group has passed an input whose record is nowhere, or was aborted. Nobody will process it any more.
+/// S6: the committed offset is past an input whose output record is missing or aborted, so it will never be processed.
 fn input_is_lost(world: &World, state: &State) -> bool {
     let consumes = world.scenario.workloads.iter().any(|w| w.inputs > 0);
     let Some(group) = state.group.as_ref().filter(|_| consumes) else {
@@ -149,8 +149,8 @@ pub(super) fn deciding_marker<'a>(partition: &'a Partition, record: &Record) -> 
     })
 }
 
-/// S6: committed records once, and in the order of their payloads within a transaction. Where
-/// the payload is an input record, once at all.
+/// S6: committed records appear once and in payload order within a transaction. If payloads are input records, they
+/// appear once across all transactions.
 fn out_of_order(world: &World, committed: &[&Record]) -> bool {
     let inputs = world.scenario.workloads.iter().any(|w| w.inputs > 0);
     committed.iter().enumerate().any(|(i, record)| {
@@ -161,8 +161,8 @@ fn out_of_order(world: &World, committed: &[&Record]) -> bool {
     })
 }
 
-/// What the application knows of transaction `txn` of `producer`, or what the instance that took
-/// it over was told (KIP-939).
+/// The outcome of transaction `txn` of `producer`, as known to its application or to the instance that took it over
+/// (KIP-939).
 pub(super) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
     let mut takers = state.producers.iter().filter(|q| {
         world.workload(q.index).takes_over == Some(producer) && q.takeover != Outcome::Open
@@ -173,12 +173,12 @@ pub(super) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn
     }
 }
 
-/// Whether somebody with the right to has asked for the commit.
+/// Whether an instance entitled to commit the transaction has requested it.
 pub(super) fn commit_asked(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
     match outcome(world, state, producer, txn) {
         Outcome::CommitAsked | Outcome::CommitTold | Outcome::ErrorTold | Outcome::Unknown => true,
         Outcome::Open | Outcome::AbortAsked | Outcome::AbortTold => {
-            // The instance that asked has crashed, and its successor has not taken over yet.
+            // The requesting instance has crashed, and its successor has not taken over yet.
             let own = state.producers[usize::from(producer.0)].outcome[usize::from(txn)];
             own == Outcome::CommitAsked || own == Outcome::CommitTold
         }
@@ -221,7 +221,7 @@ fn outcomes_broken(
     broken
 }
 
-/// Whether a record or an offset that the application sent in the transaction is nowhere.
+/// Whether a record or offset that the application sent in the transaction is missing.
 fn something_is_missing(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
     let workload = world.workload(producer);
     let ghost = Ghost::of(producer, txn, world.scenario.ghost_key);
@@ -246,8 +246,7 @@ fn something_is_missing(world: &World, state: &State, producer: ProducerIndex, t
         })
 }
 
-/// Whether the staged offset of a committed transaction is in the log, and published once its
-/// marker is applied.
+/// Whether a committed transaction's offset is in the log, and visible once its marker is applied.
 fn is_published(state: &State, partition: &Partition, ghost: Ghost) -> bool {
     let Some(group) = &state.group else {
         return true;
@@ -285,7 +284,7 @@ fn acked_is_missing(world: &World, state: &State, producer: &Producer) -> bool {
     })
 }
 
-/// S8 and S14 over the identities that instances hold, have held, or are about to be told.
+/// S8 and S14 over the producer IDs and epochs that instances hold, have held, or are about to receive.
 fn identities_broken(state: &State) -> u32 {
     let mut broken = 0;
     for (i, p) in state.producers.iter().enumerate() {
@@ -305,7 +304,7 @@ fn identities_broken(state: &State) -> u32 {
     broken
 }
 
-/// Every identity that an instance has held.
+/// Every producer ID and epoch that an instance has held.
 fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
     producer
         .ghost_former
@@ -314,7 +313,7 @@ fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
         .chain(producer.ghost_held())
 }
 
-/// Whether an answer that `producer` waits for gives it an identity that another instance has held.
+/// Whether a response that `producer` awaits carries a producer ID and epoch that another instance has held.
 fn is_told_anothers(state: &State, producer: &Producer) -> bool {
     let given = state.network.iter().filter_map(|message| match message {
         Message::CoordinatorAnswer(m) if m.correlation.producer == producer.index => {

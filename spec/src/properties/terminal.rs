@@ -1,4 +1,4 @@
-//! Liveness as it shows in a state that nothing can leave.
+//! Liveness checks for terminal states.
 
 use super::Id;
 use super::safety::outcome;
@@ -9,7 +9,7 @@ use crate::partition::{Partition, Record, RecordKind, decided};
 use crate::types::*;
 use crate::world::{State, World};
 
-/// What is wrong with a terminal state.
+/// The properties that a terminal state violates.
 pub(super) fn violated(world: &World, state: &State) -> u32 {
     let mut broken = 0;
     if state.partitions.iter().any(|p| hangs(state, p)) || stays_ongoing(world, state) {
@@ -91,8 +91,8 @@ fn offsets_are_stuck(state: &State) -> bool {
     staged || !group.unapplied.is_empty()
 }
 
-/// Whether a producer may stay as it is: finished, never started for want of a predecessor's
-/// crash, or a group member without input.
+/// Whether a producer may stay idle: it has finished, waits for a predecessor to crash before starting, or is a group
+/// member without input.
 fn may_rest(world: &World, state: &State, producer: &Producer) -> bool {
     let waits_for_crash = producer.phase == Phase::Unstarted
         && world
@@ -107,8 +107,8 @@ fn may_rest(world: &World, state: &State, producer: &Producer) -> bool {
     producer.is_finished() || waits_for_crash || waits_for_input
 }
 
-/// S1 in the end: what was told committed is decided and below the last stable offset, unless an
-/// older transaction is still open in front of it.
+/// S1 in a terminal state: an acknowledged commit must be decided and below the last stable offset, unless an older
+/// transaction is still open before it.
 fn told_commit_is_invisible(world: &World, state: &State, producer: &Producer) -> bool {
     (0..world.workload(producer.index).transactions).any(|txn| {
         let told = outcome(world, state, producer.index, txn) == Outcome::CommitTold;

@@ -1,6 +1,5 @@
-//! Reachability: for each property, a state in which what it talks about has come about, and a
-//! scenario in which the search finds one. A property without it could hold for want of anything
-//! to judge.
+//! Reachability: for each property, a state in which its precondition holds, and a scenario in which the search finds
+//! one. A property without a witness could hold vacuously.
 
 use super::Id;
 use crate::client::{Outcome, Phase};
@@ -12,16 +11,16 @@ use crate::scenario::RuleSet;
 use crate::types::*;
 use crate::world::{State, World};
 
-/// A row of the list.
+/// The witness of one property.
 #[derive(Clone, Copy, Debug)]
 pub struct Witness {
     /// The property.
     pub id: Id,
-    /// What the state shows.
+    /// A description of the state.
     pub says: &'static str,
-    /// Where the search finds it.
+    /// The scenario in which the search finds it.
     pub scenario: &'static str,
-    /// Under which rules.
+    /// The rule set to search under.
     pub rules: RuleSet,
     reached: fn(&World, &State) -> bool,
 }
@@ -92,7 +91,7 @@ fn view(partition: &Partition) -> List<Record, 6> {
     read_committed_view(below, &partition.aborted)
 }
 
-/// The transactional data records with their verdicts.
+/// The transactional data records with their outcomes.
 fn verdicts(partition: &Partition) -> impl Iterator<Item = (&Record, Option<TransactionResult>)> {
     partition
         .log

@@ -1,4 +1,4 @@
-//! What can happen next.
+//! The model's actions.
 
 use crate::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
 use crate::types::*;
@@ -15,21 +15,21 @@ pub enum Action {
     },
     /// An append to the transaction-state log fails.
     FailAppend(AppendTxnRecord),
-    /// The leader's question to the coordinator times out after it was answered.
+    /// A verification request times out at the partition leader after the coordinator has responded.
     FailVerification(Message),
     /// A marker is lost with its connection.
     LoseMarker(WriteTxnMarkers),
-    /// A marker is written and its answer is lost.
+    /// A marker is written and its response is lost.
     LoseMarkerAnswer(WriteTxnMarkers),
-    /// A request of somebody who is no producer of the scenario is handled, and its answer thrown
-    /// away: for coverage of what the scenario's own clients never send.
+    /// A request from an arbitrary client outside the scenario is handled and its response discarded. This covers
+    /// requests that the scenario's own clients never send.
     Stranger {
         /// Which request.
         message: Message,
         /// Which broker, for requests to the coordinator role.
         broker: Option<BrokerId>,
     },
-    /// A coordinator finds no leader for a partition that it owes a marker.
+    /// A coordinator finds no leader for a partition that needs a marker.
     FindNoLeader(WriteTxnMarkers),
     /// An acknowledgement is counted and the completion test is missed.
     SkipTest(MarkerAnswer),
@@ -47,17 +47,17 @@ pub enum Action {
     Decided(ProducerIndex),
     /// A client sends its request again.
     ResendRequest(ProducerIndex),
-    /// A client sends a batch again (its place among those in flight).
+    /// A client resends the in-flight batch at this index.
     ResendBatch(ProducerIndex, u8),
-    /// A client gives up a batch (its place among those in flight).
+    /// A client gives up on the in-flight batch at this index.
     GiveUp(ProducerIndex, u8),
-    /// A producer stops for good.
+    /// A producer crashes and never restarts.
     CrashProducer(ProducerIndex),
     /// A coordinator sends a queued marker.
     SendMarker(BrokerId, TransactionalId, PartitionIndex),
     /// A coordinator sends a marker again.
     ResendMarker(BrokerId, TransactionalId, PartitionIndex),
-    /// A transaction's timeout passes.
+    /// A transaction times out.
     Timeout(BrokerId, TransactionalId),
     /// A transactional id expires.
     ExpireId(BrokerId, TransactionalId),
@@ -69,29 +69,29 @@ pub enum Action {
     Load(BrokerId),
     /// A broker learns that it no longer leads.
     Resign(BrokerId),
-    /// The coordinator's broker stops and starts again.
+    /// The coordinator's broker restarts.
     CrashCoordinator(BrokerId),
     /// A coordinator's clock steps back.
     StepClockBack(BrokerId),
     /// A record reaches every replica of a partition.
     Replicate(PartitionIndex),
-    /// A record is applied to the state that readers ask.
+    /// A record is applied to the state that fetches read.
     ApplyRecord(PartitionIndex),
     /// A partition gets a new leader.
     FailOver(PartitionIndex),
-    /// A partition's broker stops and starts again.
+    /// A partition's broker restarts.
     Restart(PartitionIndex),
     /// A partition's leader has rebuilt its producer state.
     Recover(PartitionIndex),
     /// A partition writes a snapshot.
     TakeSnapshot(PartitionIndex),
-    /// A partition forgets an idle producer.
+    /// A partition evicts the state of an idle producer.
     Evict(PartitionIndex, ProducerId),
     /// The cleaner takes a step.
     Compact(PartitionIndex),
-    /// A replica that was away fetches a record.
+    /// An out-of-sync replica fetches a record.
     FollowerFetch(PartitionIndex),
-    /// A replica that was away becomes the leader.
+    /// A replica that was out of sync becomes the leader.
     Promote(PartitionIndex),
     /// A topic is deleted.
     DeleteTopic(PartitionIndex),
@@ -101,20 +101,20 @@ pub enum Action {
     PrepareRebalance,
     /// A rebalance ends: this member owns the input.
     CompleteRebalance(ProducerIndex),
-    /// The session of the member that owns the input ends: it is no member any more.
+    /// The session of the member that owns the input expires, and it leaves the group.
     ExpireMember,
-    /// A member takes over the instance id of the one that owns the input, and the input with it.
+    /// A member takes over the instance ID of the input's owner, and with it the input.
     ReplaceStaticMember(ProducerIndex),
     /// The group's offsets expire.
     ExpireOffsets,
-    /// A reader's fetch takes its bound.
+    /// A consumer's fetch computes its upper bound.
     TakeBound(u8),
-    /// A reader's fetch takes its data.
+    /// A consumer's fetch reads its data.
     TakeData(u8),
-    /// A reader's fetch takes the aborted list; the consumer delivers.
+    /// A consumer's fetch reads the aborted transactions, and the consumer delivers the records.
     TakeAborted(u8),
     /// The finalized `transaction.version` becomes 2.
     Upgrade,
-    /// An operator writes an abort marker for what a producer has open.
+    /// An operator writes an abort marker for a producer's open transaction.
     OperatorMarker(PartitionIndex),
 }

@@ -9,7 +9,7 @@ use crate::message::Message;
 use crate::types::*;
 
 impl World {
-    /// Every action worth trying in `state`, in a fixed order.
+    /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         self.deliveries(state, actions);
         self.producer_actions(state, actions);
@@ -281,7 +281,8 @@ impl World {
     }
 }
 
-/// Requests that whichever broker believes to coordinate may receive.
+/// Whether the request is for the transaction coordinator. Any broker that considers itself the coordinator may receive
+/// it.
 pub(super) fn is_to_coordinator_role(message: &Message) -> bool {
     matches!(
         message,

@@ -7,9 +7,9 @@ use crate::coordinator::{TransactionMetadata, TransactionState};
 use crate::fault::Fault;
 use crate::types::*;
 
-/// S7: whether the producer was stopped or made to abort without a cause.
+/// S7: whether the producer got a fatal or abortable error without a cause.
 pub(crate) fn is_rejected_without_cause(world: &World, state: &State, producer: &Producer) -> bool {
-    // A partition that forgot the producer may refuse its next batch; that is no reason to stop it.
+    // A partition that evicted the producer may reject its next batch, but not with a fatal error.
     let may_refuse = producer.ghost_gave_up || spent(world, state, Fault::Eviction);
     let refused = (0..8)
         .filter(|txn| producer.ghost_refused & (1 << txn) != 0 && !may_refuse)
@@ -18,32 +18,32 @@ pub(crate) fn is_rejected_without_cause(world: &World, state: &State, producer: 
     refused || stopped
 }
 
-/// Whether this producer may be told to stop. What may refuse it is no reason as long as the id is still its own: then it
-/// has to hear an error after which it goes on, at once or after an abort.
+/// Whether this producer may get a fatal error. While it still owns its transactional ID, a cause for rejection allows
+/// only an error that it can recover from, immediately or after an abort.
 fn may_stop(world: &World, state: &State, producer: &Producer) -> bool {
     let is_lost = was_replaced(world, state, producer) || is_late(world, state, producer);
     is_lost || excused(world, state, producer, producer.txn) && !owns_id(world, state, producer)
 }
 
-/// Whether this producer can go on, whatever it is told now: its id is its own, and at version 1 the timer has not taken its
-/// epoch away.
+/// Whether this producer could continue, regardless of the next response: it owns its transactional ID and, under TV1,
+/// no timeout has fenced its epoch.
 pub(crate) fn can_go_on(world: &World, state: &State, producer: &Producer) -> bool {
     let old_version = producer.version == TransactionVersion::Tv1;
     let is_fenced = old_version && timed_out(world, state, producer.index, producer.txn);
     !is_fenced && !was_replaced(world, state, producer) && owns_id(world, state, producer)
 }
 
-/// Whether the timer has ended the transaction before its producer asked for anything but an abort. Version 1 takes the
-/// epoch away, and Kafka's clients stop at version 2's answers too (docs/DEVIATIONS.md).
+/// Whether the transaction timed out, unless its producer is aborting it under TV2. TV1 fences the epoch, and Kafka's
+/// clients treat TV2's errors as fatal too (docs/DEVIATIONS.md).
 fn is_late(world: &World, state: &State, producer: &Producer) -> bool {
     let asked = producer.outcome.get(usize::from(producer.txn));
     let aborts = producer.version == TransactionVersion::Tv2 && asked == Some(&Outcome::AbortAsked);
     !aborts && timed_out(world, state, producer.index, producer.txn)
 }
 
-/// Whether something happened that may fence or refuse this producer in its transaction `txn`: a newer instance of
-/// its id, an expired id, a deleted topic, an operator, a late copy of its own first InitProducerId, or the timer, if
-/// it was this transaction that it ended.
+/// Whether there is a cause to fence or reject this producer in transaction `txn`: a newer instance, an expired
+/// transactional ID, a deleted topic, an operator's marker, a late duplicate of its first InitProducerId, or a timeout
+/// of this transaction.
 pub fn excused(world: &World, state: &State, producer: &Producer, txn: u8) -> bool {
     let blamed = [Fault::IdExpiry, Fault::TopicDeletion, Fault::OperatorMarker];
     was_replaced(world, state, producer)
@@ -57,7 +57,7 @@ pub(super) fn was_replaced(world: &World, state: &State, producer: &Producer) ->
     let mine = producer.first_identity;
     let other = state.producers.iter().any(|q| {
         let same_id = id.is_some() && world.workload(q.index).transactional_id == id;
-        // An instance without an identity may have been given one that is still on its way.
+        // An instance without a producer ID may have been assigned one whose response is still in flight.
         let newer = || match (id, q.first_identity, mine) {
             (Some(id), Some(theirs), Some(mine)) => world.issued_after(state, id, theirs, mine),
             (_, _, _) => true,
@@ -67,7 +67,7 @@ pub(super) fn was_replaced(world: &World, state: &State, producer: &Producer) ->
     other || producer.ghost_resent_init
 }
 
-/// Whether the timer has ended this transaction.
+/// Whether this transaction has timed out.
 pub(super) fn timed_out(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
     let mut ended = state.coordinators.iter().flat_map(|c| &c.ghost_timed_out);
     ended.any(|ghost| ghost.ghost_reveal(world.scenario.ghost_key) == Some((producer, txn)))
@@ -78,8 +78,9 @@ pub(super) fn spent(world: &World, state: &State, fault: Fault) -> bool {
     state.budgets.left(fault) < world.scenario.budgets.left(fault)
 }
 
-/// Whether its id still belongs to this instance, so that it may go on, at most after an abort: its identity is the logged
-/// one, the one after the decision that is carried out, or under version 2 the one before the last decision.
+/// Whether this instance still owns its transactional ID, and so may continue, possibly after an abort. Its producer ID
+/// and epoch must be the logged ones, the ones after the completion in progress or, under TV2, the ones before the last
+/// decision.
 fn owns_id(world: &World, state: &State, producer: &Producer) -> bool {
     let id = world.workload(producer.index).transactional_id;
     let logged = id.and_then(|id| state.log.committed[usize::from(id.0)].as_ref());
@@ -91,7 +92,7 @@ fn owns_id(world: &World, state: &State, producer: &Producer) -> bool {
         || producer.version == TransactionVersion::Tv2 && is_before_decision(held, logged)
 }
 
-/// Whether the last decision, one of version 2, has given the owner of this identity the next one.
+/// Whether the last decision was under TV2 and bumped or rotated `held`.
 fn is_before_decision(held: Identity, logged: &TransactionMetadata) -> bool {
     let bumped = logged.producer_id == held.producer_id
         && logged.producer_epoch == held.producer_epoch.next();

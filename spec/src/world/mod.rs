@@ -42,7 +42,7 @@ impl World {
         Self { scenario, rules }
     }
 
-    /// The state at the start.
+    /// The initial state.
     pub fn initial(&self) -> State {
         State::initial(&self.scenario, &self.rules)
     }
@@ -101,8 +101,8 @@ impl World {
         next.seal();
     }
 
-    /// The cell that `action` decides in `state`, also where the decision leaves its request waiting, as a retriable
-    /// answer would. `scratch` is any state of a run of this world: it is written over, and then only good for that.
+    /// The cell that `action` selects in `state`, even if its retriable error leaves the request waiting. `scratch` is
+    /// any state of this world, and is left unspecified.
     pub fn cell(&self, state: &State, action: &Action, scratch: &mut State) -> Option<Cell> {
         scratch.clone_from(state);
         let mut out = Out::default();

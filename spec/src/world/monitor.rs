@@ -1,6 +1,5 @@
-//! Properties of steps rather than of states: what a step breaks is noted in the state, by the
-//! property's bit. In a run that holds nothing is ever noted, so the counts are those of the
-//! states alone.
+//! Action properties, which apply to steps rather than states. A violation sets the property's bit in the next state. A
+//! run without violations sets no bit, so these monitors do not change its state count.
 
 use super::{Action, State, World};
 use crate::coordinator::{TransactionMetadata, TransactionState};
@@ -9,12 +8,12 @@ use crate::property_id::Id;
 use crate::types::*;
 
 impl World {
-    /// Notes in a state what the step to it has broken.
+    /// Records a step's violations in its successor state.
     pub(super) fn monitor(&self, before: &State, action: &Action, after: &mut State) {
         after.ghost_broken |= self.broken_by(before, action, after);
     }
 
-    /// The properties that a step breaks by its two ends, as a mask of bits.
+    /// The properties that the step from `before` to `after` violates, as a bit mask.
     pub fn broken_by(&self, before: &State, action: &Action, after: &State) -> u32 {
         let mut broken = 0;
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
@@ -51,7 +50,7 @@ impl World {
         broken
     }
 
-    /// S5: data or a staged offset of an instance appended after a newer one got its identity.
+    /// S5: an instance's data or offset is appended after a newer instance got its producer ID and epoch.
     fn appends_for_fenced(&self, before: &State, old: &Partition, new: &Partition) -> bool {
         if new.log.len() <= old.log.len() {
             return false;
@@ -69,14 +68,14 @@ impl World {
             return false;
         };
         before.ghost_newest[usize::from(id.0)].is_some_and(|newest| {
-            // KIP-939: what is taken over is still the older instance's transaction.
+            // KIP-939: a transaction that was taken over still belongs to the older instance.
             let taken_over = self.workload(newest).takes_over.is_some()
                 && before.log.committed[usize::from(id.0)].is_some_and(|m| m.ghost == record.ghost);
             newest != producer && !taken_over
         })
     }
 
-    /// S5: a commit of an instance is decided after a newer one got its identity.
+    /// S5: an instance's commit is decided after a newer instance got its producer ID and epoch.
     fn commits_for_fenced(&self, before: &State, record: &TransactionMetadata) -> bool {
         let Some((producer, _)) = record.ghost.ghost_reveal(self.scenario.ghost_key) else {
             return false;
@@ -100,7 +99,7 @@ impl World {
             }
             broken |= match (old, new) {
                 (Some(old), Some(new)) if !old.state.may_become(new.state) => Id::S12.bit(),
-                // A tombstone forgets only what is neither open nor decided.
+                // A tombstone may remove only a transactional ID with no open or prepared transaction.
                 (Some(old), None) if !old.state.may_expire() => Id::S12.bit(),
                 (_, Some(new)) if self.commits_for_fenced(before, new) => Id::S5.bit(),
                 (_, _) => 0,
@@ -109,8 +108,8 @@ impl World {
         broken
     }
 
-    /// S9: what recovery rebuilt differs from what the whole log says. A snapshot has only the last
-    /// batch of each producer, so that older ones may be forgotten.
+    /// S9: the recovered producer state differs from a replay of the whole log. A snapshot has only the last batch of
+    /// each producer, so older batches may be missing.
     fn recovery_differs(&self, state: &State, partition: PartitionIndex) -> bool {
         let partition = &state.partitions[usize::from(partition.0)];
         let replayed = Partition::replayed(&self.rules, partition);
@@ -128,10 +127,10 @@ impl World {
             })
     }
 
-    /// S10: neither the last stable offset nor the bound of a read_committed fetch goes back at a leader that serves.
+    /// S10: neither the last stable offset nor the bound of a read_committed fetch decreases at a serving leader.
     ///
-    /// Where the leader stops, what it served is compared with what comes after recovery at once: until then nothing
-    /// changes that recovery starts from.
+    /// When the leader stops, its offsets are compared immediately with those after recovery, because recovery's inputs
+    /// cannot change in between.
     fn stable_offset_went_back(&self, old: &Partition, new: &Partition) -> bool {
         let Some(before) = self.served(old) else {
             return false;
@@ -154,7 +153,7 @@ impl World {
         Some((partition.last_stable_offset(), bound.upper))
     }
 
-    /// S2, S1, S10: what a stepwise reader was given, against the log's own verdicts.
+    /// S2, S1, S10: checks the records delivered to a stepwise consumer against the outcomes in the log.
     pub(super) fn check_delivery(
         &self,
         state: &mut State,
@@ -191,7 +190,7 @@ impl World {
     }
 }
 
-/// S4: a marker has published an offset that another transaction had staged.
+/// S4: a marker has committed another transaction's pending offset.
 fn publishes_anothers(before: &State, after: &State) -> bool {
     let (Some(old), Some(new)) = (&before.group, &after.group) else {
         return false;

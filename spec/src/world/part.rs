@@ -1,5 +1,5 @@
-//! An actor's part of the state, which remembers its own digest: a step changes one or two parts, and the others are
-//! neither copied nor hashed again.
+//! An actor's part of the state, with a cached digest. A step changes one or two parts, and the others are neither
+//! copied nor rehashed.
 
 use fencepost_search::Fingerprint;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -28,10 +28,10 @@ impl Digest {
     }
 }
 
-/// A part of the state. To borrow it mutably makes its digest unknown, until it is sealed.
+/// A part of the state. A mutable borrow invalidates its digest until it is sealed.
 ///
-/// Parts are taken for equal by [`Clone::clone_from`] where their digests are, as states are by a search; `==` compares
-/// the values themselves.
+/// [`Clone::clone_from`] treats parts with equal digests as equal, as a search does with states; `==` compares the
+/// values.
 pub struct Part<T> {
     value: T,
     digest: Digest,
@@ -47,7 +47,7 @@ impl<T: Hash> Part<T> {
 }
 
 impl<T> Part<T> {
-    /// False where the two are known to be equal: a quick answer, that may be true for equal parts.
+    /// A fast check that is false only if the parts are equal. It may be true for equal parts.
     pub(super) fn may_differ(&self, other: &Self) -> bool {
         self.digest == Digest::UNKNOWN || self.digest != other.digest
     }
@@ -127,7 +127,7 @@ impl<T: Hash> Hash for Part<T> {
     }
 }
 
-/// The value alone: whoever reads it back seals it.
+/// Serializes only the value. The caller must seal a deserialized part.
 impl<T: Serialize> Serialize for Part<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.value.serialize(serializer)

@@ -178,7 +178,7 @@ mod tests {
         }
     }
 
-    /// Whether the first states of a run have one that is `broken`.
+    /// Whether any of the first states searched satisfies `broken`.
     fn breaks(
         (name, rules): (&str, RuleSet),
         order: Precedence,

@@ -1,5 +1,5 @@
-//! What follows a step at once: messages that nobody waits for are dropped, and under E2 the
-//! deliveries that commute with everything else are made.
+//! Normalisation after a step: drops messages that no actor awaits and, under E2, makes the deliveries that commute
+//! with all other steps.
 
 use super::{State, World};
 use crate::coordinator::{Coordinator, Role, Stage};
@@ -10,7 +10,7 @@ use crate::step::{Out, Step};
 use crate::types::*;
 
 impl World {
-    /// Brings a state into the form in which states are compared.
+    /// Normalises a state for comparison.
     pub(super) fn settle(&self, state: &mut State) {
         if self.scenario.granularity == Granularity::E2 {
             while self.settle_one(state) {}
@@ -24,7 +24,7 @@ impl World {
         state.network.sort_unstable();
     }
 
-    /// Sends one queued marker, or delivers one answer to a producer or a marker's answer.
+    /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response.
     fn settle_one(&self, state: &mut State) -> bool {
         let mut out = Out::default();
         if self.send_queued(state, &mut out) {
@@ -87,7 +87,7 @@ fn is_alive(state: &State, message: &Message) -> bool {
         Message::WriteTxnMarkersAnswer(m) => {
             let c = &state.coordinators[usize::from(m.broker.0)];
             let slot = &c.slots[usize::from(m.transactional_id.0)];
-            // A refusal gives the whole completion up, whichever partitions still wait.
+            // A fencing error abandons the whole completion, whichever partitions are still outstanding.
             let gives_up = matches!(
                 m.error,
                 ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced

@@ -22,13 +22,13 @@ use serde::{Deserialize, Serialize};
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Manager {
-    /// The identity that was recorded as prepared.
+    /// The producer ID and epoch recorded as prepared.
     pub prepared: Option<Identity>,
     /// The decision.
     pub decision: Option<TransactionResult>,
 }
 
-/// Everything at one moment.
+/// The global state.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct State {
     /// The producer instances.
@@ -41,7 +41,7 @@ pub struct State {
     pub partitions: List<Part<Partition>, 2>,
     /// The group, where there is an offsets partition.
     pub group: Option<Part<Group>>,
-    /// Stepwise readers.
+    /// Stepwise consumers.
     pub readers: List<Reader, 2>,
     /// The external transaction manager.
     pub manager: Manager,
@@ -49,11 +49,11 @@ pub struct State {
     pub network: List<Message, 6>,
     /// The finalized `transaction.version`.
     pub version: TransactionVersion,
-    /// What is left of each fault.
+    /// The remaining fault budgets.
     pub budgets: Budgets,
-    /// The last instance of each id to be given its first identity.
+    /// For each transactional ID, the latest instance to receive its first producer ID and epoch.
     pub ghost_newest: [Option<ProducerIndex>; 2],
-    /// Properties that a step has broken, by their bit.
+    /// The properties that a step has violated, as a bit mask.
     pub ghost_broken: u32,
 }
 
@@ -175,7 +175,8 @@ impl State {
         self.partitions.last().map(|p| &**p)
     }
 
-    /// The digest of all but the budgets: equal for states that differ only in which faults may still strike.
+    /// The digest of everything but the budgets: equal for states that differ only in which faults can still be
+    /// injected.
     pub fn digest_without_budgets(&self) -> Fingerprint {
         let actors = (&self.producers, &self.coordinators, &self.log);
         let logs = (&self.partitions, &self.group, &self.readers);

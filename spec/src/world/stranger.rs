@@ -1,4 +1,4 @@
-//! Requests that no client of the scenario sends: every kind, with every neighbouring identity.
+//! Requests from an arbitrary client: every request type, with every neighbouring producer ID and epoch.
 
 use super::{Action, State, World};
 use crate::coordinator::Role;
@@ -15,7 +15,7 @@ const CORRELATION: Correlation = Correlation {
 };
 
 impl World {
-    /// Every request worth a stranger's try.
+    /// Every candidate request of an arbitrary client.
     pub(super) fn stranger_requests(&self, state: &State, actions: &mut Vec<Action>) {
         for coordinator in &state.coordinators {
             if coordinator.role == Role::Follower && self.scenario.blocking {
@@ -43,11 +43,11 @@ impl World {
             for (id, logged) in (0..).map(TransactionalId).zip(&state.log.committed) {
                 let identity = match partition.producers.first() {
                     Some(e) if id.0 == 0 => Identity::new(e.producer_id, e.epoch),
-                    // Nothing is known here: what the coordinator knows is the next best guess.
+                    // Without usable producer state on the partition, fall back to the coordinator's log.
                     Some(_) | None => logged.map_or(unknown(), |m| m.identity()),
                 };
                 let mut identities = neighbours(identity);
-                // KIP-939: the client of a transaction that was taken over has another identity.
+                // KIP-939: a client that took over a transaction has a different producer ID or epoch.
                 let client = logged.map(|m| m.client_identity());
                 identities.extend(client.filter(|it| !identities.contains(it)));
                 for identity in identities {
@@ -163,12 +163,12 @@ impl World {
     }
 }
 
-/// An identity that nobody was given.
+/// A producer ID that was never issued.
 fn unknown() -> Identity {
     Identity::new(ProducerId(99), ProducerEpoch::FIRST)
 }
 
-/// The identity itself, the epochs beside it, and another producer id.
+/// This producer ID and epoch, the adjacent epochs, and another producer ID.
 fn neighbours(identity: Identity) -> Vec<Identity> {
     let Identity {
         producer_id,

@@ -1,4 +1,4 @@
-//! Faults of the client.
+//! Mutants of the client.
 
 use super::super::Mutant;
 use super::super::plan::killed;

@@ -1,4 +1,4 @@
-//! Faults in the markers of a decided transaction and its completion.
+//! Mutants of marker writing and transaction completion.
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};

@@ -1,4 +1,4 @@
-//! Faults in EndTxn: its epochs, its table, its guards and its answer.
+//! Mutants of EndTxn: its epochs, decision table, guards and response.
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};

@@ -1,4 +1,4 @@
-//! Faults in Fetch.
+//! Mutants of Fetch.
 
 use super::super::Mutant;
 use super::super::plan::killed;

@@ -1,4 +1,4 @@
-//! Faults of the group coordinator: staged offsets and who may stage them.
+//! Mutants of the group coordinator: pending transactional offsets and the validation of their committer.
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};

@@ -1,4 +1,4 @@
-//! Faults in InitProducerId, the fence and the end of the epochs.
+//! Mutants of InitProducerId, fencing and epoch exhaustion.
 
 use super::super::Mutant;
 use super::super::plan::killed;

@@ -1,4 +1,4 @@
-//! What the right rules themselves break: known limits, expected to show.
+//! Known limitations: the violations expected under the unmutated rules.
 
 use super::super::Mutant;
 use super::super::plan::expected;
@@ -10,7 +10,7 @@ pub(super) const M21: Mutant = Mutant {
     bug: "B21",
     says: "LastProducerEpoch is not persisted.",
     edit: |_| {},
-    // A client at transaction.version 2 asks for a bump only where it comes from 1.
+    // At transaction.version 2 a client requests an epoch bump only when it upgrades from version 1.
     plans: &[
         expected(
             Tv1,

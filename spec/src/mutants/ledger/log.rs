@@ -1,4 +1,4 @@
-//! Faults in the coordinator's log, its load, its clock and its timer.
+//! Mutants of the coordinator's log, loading, clock and timer.
 
 use super::super::Mutant;
 use super::super::plan::killed;

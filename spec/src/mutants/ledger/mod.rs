@@ -1,5 +1,5 @@
-//! The ledger: every mutant, in the order of the mutation plan. What each edits, and where it is judged, lies in the
-//! file of its part of the protocol.
+//! The mutant catalogue, in the order of the mutation plan. Each mutant's edit and checks are in the file for its part
+//! of the protocol.
 
 mod client;
 mod completion;

@@ -1,4 +1,4 @@
-//! Faults of a partition leader: verification, sequences, markers.
+//! Mutants of the partition leader: verification, sequences and markers.
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};

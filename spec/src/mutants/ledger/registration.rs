@@ -1,4 +1,4 @@
-//! Faults in AddPartitionsToTxn and AddOffsetsToTxn.
+//! Mutants of AddPartitionsToTxn and AddOffsetsToTxn.
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};

@@ -1,4 +1,4 @@
-//! Faults in what a partition keeps: snapshots, expiry, compaction.
+//! Mutants of partition storage: snapshots, expiry and compaction.
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};

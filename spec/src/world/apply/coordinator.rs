@@ -1,4 +1,4 @@
-//! What happens to coordinators and the transaction-state partition.
+//! Applies the actions of coordinators and the transaction-state partition.
 
 use super::{State, World, spending};
 use crate::client::Phase;
@@ -19,7 +19,7 @@ impl World {
         })
     }
 
-    /// A transaction's timeout passes.
+    /// A transaction times out.
     pub(super) fn timeout(
         &self,
         state: &mut State,
@@ -99,7 +99,7 @@ impl World {
         Step::Handled
     }
 
-    /// The coordinator's broker stops and starts again, at the next leader epoch.
+    /// The coordinator's broker restarts at the next leader epoch.
     pub(super) fn crash_coordinator(&self, state: &mut State, b: BrokerId, out: &mut Out) -> Step {
         let ctx = self.context(state.version);
         spending(state, Fault::CoordinatorCrash, |state| {

@@ -1,4 +1,4 @@
-//! Hands a message to its actor.
+//! Delivers a message to its actor.
 
 use super::super::enabled::is_to_coordinator_role;
 use super::super::rejection::Rejection;
@@ -11,7 +11,7 @@ use crate::step::{Out, RequestContext, Step};
 use crate::types::*;
 
 impl World {
-    /// Hands a message to its actor.
+    /// Delivers a message to its actor.
     pub(in crate::world) fn deliver(
         &self,
         ctx: &RequestContext<'_>,
@@ -123,7 +123,7 @@ impl World {
         }
     }
 
-    /// A message reaches a partition leader, which for the offsets partition is the group too.
+    /// Delivers a message to a partition leader, which for the offsets partition is also the group coordinator.
     pub(crate) fn partition_receives(
         &self,
         ctx: &RequestContext<'_>,
@@ -199,8 +199,8 @@ impl World {
         step
     }
 
-    /// Who coordinates is known to both ends of a message alike (docs/DEVIATIONS.md), unless the
-    /// scenario lets them differ.
+    /// Gives a producer and a partition leader the same view of the coordinator (docs/DEVIATIONS.md), unless the
+    /// scenario allows stale routing.
     fn share_routing(&self, state: &mut State, producer: ProducerIndex, partition: usize) {
         if self.scenario.stale_routing {
             return;
@@ -210,7 +210,7 @@ impl World {
         };
         let partition = &mut state.partitions[partition];
         let newest = producer.known_coordinator.max(partition.known_coordinator);
-        // Nothing is written that stays as it is: an unchanged part keeps its digest.
+        // Write only on change, so that an unchanged part keeps its digest.
         if producer.known_coordinator != newest {
             producer.known_coordinator = newest;
         }
@@ -244,7 +244,7 @@ fn overtakes_first_copy(state: &State, request: &Produce) -> bool {
         })
 }
 
-/// The newest coordinator that the sender of a request has heard from.
+/// The newest coordinator epoch that a request's sender has seen.
 fn known_coordinator(state: &State, message: &Message) -> CoordinatorEpoch {
     let of = |c: &crate::message::Correlation| {
         state

@@ -1,4 +1,4 @@
-//! What happens to the group and its offsets.
+//! Applies the actions of the group coordinator.
 
 use super::{State, World, spending};
 use crate::fault::Fault;
@@ -7,7 +7,7 @@ use crate::step::{Out, Step};
 use crate::types::ProducerIndex;
 
 impl World {
-    /// The oldest marker that is only in the log is applied.
+    /// Applies the oldest unapplied marker.
     pub(super) fn materialise(&self, state: &mut State, out: &mut Out) -> Step {
         let ctx = self.context(state.version);
         with_group(state, |group| group.materialise(&ctx, out))

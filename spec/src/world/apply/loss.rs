@@ -1,4 +1,4 @@
-//! What can go wrong with one message.
+//! Faults that affect a single message.
 
 use super::{State, World, spending, take_message};
 use crate::error_code::ErrorCode;
@@ -37,7 +37,7 @@ impl World {
         })
     }
 
-    /// A coordinator finds no leader for a partition that it owes a marker.
+    /// A coordinator finds no leader for a partition that needs a marker.
     pub(super) fn find_no_leader(
         &self,
         state: &mut State,
@@ -70,7 +70,7 @@ impl World {
         })
     }
 
-    /// A request of somebody who is no producer of the scenario.
+    /// Handles a request from an arbitrary client outside the scenario.
     pub(super) fn stranger(
         &self,
         state: &mut State,
@@ -83,7 +83,7 @@ impl World {
         })
     }
 
-    /// A marker is written and its answer is lost.
+    /// A marker is written and its response is lost.
     pub(super) fn lose_marker_answer(
         &self,
         state: &mut State,
@@ -100,7 +100,7 @@ impl World {
             return Step::NotEnabled;
         }
         let step = self.deliver_marker(&ctx, state, marker, out);
-        // Others wait for their replicas there, and arrive.
+        // Other responses awaiting replication on the partition are still delivered.
         let lost = |m: &Message| match m {
             Message::WriteTxnMarkersAnswer(answer) => *m == marker_answer(marker, answer.error),
             _ => false,
@@ -113,7 +113,7 @@ impl World {
         step
     }
 
-    /// The leader's question times out after it was answered.
+    /// A verification request times out at the partition leader after the coordinator has responded.
     pub(super) fn fail_verification(
         &self,
         state: &mut State,
@@ -137,7 +137,7 @@ impl World {
             partition,
             identity,
             sequence,
-            // Kafka's NETWORK_EXCEPTION, as the partition's and as the group's client is told it.
+            // Kafka's NETWORK_EXCEPTION, mapped to the error that Produce or TxnOffsetCommit returns.
             error: if self.is_offsets(partition) {
                 ErrorCode::CoordinatorLoadInProgress
             } else {

@@ -1,4 +1,4 @@
-//! Takes one action: finds the actor, spends the budget, collects what is sent.
+//! Applies one action: finds the actor, spends the fault budget and collects the messages sent.
 
 mod coordinator;
 mod delivery;
@@ -16,7 +16,7 @@ use crate::types::TransactionVersion;
 use partition::at;
 
 impl World {
-    /// Applies `action`; on NotEnabled the state is not to be used.
+    /// Applies `action`. After `NotEnabled` the state must be discarded.
     pub(super) fn apply(
         &self,
         ctx: &RequestContext<'_>,

@@ -1,4 +1,4 @@
-//! What happens to the logs of data partitions.
+//! Applies the actions of partitions.
 
 use super::{State, World, spending};
 use crate::coordinator::Role;
@@ -14,7 +14,7 @@ impl World {
         spending(state, Fault::FailOver, |state| at(state, p).fail_over(out))
     }
 
-    /// A partition's broker stops and starts again.
+    /// A partition's broker restarts.
     pub(super) fn restart(&self, state: &mut State, p: PartitionIndex, out: &mut Out) -> Step {
         spending(state, Fault::Restart, |state| {
             if let Some(group) = state.group.as_mut().filter(|_| self.is_offsets(p)) {
@@ -43,7 +43,7 @@ impl World {
         })
     }
 
-    /// A partition forgets an idle producer.
+    /// A partition evicts the state of an idle producer.
     pub(super) fn evict(&self, state: &mut State, p: PartitionIndex, id: ProducerId) -> Step {
         if self.rules.storage.evict_only_when_quiet && !is_quiet(state, p, id) {
             return Step::NotEnabled;
@@ -58,7 +58,7 @@ impl World {
         })
     }
 
-    /// A replica that was away becomes the leader.
+    /// A replica that was out of sync becomes the leader.
     pub(super) fn promote(&self, state: &mut State, p: PartitionIndex, out: &mut Out) -> Step {
         spending(state, Fault::Promotion, |state| {
             at(state, p).promote_follower(out)
@@ -78,7 +78,7 @@ impl World {
         })
     }
 
-    /// An operator writes an abort marker for what a producer has open (KIP-664).
+    /// An operator writes an abort marker for a producer's open transaction (KIP-664).
     pub(super) fn operator_marker(&self, state: &mut State, p: PartitionIndex) -> Step {
         let ctx = self.context(state.version);
         spending(state, Fault::OperatorMarker, |state| {
@@ -92,8 +92,8 @@ pub(super) fn at(state: &mut State, p: PartitionIndex) -> &mut Partition {
     &mut state.partitions[usize::from(p.0)]
 }
 
-/// Nothing that is old for this producer can still reach the partition: `producer.id.expiration.ms`
-/// is a day, and no message or deposed coordinator lives that long.
+/// Whether no stale request for this producer can still reach the partition. `producer.id.expiration.ms` is a day, and
+/// no message or deposed coordinator lives that long.
 fn is_quiet(state: &State, partition: PartitionIndex, id: ProducerId) -> bool {
     let in_flight = state.network.iter().any(|m| match m {
         Message::Produce(m) => m.partition == partition && m.identity.producer_id == id,
@@ -112,7 +112,7 @@ fn is_quiet(state: &State, partition: PartitionIndex, id: ProducerId) -> bool {
         .parked
         .iter()
         .any(|p| p.request.identity().producer_id == id);
-    // Who waits for an answer may send the batch again.
+    // A producer awaiting a response may resend the batch.
     let awaited = state
         .producers
         .iter()

@@ -1,4 +1,4 @@
-//! What producers, their applications and the external manager do.
+//! Applies the actions of producers, their applications and the external manager.
 
 use super::{State, World, spending, take_message};
 use crate::client::{ClientContext, Phase, Workload};
@@ -27,7 +27,7 @@ impl World {
         out: &mut Out,
     ) -> Step {
         let client = self.client_context(state, p);
-        // What nobody has received may as well not have been sent.
+        // An undelivered batch is equivalent to one that was never sent.
         let unwritten = state.producers[usize::from(p.0)].unwritten(&client);
         if !unwritten.iter().all(|batch| take_message(state, batch)) {
             return Step::NotEnabled;
@@ -35,7 +35,7 @@ impl World {
         state.producers[usize::from(p.0)].end(&client, result, out)
     }
 
-    /// The application prepares; the manager records the first identity that did (KIP-939).
+    /// The application prepares. The manager records the first producer ID and epoch to do so (KIP-939).
     pub(super) fn prepare(&self, state: &mut State, p: ProducerIndex) -> Step {
         let client = self.client_context(state, p);
         let producer = &mut state.producers[usize::from(p.0)];
@@ -91,7 +91,7 @@ impl World {
         })
     }
 
-    /// A client gives up a batch or the staging of an offset.
+    /// A client gives up on a batch or a TxnOffsetCommit.
     pub(super) fn give_up(
         &self,
         state: &mut State,
@@ -104,7 +104,7 @@ impl World {
         })
     }
 
-    /// A producer stops for good.
+    /// A producer crashes and never restarts.
     pub(super) fn crash_producer(&self, state: &mut State, p: ProducerIndex) -> Step {
         spending(state, Fault::ProducerCrash, |state| {
             state.producers[usize::from(p.0)].crash()

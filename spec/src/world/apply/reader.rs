@@ -1,4 +1,4 @@
-//! The three steps of a reader's fetch.
+//! The three steps of a consumer's fetch.
 
 use super::{State, World};
 use crate::client::Reader;
@@ -6,21 +6,21 @@ use crate::partition::Partition;
 use crate::step::Step;
 
 impl World {
-    /// A reader's fetch takes its bound.
+    /// A consumer's fetch computes its upper bound.
     pub(super) fn take_bound(&self, state: &mut State, i: u8) -> Step {
         reader(state, i, |reader, partition| {
             reader.take_bound(partition, &self.rules.fetch)
         })
     }
 
-    /// A reader's fetch takes its data.
+    /// A consumer's fetch reads its data.
     pub(super) fn take_data(&self, state: &mut State, i: u8) -> Step {
         reader(state, i, |reader, partition| {
             reader.take_data(partition, &self.rules.fetch)
         })
     }
 
-    /// A reader's fetch takes the aborted list; the consumer delivers.
+    /// A consumer's fetch reads the aborted transactions, and the consumer delivers the records.
     pub(super) fn take_aborted(&self, state: &mut State, i: u8) -> Step {
         let mut taken = None;
         let step = reader(state, i, |reader, partition| {

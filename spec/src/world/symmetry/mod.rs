@@ -1,9 +1,8 @@
-//! Symmetry: renamings of producers, ids and data partitions that change nothing in a scenario, and one state to stand
-//! for all that they make of it.
+//! Symmetry reduction: the permutations of producers, transactional IDs and data partitions that preserve a scenario,
+//! and a canonical state for each orbit.
 //!
-//! Two instances of one id with the same script may swap their names: every run of the one is a run of the other. A
-//! script has an order, and so the partitions that it names have one: they may only be renamed together with a producer
-//! whose script names them the other way round.
+//! Two instances of one transactional ID with the same script are interchangeable. A script orders the partitions that
+//! it uses, so partitions can be swapped only together with producers whose scripts use them in opposite orders.
 
 mod messages;
 
@@ -17,7 +16,7 @@ use crate::scenario::Scenario;
 use crate::types::*;
 use itertools::Itertools;
 
-/// New names: the index of each producer, id and partition after the renaming, by the one before.
+/// A permutation: the new index of each producer, transactional ID and partition, by its old index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Renaming {
     producers: Vec<u8>,
@@ -28,7 +27,7 @@ pub struct Renaming {
 }
 
 impl World {
-    /// The renamings that leave the scenario and its start as they are, without the one that renames nothing.
+    /// The permutations that preserve the scenario and its initial state, except the identity.
     pub fn symmetries(&self) -> Vec<Renaming> {
         let start = self.initial();
         self.scenario
@@ -39,7 +38,7 @@ impl World {
     }
 }
 
-/// The least of a state and what the renamings make of it, and how many states they make of it, itself included.
+/// The least state in the orbit of `state`, and the size of the orbit.
 pub fn canonical(symmetries: &[Renaming], state: &State) -> (State, usize) {
     let mut orbit = vec![state.clone()];
     for renamed in symmetries.iter().map(|renaming| renaming.state(state)) {
@@ -82,7 +81,7 @@ impl Renaming {
         same(&self.producers) && same(&self.ids) && same(&self.partitions)
     }
 
-    /// Whether each script, under its new names, is the script of the producer whose name it gets.
+    /// Whether the permutation maps each producer's script to the script of that producer's image.
     fn keeps(&self, scenario: &Scenario) -> bool {
         let scripts = scenario.workloads.iter().zip(&self.producers);
         let keeps_scripts = scripts
