@@ -1,5 +1,5 @@
-//! The cases find the faults of the cores over TCP: a fault is set on the thread that runs the loopback broker's cores, and
-//! a case that passes without it fails.
+//! The conformance cases detect state-machine faults over TCP: a fault is enabled on the thread that runs the loopback broker's
+//! state machines, and a case that otherwise passes must fail.
 
 use Asked::*;
 use fencepost::fault::{self, Fault};
@@ -8,22 +8,22 @@ use fencepost_conformance::suite::{Configuration, Level, OwnRun, Verdict, ask_ou
 use fencepost_conformance::suite::loopback::Tamper;
 use std::collections::BTreeSet;
 
-/// Which cases a case is among.
+/// The suite that a case belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Asked {
-    /// Those of a level, which any broker is asked.
+    /// The cases of a level, which apply to any broker.
     Any(Level),
-    /// Those that take our own broker: its clock, its disk, its restarts.
+    /// The cases that need Fencepost's broker, to control its clock, disk and restarts.
     Ours,
 }
 
 /// Full includes core.
 const FULL: Asked = Any(Level::Full);
 
-/// A fault, the case that must notice, and the version of the cluster.
+/// A fault, the case that must detect it, and the cluster's transaction version.
 struct Row {
     fault: Fault,
-    /// Gives the thread that runs the cores the fault, as soon as its coordinator hears of anything at all.
+    /// Enables the fault on the state machines' thread when the coordinator receives its first input.
     tamper: Tamper,
     version: TransactionVersion,
     asked: Asked,
@@ -91,7 +91,7 @@ rows! {
     (MarkerIgnoredInRebalance, V2, Ours, "party/15"),
 }
 
-/// What a case says of the cores.
+/// Runs the row's case and returns its verdict.
 fn verdict(row: &'static Row, tamper: Tamper) -> (Verdict, String) {
     let run = OwnRun {
         transaction_version: row.version,

@@ -1,4 +1,4 @@
-//! The lockstep run finds every fault of the cores, and says by which steps.
+//! Lockstep detects every state-machine fault and reports a trace for it.
 
 use Fault::*;
 use fencepost::fault::{self, Fault};
@@ -9,7 +9,7 @@ use fencepost_spec::scenario::find;
 use fencepost_spec::trace::TraceFile;
 use std::collections::BTreeSet;
 
-/// Where each fault is met.
+/// The scenario and rule set that expose each fault.
 const FAULTS: &[(Fault, &str, RuleSet)] = &[
     (DecisionKeepsEpoch, "smoke", Tv2),
     (OlderEpochEnds, "retry-eager", Tv2),
@@ -81,7 +81,7 @@ const OFFSETS_FAULTS: &[(Fault, &str)] = &[
     (DeletedTopicKeepsPending, "group-deleted-topic"),
 ];
 
-/// The run of a case on cores with this fault.
+/// Runs a case with this fault enabled.
 fn run(fault: Option<Fault>, scenario: &str, rules: RuleSet) -> Run {
     run_with(fault, scenario, rules, Options::default())
 }
@@ -94,7 +94,7 @@ fn run_with(fault: Option<Fault>, scenario: &str, rules: RuleSet, options: Optio
     run
 }
 
-/// What a fault's run says first.
+/// The differences at the first divergence of a fault's run.
 fn first_difference(fault: Fault) -> String {
     let case = FAULTS.iter().find(|(it, ..)| *it == fault);
     let (_, scenario, rules) = case.unwrap_or_else(|| panic!("{fault:?} has no case"));
@@ -163,7 +163,7 @@ fn without_a_fault_the_same_cases_agree() {
     }
 }
 
-/// Seeds B1 and B2: the journal of transaction states, and what recovery reads of a log.
+/// Seeds B1 and B2: the transaction-state journal, and log recovery.
 #[test]
 fn a_recovery_that_reads_its_bytes_wrongly_is_found_by_a_crash() {
     for fault in [
@@ -177,13 +177,13 @@ fn a_recovery_that_reads_its_bytes_wrongly_is_found_by_a_crash() {
             "{fault:?}: {found}"
         );
     }
-    // Half a batch that counts as a whole one holds a record that nobody can read.
+    // A torn batch that is accepted as complete contains an undecodable record.
     let found = first_difference(TornBatchAccepted);
     assert!(found.contains("unexpected effect of log"), "{found}");
 }
 
-/// Seed A7. Why AddOffsets calls AddPartitions, what happens when marker writes fail after EndTxn, and what the
-/// coordinator epoch is for: without each of them, the run differs; with them it agrees.
+/// Seed A7: why AddOffsets calls AddPartitions, what happens when marker writes fail after EndTxn, and what the coordinator
+/// epoch is for. The run diverges if any of these mechanisms is removed, and agrees with all of them in place.
 #[test]
 fn a7_the_documents_three_questions_are_answered_by_runs() {
     for fault in [
@@ -203,7 +203,7 @@ fn a7_the_documents_three_questions_are_answered_by_runs() {
     }
 }
 
-/// The properties find faults in production by themselves, with nothing compared.
+/// The properties alone detect faults in production, with comparison disabled.
 #[test]
 fn the_properties_bite_on_production_without_any_comparison() {
     let options = Options {

@@ -1,4 +1,4 @@
-//! The simulation finds every fault of storage and broker, and says after how many seeds. `FAULT=NAME` seeks one alone.
+//! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME` selects one fault.
 
 use std::env;
 use std::sync::Mutex;
@@ -10,12 +10,12 @@ use fencepost_simulation::{Plan, cluster, simulate};
 /// Runs a seed and returns its first violation.
 type Run = fn(u64) -> Option<String>;
 
-/// How many seeds it takes, and the violation.
+/// Returns the number of seeds needed to detect the fault, and the violation.
 fn seeds_until_found(fault: Fault, seeds: u64, run: Run) -> Option<(u64, String)> {
     fault::set(Some(fault));
     let found = (0..seeds).find_map(|seed| Some((seed + 1, run(seed)?)));
     fault::set(None);
-    // A seed that fails anyway says nothing about this fault.
+    // A seed that also fails without the fault is no evidence of detection.
     found.filter(|(count, _)| run(count - 1).is_none())
 }
 
@@ -55,7 +55,7 @@ fn find_all(faults: &[Fault], seeds: u64, run: Run) {
             }
         }
     };
-    // A fault is on for one thread alone.
+    // Faults are thread-local.
     scope(|threads| {
         for _ in 0..available_parallelism().map_or(1, usize::from) {
             threads.spawn(seek);

@@ -1,19 +1,19 @@
 //! Finds the function that an edit changes.
 //!
-//! Sources are formatted by rustfmt, so that indentation says where a function ends.
+//! Sources are formatted by rustfmt, so indentation shows where a function ends.
 
 use std::ops::Range;
 
 use crate::table::Edit;
 
-/// A function of a source file, by its lines.
+/// The line numbers of a function in a source file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Function {
     /// The line with `fn`.
     pub head: usize,
     /// The line that ends with the opening brace.
     pub opens: usize,
-    /// The line of the closing one.
+    /// The line of the closing brace.
     pub closes: usize,
 }
 
@@ -24,10 +24,10 @@ impl Function {
     }
 }
 
-/// Where an edit applies: its function, and its lines.
+/// Locates an edit. Returns the enclosing function and the edited lines.
 ///
 /// # Errors
-/// Where the edit's lines do not stand in the file exactly once, or in no function.
+/// If the edit's lines do not occur exactly once in the file, or are outside any function.
 pub fn place(lines: &[&str], edit: &Edit) -> Result<(Function, Range<usize>), String> {
     let shown = || format!("impl/{}:\n{}", edit.file, edit.before.join("\n"));
     let found: Vec<usize> = (0..lines.len())
@@ -76,7 +76,7 @@ fn is_head(line: &str) -> bool {
     before.len() < words.len()
         && before
             .split_whitespace()
-            // `pub(in crate::node)` has a blank in it.
+            // `pub(in crate::node)` contains a space.
             .all(|word| {
                 matches!(word, "const" | "async") || word.starts_with("pub") || word.ends_with(')')
             })

@@ -31,7 +31,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Whether every fault was found.
+/// Returns whether every fault was detected.
 fn run() -> Result<bool, String> {
     let workspace = Workspace::new(&root());
     workspace.write(&table::all()?)?;
@@ -46,7 +46,7 @@ fn run() -> Result<bool, String> {
         }
     }
 
-    // With the same target folder, packages that the faults do not reach are not built again.
+    // Sharing the target directory avoids rebuilding packages that the faults do not affect.
     let status = cargo
         .arg("test")
         .args((!cfg!(debug_assertions)).then_some("--release"))

@@ -1,6 +1,6 @@
-//! Sources with their faults put in, each behind a switch.
+//! Injects faults into source files, each behind a run-time switch.
 //!
-//! A function that has faults keeps its body and gets a copy of it for each, so that an edit may change any lines.
+//! A function with faults keeps its original body and gets one copy per fault, so an edit may change any lines.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -9,18 +9,18 @@ use std::ops::Range;
 use crate::edit::{Function, place};
 use crate::table::{CORES, Edit, Fault};
 
-/// Lines that are changed, and what they become.
+/// A range of lines and its replacement.
 type Change<'a> = (Range<usize>, &'a [String]);
-/// The functions of a file that have faults, and for each fault what it changes there.
+/// The changes to a file, by function and fault.
 type Changed<'a> = BTreeMap<Function, BTreeMap<&'a str, Vec<Change<'a>>>>;
 
-/// The text of `file` with the faults that it has.
+/// Returns the text of `file` with its faults injected.
 ///
 /// # Errors
 /// As [`place`].
 pub fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<String, String> {
     let lines: Vec<&str> = text.lines().collect();
-    // Everything else is built on the cores, and has its switch from them.
+    // All other crates depend on the state machines' crate and import the switch from it.
     let switch = match file.starts_with(CORES) {
         true => "crate::fault",
         false => "fencepost::fault",
@@ -40,7 +40,7 @@ pub fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<String, Stri
     let mut at = 0;
     for (function, faults) in changed {
         push(&mut out, &lines[at..function.head]);
-        // What is chosen at run time is not constant.
+        // A function that reads a run-time switch cannot be `const`.
         let head = lines[function.head].replacen("const fn", "fn", 1);
         push(&mut out, &[head.as_str()]);
         push(&mut out, &lines[function.head + 1..=function.opens]);
@@ -86,7 +86,7 @@ fn body<'a>(lines: &[&'a str], body: Range<usize>, mut changes: Vec<Change<'a>>)
     changed
 }
 
-/// The module `fault` of the copy: what there is, and which one this thread has.
+/// Generates the copy's `fault` module: the enum of faults and the thread-local switch.
 pub fn module(faults: &[Fault]) -> String {
     let mut out = String::from(
         "//! Faults that are switched on by a value of the thread.\n\n\

@@ -16,13 +16,13 @@ const NODE_TABLE: &str = include_str!("../node.txt");
 const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
 const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
 
-/// Where the cores are, below `impl`.
+/// The state machines' directory, relative to `impl`.
 pub const CORES: &str = "src/";
 
-/// What of them the model does not have: it knows groups by their offsets, and not how their members share partitions.
+/// State-machine code outside the model, which covers a group's offsets but not partition assignment.
 const UNMODELLED: &str = "src/group/consumer/";
 
-/// Every fault: those of the cores, then those of storage and broker.
+/// Every fault: those in the state machines first, then those in storage and the broker.
 ///
 /// # Errors
 /// As [`read`].
@@ -40,18 +40,18 @@ pub fn all() -> Result<Vec<Fault>, String> {
     Ok(faults)
 }
 
-/// A bug, as edits of the sources.
+/// A bug, expressed as source edits.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fault {
-    /// What kind of bug.
+    /// The category.
     pub kind: String,
-    /// One word for it.
+    /// The identifier.
     pub name: String,
-    /// Who has had it.
+    /// Where the bug has occurred, such as a KAFKA issue.
     pub bug: String,
-    /// What is wrong.
+    /// A description of the bug.
     pub says: String,
-    /// The edits that put it in.
+    /// The edits that inject it.
     pub edits: Vec<Edit>,
     /// Whether the system-call checks must detect it, rather than lockstep or the simulator.
     pub needs_process: bool,
@@ -59,19 +59,19 @@ pub struct Fault {
     pub needs_cluster: bool,
 }
 
-/// Whole lines of a file, and what stands there instead. Indentation does not count.
+/// A replacement of whole lines in a file. Indentation is ignored.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Edit {
-    /// The file, below `impl`.
+    /// The path, relative to `impl`.
     pub file: String,
-    /// The right lines.
+    /// The original lines.
     pub before: Vec<String>,
-    /// The wrong ones.
+    /// The faulty lines.
     pub after: Vec<String>,
 }
 
 impl Fault {
-    /// Whether it is a fault of the cores, which the model is compared with.
+    /// Whether the fault is confined to state-machine code that lockstep compares with the model.
     pub fn is_in_cores(&self) -> bool {
         let is_modelled =
             |edit: &Edit| edit.file.starts_with(CORES) && !edit.file.starts_with(UNMODELLED);
@@ -79,10 +79,10 @@ impl Fault {
     }
 }
 
-/// Reads a table whose files lie in the folder `below` `impl`.
+/// Parses a fault list whose paths are relative to `below`, a directory in `impl`.
 ///
 /// # Errors
-/// The first line that has no place.
+/// The first malformed or misplaced line.
 pub fn read(text: &str, below: &str) -> Result<Vec<Fault>, String> {
     let mut faults: Vec<Fault> = Vec::new();
     let mut kind = "";

@@ -1,8 +1,8 @@
-//! The workspace in `target/faults`: a copy of cores, storage and broker with their faults, and everything that is built on
-//! them.
+//! The workspace in `target/faults`: copies of the state machines, storage and broker with faults injected, and their
+//! dependants.
 //!
-//! What the faults reach stands below `faulty/`. The other packages keep their places relative to the workspace, by which
-//! cargo knows them, so that what was built of them for the tests of the real workspace is taken as it is.
+//! Packages that the faults affect are under `faulty/`. The others keep their workspace-relative paths, by which cargo
+//! identifies them, so their artifacts from the real workspace's test build are reused.
 
 use std::fs;
 use std::io;
@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use crate::switch::{module, switched};
 use crate::table::Fault;
 
-/// The packages of the tests that must find every fault: of the cores, and of what is around them. The second needs no model,
-/// and is built without it.
+/// The test packages that must detect every fault: one for the state machines, one for the surrounding code. The second does
+/// not depend on the model.
 pub const TESTS: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simulated"];
 
-/// Packages that get faults, and the folders of their copies. None of these folders was ever a link: writing there would
-/// change the sources.
+/// The packages that get faults, and the directories of their copies. These directories must never have been symlinks, because
+/// writing through one would change the real sources.
 const COPIES: [(&str, &str); 4] = [
     ("impl", "faulty/cores"),
     ("impl/storage", "faulty/disk"),
@@ -24,7 +24,7 @@ const COPIES: [(&str, &str); 4] = [
     ("impl/broker", "faulty/node"),
 ];
 
-/// Packages as they are: those that no fault can reach, and those that are built on the copies.
+/// Unmodified packages: those that no fault can affect, and those that depend on the copies.
 const LINKS: [(&str, &str); 6] = [
     ("impl/tls", "impl/tls"),
     ("spec", "spec"),
@@ -34,7 +34,7 @@ const LINKS: [(&str, &str); 6] = [
     ("conformance", "faulty/conformance"),
 ];
 
-/// What follows it are the command line's own dependencies, so that every package has the features that it has there.
+/// The CLI's own dependencies are appended, so that every package gets the same features as in the CLI's build.
 const TESTS_MANIFEST: &str = r#"[package]
 name = "fencepost-faults-found"
 version.workspace = true
@@ -83,13 +83,13 @@ fencepost.workspace = true
 fencepost-simulation.workspace = true
 "#;
 
-/// Where the copy is made.
+/// The location of the copy.
 #[derive(Clone, Debug)]
 pub struct Workspace {
     root: PathBuf,
-    /// The folder of the copy's workspace.
+    /// The root of the copied workspace.
     pub folder: PathBuf,
-    /// Where cargo builds.
+    /// Cargo's target directory.
     pub target: PathBuf,
 }
 
@@ -107,10 +107,10 @@ impl Workspace {
         }
     }
 
-    /// Writes it, leaving what has not changed as it is, so that cargo does not build it again.
+    /// Writes the workspace. Unchanged files are left untouched, so that cargo does not rebuild them.
     ///
     /// # Errors
-    /// An edit that does not fit, or a file that cannot be read or written.
+    /// If an edit does not apply, or a file cannot be read or written.
     pub fn write(&self, faults: &[Fault]) -> Result<(), String> {
         for (package, copy) in COPIES {
             self.write_copy(package, copy, faults)?;
@@ -133,7 +133,7 @@ impl Workspace {
     }
 
     fn write_copy(&self, package: &str, copy: &str, faults: &[Fault]) -> Result<(), String> {
-        // Unreachable code and the like is what a fault leaves behind.
+        // Injected faults cause warnings such as unreachable code.
         let lints = (
             "[lints]\nworkspace = true",
             "[lints.rust]\nwarnings = \"allow\"",
@@ -185,7 +185,7 @@ impl Workspace {
         let (from, path) = (self.root.join(from), self.folder.join(to));
         match fs::read_link(&path) {
             Ok(there) if there == from => return Ok(()),
-            // A build folder that came from another checkout.
+            // The target directory came from another checkout.
             Ok(_) => fs::remove_file(&path).map_err(|error| named(&path, &error))?,
             Err(_) => {}
         }
@@ -194,7 +194,7 @@ impl Workspace {
     }
 }
 
-/// The repository's manifest, so that profiles, lints and versions are the same, with the copy's members.
+/// The repository's manifest with the copy's members, so that profiles, lints and versions are the same.
 fn manifest(root: &str) -> String {
     let mut lines: Vec<String> = Vec::new();
     for line in root.lines() {
@@ -242,7 +242,7 @@ fn symlink(from: &Path, to: &Path) -> io::Result<()> {
     std::os::windows::fs::symlink_dir(from, to)
 }
 
-/// Every source below a folder.
+/// Every source file under a directory.
 fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     let mut folders = vec![folder.to_owned()];

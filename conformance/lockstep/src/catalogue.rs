@@ -15,7 +15,7 @@ const fn case(scenario: &'static str, rules: RuleSet) -> Case {
     Case { scenario, rules }
 }
 
-/// `conform` without further words: every kind of step, with all rules, each case to its end.
+/// The default cases of `conform`. They cover every kind of step and all rule sets, and each is explored exhaustively.
 pub const DEFAULT: &[Case] = &[
     case("smoke", Tv1),
     case("smoke", Tv2),
@@ -96,7 +96,7 @@ pub const DEFAULT: &[Case] = &[
     case("timer-unverified", Tv2),
 ];
 
-/// `conform --profile mutation`: small runs that meet every kind of step.
+/// `conform --profile mutation`: small runs that cover every kind of step.
 pub const MUTATION: &[Case] = &[
     case("smoke", Tv1),
     case("smoke", Tv2),
@@ -125,8 +125,8 @@ pub const MUTATION: &[Case] = &[
     case("rebalance", Tv2),
 ];
 
-/// Where each state of the model is met with one state of production: whatever production keeps beside it follows from it,
-/// so nothing piles up there that no answer shows.
+/// Cases in which each model state must pair with exactly one production state. The model state then determines all of
+/// production's extra state, so nothing can accumulate there without showing in a response.
 const ONE_STATE: &[Case] = &[
     case("smoke", Tv1),
     case("smoke", Tv2),
@@ -141,7 +141,7 @@ const ONE_STATE: &[Case] = &[
     case("lost-marker", Tv2),
 ];
 
-/// Whether production may have one state only for each of the model's in this run.
+/// Whether this run requires exactly one production state per model state.
 pub(super) fn keeps_one_state(scenario: &str, rules: &str) -> bool {
     let is_it = |case: &Case| case.scenario == scenario && case.rules.name() == rules;
     ONE_STATE.iter().any(is_it)

@@ -1,4 +1,4 @@
-//! A step of a client, on both sides.
+//! A client step on both sides.
 
 use super::edge::{same_messages, taken};
 use super::{Exclusion, Lockstep, Mismatch, Tally};
@@ -9,7 +9,7 @@ use fencepost_spec::types::ProducerIndex;
 use fencepost_spec::world::{Action, State};
 
 impl Lockstep {
-    /// The model's state once its client has taken the step too; what the two clients send is compared.
+    /// Takes the step on the model's client, compares the messages that both clients send, and returns the model's state.
     pub(super) fn client_step(
         &self,
         before: &State,

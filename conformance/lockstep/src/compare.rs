@@ -1,4 +1,4 @@
-//! Whether the two sides are in the same state.
+//! Compares the states of the two sides.
 
 use super::{Exclusion, Exclusions, Mismatch, Tally};
 use crate::actors::{Difference, Frame, Production};
@@ -8,7 +8,7 @@ use fencepost_spec::partition::Partition;
 use fencepost_spec::step::Context;
 use fencepost_spec::world::State;
 
-/// The model's state with every actor in the form of comparison.
+/// The model's state with every actor in normal form.
 pub(super) fn normal(frame: &Frame<'_>, state: &State) -> State {
     let ctx = Context {
         rules: frame.rules,
@@ -46,7 +46,7 @@ pub(super) fn applied(frame: &Frame<'_>, state: &State) -> State {
     }
 }
 
-/// The same state with production's abstraction in the place of the model's actors.
+/// The same state with the model's actors replaced by the abstractions of production's.
 pub(super) fn abstracted(
     frame: &Frame<'_>,
     normal: &State,
@@ -83,7 +83,7 @@ pub(super) fn takes_snapshots(frame: &Frame<'_>) -> bool {
     frame.scenario.budgets.left(Fault::Snapshot) > 0
 }
 
-/// Keeps of each producer's batches the last.
+/// Keeps only each producer's last batch.
 pub(super) fn forget_batches(partition: &mut Partition) {
     for entry in &mut partition.producers {
         let forgotten = entry.batches.len().saturating_sub(1);
@@ -91,8 +91,7 @@ pub(super) fn forget_batches(partition: &mut Partition) {
     }
 }
 
-/// Compares the model's state after a step with production's, which is the answer: as the model would say it, in the form
-/// of comparison.
+/// Compares the model's state after a step with production's. Returns production's state, abstracted and in normal form.
 pub(super) fn compare(
     frame: &Frame<'_>,
     after: &State,
@@ -127,7 +126,7 @@ pub(super) fn refused(difference: Difference) -> Mismatch {
     Mismatch::Refused(difference.to_string())
 }
 
-/// Counts what this comparison leaves out.
+/// Counts the exclusions that apply to this comparison.
 fn count(frame: &Frame<'_>, after: &State, exclusions: &mut Exclusions) {
     exclusions.meet(Exclusion::Ghost);
     let decided = after

@@ -1,5 +1,5 @@
-//! Crash points: for every durable write of every step, the process stops before it, inside it or right after it, and
-//! what comes up from the bytes alone is what the model's load or recovery gives at that point.
+//! Crash points. For every durable write of every step, the process crashes before, during and right after the write. The state
+//! recovered from the bytes alone must equal the result of the model's load or recovery at that point.
 
 use super::compare::{forget_batches, refused, takes_snapshots};
 use super::{Lockstep, Mismatch};
@@ -16,7 +16,7 @@ use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 use std::collections::BTreeMap;
 
-/// What is written.
+/// The kind of a durable write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WriteKind {
     /// A record of the transaction-state log.
@@ -25,9 +25,9 @@ pub enum WriteKind {
     Data,
     /// A marker, on a data or an offsets partition.
     Marker,
-    /// Staged offsets, or tombstones of expired ones.
+    /// Transactional offset commits, or tombstones of expired offsets.
     Offsets,
-    /// A snapshot of a partition's producers.
+    /// A partition's producer state snapshot.
     Snapshot,
 }
 
@@ -41,7 +41,7 @@ impl WriteKind {
         Self::Snapshot,
     ];
 
-    /// Its word in the report.
+    /// Its name in the report.
     pub fn name(self) -> &'static str {
         match self {
             Self::TransactionState => "transaction-state append",
@@ -63,7 +63,7 @@ impl WriteKind {
     }
 }
 
-/// How many crash points were taken, by write and moment.
+/// The number of crash points tested, by kind of write and moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CrashPoints(BTreeMap<(WriteKind, Moment), u64>);
 
@@ -72,7 +72,7 @@ impl CrashPoints {
         *self.0.entry((kind, moment)).or_default() += 1;
     }
 
-    /// Each, with its count.
+    /// Iterates over the crash points and their counts.
     pub fn iter(&self) -> impl Iterator<Item = ((WriteKind, Moment), u64)> {
         self.0.iter().map(|(point, count)| (*point, *count))
     }
@@ -143,7 +143,7 @@ impl Lockstep {
 
 type Differing = Option<(String, String)>;
 
-/// The id that a record is of: a step may write records of several.
+/// The transactional ID of a record. One step may write records for several.
 fn record_id(record: &LogRecord) -> Result<TransactionalId, Difference> {
     let key = TransactionLogKey::decode(&record.key);
     let key = key.map_err(|error| Difference::Record(error.to_string()))?;
@@ -157,12 +157,12 @@ fn appended(message: &Message, by: (BrokerId, TransactionalId)) -> Option<Append
     }
 }
 
-/// Whether the log takes the record: a deposed coordinator's is refused before it is written.
+/// Whether the log accepts the record. A deposed coordinator's append is rejected before it is written.
 fn is_leaders(record: &AppendTxnRecord, before: &State) -> bool {
     record.coordinator_epoch == before.log.epoch
 }
 
-/// The model's coordinator of a broker that is elected once everything in the log, and then this record, is replicated.
+/// The model's coordinator on a broker that is elected after the whole log, followed by this record, has been replicated.
 fn recovered_coordinator(
     frame: &Frame<'_>,
     broker: BrokerId,
@@ -187,7 +187,7 @@ fn recovered_coordinator(
     normal_coordinator(&coordinator)
 }
 
-/// The first that differs. Ids, which are the controller's, and the clock are no part of the log.
+/// Finds the first coordinator that differs. Producer ID blocks, which the controller owns, and the clock are not in the log.
 fn same_coordinators(
     expected: &Coordinator,
     found: &[Coordinator],
@@ -203,7 +203,7 @@ fn same_coordinators(
     Ok(differs)
 }
 
-/// The model's partition after a restart, with what its log says of the group's offsets.
+/// The model's partition after a restart, with the group offsets recovered from its log.
 fn recovered_partition(
     frame: &Frame<'_>,
     state: &State,
@@ -233,7 +233,7 @@ fn compared(frame: &Frame<'_>, mut partition: Partition) -> Partition {
     partition
 }
 
-/// Members come back by their own requests.
+/// Members rejoin through their own requests, so they are not compared.
 fn without_members(group: Group) -> Group {
     let Group {
         state,

@@ -1,4 +1,4 @@
-//! A step on which the two sides differ, and how it came about.
+//! A step on which the two sides diverge, and the trace that leads to it.
 
 use super::judge::{names, with_ghosts};
 use fencepost_spec::mutants::Mutant;
@@ -15,20 +15,20 @@ use std::{fmt, io};
 pub enum Mismatch {
     /// They send different messages.
     Sent {
-        /// What the model sends, one a line.
+        /// The model's messages, one per line.
         model: Vec<String>,
-        /// What production sends.
+        /// Production's messages.
         production: Vec<String>,
     },
     /// They are in different states.
     States(Box<(State, State)>),
     /// They differ in something that is not part of a state.
     Value {
-        /// What.
+        /// The name of the value.
         what: String,
-        /// The model's.
+        /// The model's value.
         model: String,
-        /// Production's.
+        /// Production's value.
         production: String,
     },
     /// Production cannot take the step.
@@ -36,7 +36,7 @@ pub enum Mismatch {
 }
 
 impl Mismatch {
-    /// The differences, one a line: what, the model's, production's.
+    /// The differences, one per line: the name, the model's value and production's value.
     pub fn lines(&self) -> Vec<String> {
         let pair = |what: &str, model: &str, production: &str| {
             format!("{what}: model {model}; production {production}")
@@ -82,7 +82,7 @@ impl Mismatch {
     }
 }
 
-/// The lines in which the debug texts of the actors differ: whatever the facts leave out.
+/// The lines that differ in the actors' debug output, which covers anything that the facts omit.
 fn raw_differences(model: &State, production: &State) -> Vec<String> {
     let text = |state: &State| {
         format!(
@@ -122,9 +122,9 @@ pub struct Divergence {
     pub trace: String,
     /// How many steps it has.
     pub steps: usize,
-    /// The request on which the sides differ, where it is one that the model leaves waiting after the last step.
+    /// The request on which the sides differ, if it is one that the model leaves waiting after the last step.
     pub waiting: Option<String>,
-    /// Both sides' states then.
+    /// Both sides' states after the last step.
     pub states: Vec<Side>,
     /// How the sides differ.
     pub differences: Vec<String>,
@@ -132,18 +132,18 @@ pub struct Divergence {
     pub broken: Vec<&'static str>,
 }
 
-/// A fact of one side or both.
+/// One fact about the state, on either or both sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Side {
-    /// Whose, and which.
+    /// The actor and the name of the fact.
     pub what: String,
     /// In the model.
     pub model: Option<String>,
-    /// In production; `None` where it has nothing of the kind, or its state cannot be said.
+    /// In production. `None` if it has no such fact, or its state cannot be abstracted.
     pub production: Option<String>,
 }
 
-/// Where a run was found to diverge.
+/// The point at which a run diverged.
 pub(super) struct Place<'a> {
     pub(super) entry: &'static Entry,
     pub(super) rules: RuleSet,
@@ -152,7 +152,7 @@ pub(super) struct Place<'a> {
     pub(super) waiting: Option<Line>,
     /// The model's state after the last step.
     pub(super) after: &'a State,
-    /// Both sides then, in the form of comparison, where production's can be said.
+    /// Both sides after that step in normal form, if production's state can be abstracted.
     pub(super) sides: Option<(State, State)>,
 }
 
@@ -224,11 +224,11 @@ fn broken_by_production(world: &World, after: &State, production: &State) -> Vec
 }
 
 impl Divergence {
-    /// Saves it as a regression trace of this name in a directory: it replays on the model, and fails on production
-    /// until the difference is gone.
+    /// Saves it in `directory` as a regression trace, which replays on the model and fails on production until the divergence
+    /// is fixed.
     ///
     /// # Errors
-    /// What the file system says.
+    /// If the directory or the file cannot be written.
     pub fn save(&self, directory: &Path, name: &str) -> io::Result<PathBuf> {
         std::fs::create_dir_all(directory)?;
         let path = directory.join(format!("{name}.trace"));
@@ -238,7 +238,7 @@ impl Divergence {
 }
 
 impl Side {
-    /// Whether the sides say different things.
+    /// Whether the two sides' values differ.
     pub fn differs(&self) -> bool {
         self.model != self.production
     }

@@ -13,40 +13,40 @@ use fencepost_spec::scenario::{Granularity, Scenario};
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec::world::{Action, State, World};
 
-/// A scenario's model beside its production.
+/// Runs a scenario on the model and on production side by side.
 #[derive(Clone, Debug)]
 pub struct Lockstep {
     /// The model.
     pub world: World,
-    /// The same actors one delivery at a time, with every message kept: what each core sends is seen there.
+    /// The same model with one delivery per step and no message pruning, which exposes what each state machine sends.
     single: World,
-    /// The same with retriable answers really sent: what a waiting request would be answered is seen there.
+    /// The same model with retriable errors actually sent, which exposes the response that a waiting request would get.
     pub(super) answering: World,
     tamper: Option<Tamper>,
-    /// Whether what both sides say and are is compared.
+    /// Whether the two sides' messages and states are compared.
     pub(super) compares: bool,
 }
 
-/// What became of a step.
+/// The result of a step.
 #[derive(Clone, Debug)]
 pub enum Edge {
     /// Both sides took it.
     Taken(Box<After>),
-    /// It is left out.
+    /// It is excluded from the comparison.
     Excluded,
 }
 
 /// Production after a step.
 #[derive(Clone, Debug)]
 pub struct After {
-    /// Its cores.
+    /// Its state machines.
     pub production: Production,
-    /// Its state as the model would say it, in the form of comparison.
+    /// Its state, abstracted to the model's and in normal form.
     pub found: State,
 }
 
 impl Lockstep {
-    /// The model `world` beside its production.
+    /// Pairs the model `world` with production.
     pub fn new(world: World) -> Self {
         let single = Scenario {
             granularity: Granularity::E0,
@@ -66,7 +66,7 @@ impl Lockstep {
         }
     }
 
-    /// The same with a fault.
+    /// Injects a fault into the production side.
     #[must_use]
     pub fn tampered(self, tamper: Tamper) -> Self {
         Self {
@@ -75,7 +75,7 @@ impl Lockstep {
         }
     }
 
-    /// The same with nothing compared: production takes the model's steps, and only the properties judge it.
+    /// Disables comparison: production takes the model's steps and is checked only against the properties.
     #[must_use]
     pub fn only_properties(self) -> Self {
         Self {
@@ -84,10 +84,10 @@ impl Lockstep {
         }
     }
 
-    /// The start of both sides.
+    /// The initial states of both sides.
     ///
     /// # Errors
-    /// [`Mismatch`] where they do not start alike.
+    /// [`Mismatch`] if they differ.
     pub fn start(&self, tally: &mut Tally) -> Result<(State, After), Mismatch> {
         let initial = self.world.initial();
         let production =
@@ -96,10 +96,10 @@ impl Lockstep {
         Ok((initial, After { production, found }))
     }
 
-    /// Takes on production the step that led the model from `before` to `after`, and compares.
+    /// Applies to production the action that took the model from `before` to `after`, and compares the results.
     ///
     /// # Errors
-    /// [`Mismatch`] where the sides differ.
+    /// [`Mismatch`] if the sides differ.
     pub fn step(
         &self,
         before: &State,
@@ -146,7 +146,7 @@ impl Lockstep {
         Ok(Edge::Taken(Box::new(After { production, found })))
     }
 
-    /// One delivery or one step of a core: what both sides send is compared, and what comes up after a crash inside it.
+    /// Takes one delivery or state-machine step. Compares the messages sent, and the state recovered after a crash during it.
     fn single_step(
         &self,
         before: &State,
@@ -196,7 +196,7 @@ impl Lockstep {
         Ok(Single::Core(Box::new(then)))
     }
 
-    /// Both sides after one step, in the form of comparison, where production's state can be said.
+    /// Both sides after one step in normal form, if production's state can be abstracted.
     pub(super) fn sides(
         &self,
         before: &State,
@@ -205,7 +205,7 @@ impl Lockstep {
     ) -> Option<(State, State)> {
         let mut production = production.clone();
         let after = match self.take(before, action, &mut production).ok()? {
-            // What a client sends carries the number of the try.
+            // A client's messages carry the attempt number.
             Took::Client(..) => self.world.take(before, action)?,
             Took::Core(_) | Took::Own | Took::Excluded(_) => self.single.take(before, action)?,
         };
@@ -215,7 +215,7 @@ impl Lockstep {
         Some((model, found))
     }
 
-    /// What production makes of the step, or with a fault of another one.
+    /// Takes the step on production, or a different one if a fault is injected.
     fn take(
         &self,
         before: &State,
@@ -249,8 +249,8 @@ impl Lockstep {
         })
     }
 
-    /// What follows a step at once where answers are eager: queued markers are sent, and answers to them and to
-    /// producers arrive.
+    /// Takes the steps that follow immediately when responses are eager: sends queued markers, and delivers responses to
+    /// markers and to producers.
     fn settle(
         &self,
         mut state: State,
@@ -264,7 +264,7 @@ impl Lockstep {
         while let Some(action) = next_to_settle(&state) {
             match self.single_step(&state, &action, production, crashed, tally)? {
                 Single::Core(then) | Single::Client(then) => state = *then,
-                // An answer to a stranger.
+                // A response to an arbitrary client.
                 Single::Own => remove(&mut state, &action),
                 Single::Cut(_) => {
                     return Err(Mismatch::Refused(
@@ -293,7 +293,7 @@ enum Single {
     Cut(Exclusion),
 }
 
-/// The first queued marker, else the first answer to one or to a producer.
+/// The first queued marker, or else the first response to a marker or to a producer.
 fn next_to_settle(state: &State) -> Option<Action> {
     for coordinator in &state.coordinators {
         for (id, slot) in (0..).map(TransactionalId).zip(&coordinator.slots) {
@@ -399,7 +399,7 @@ pub(super) fn taken(action: &Action) -> Option<Message> {
     }
 }
 
-/// The messages that a single step has sent: what is in the network now and was not, but for the one it took.
+/// The messages that a single step sent: those that are new in the network, allowing for the one that it consumed.
 pub(super) fn new_messages(before: &State, action: &Action, after: &State) -> Vec<Message> {
     let mut old: Vec<Message> = before.network.to_vec();
     if let Some(message) = taken(action)
@@ -419,7 +419,7 @@ pub(super) fn new_messages(before: &State, action: &Action, after: &State) -> Ve
     sent
 }
 
-/// Compares what the two sides have sent, in any order, without ghosts.
+/// Compares the two sides' messages, ignoring order and ghost variables.
 pub(super) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Result<(), Mismatch> {
     let sorted = |messages: Vec<Message>| {
         let mut messages: Vec<Message> = messages.into_iter().map(without_ghost).collect();

@@ -1,30 +1,30 @@
-//! What a run leaves out, by name: nothing is left out silently.
+//! Everything that a run excludes from the comparison. Each exclusion is named and reported.
 
 use crate::actors::{Excluded, Gap};
 use std::collections::BTreeMap;
 
-/// Something that the two sides are not compared by.
+/// Something that is excluded from the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Exclusion {
-    /// Network, transaction-state log, external manager and readers' positions are the model's on both sides.
+    /// Both sides use the model's network, transaction-state log, external transaction manager and consumer positions.
     Environment,
     /// The model's client is coarser.
     Client(Gap),
-    /// Ghost numbers.
+    /// Ghost variables.
     Ghost,
     /// Partitions of a decided transaction in memory.
     DecidedPartitions,
     /// Sequences on the offsets partition.
     OffsetsSequences,
-    /// A marker that is appended and not applied.
+    /// A marker that is appended but not yet applied.
     MarkerAhead,
     /// The error code for a wrong producer ID or epoch after keepPreparedTxn.
     KeptIdentity,
     /// TV1 EndTxn after keepPreparedTxn.
     KeptTv1,
-    /// Batches that Kafka forgets where it recovers from a snapshot.
+    /// Batches that Kafka drops when it recovers from a snapshot.
     SnapshotBatches,
-    /// Application behind the log.
+    /// Applied state that lags behind the log.
     Applied,
     /// An action that production has no counterpart for.
     Action(Excluded),
@@ -53,7 +53,7 @@ impl Exclusion {
         Self::Applied,
     ];
 
-    /// What is left out.
+    /// A description of what is excluded.
     pub fn what(self) -> &'static str {
         match self {
             Self::Environment => "network, transaction-state log and the external manager",
@@ -74,7 +74,7 @@ impl Exclusion {
         }
     }
 
-    /// Why.
+    /// The reason for the exclusion.
     pub fn reason(self) -> &'static str {
         match self {
             Self::Environment => "both sides use the model's",
@@ -103,7 +103,7 @@ impl Exclusion {
 }
 
 impl Exclusion {
-    /// Whether the two sides are in different states after it, so that the run does not go on from there.
+    /// Whether the two sides' states differ after it, so that the search cannot continue from there.
     pub fn cuts(self) -> bool {
         match self {
             Self::KeptTv1 | Self::Action(_) => true,
@@ -120,17 +120,17 @@ impl Exclusion {
     }
 }
 
-/// How often each was met.
+/// How often each exclusion applied.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exclusions(BTreeMap<Exclusion, u64>);
 
 impl Exclusions {
-    /// It was met once more.
+    /// Counts one occurrence.
     pub fn meet(&mut self, exclusion: Exclusion) {
         *self.0.entry(exclusion).or_default() += 1;
     }
 
-    /// Each, with its count.
+    /// Iterates over the exclusions and their counts.
     pub fn iter(&self) -> impl Iterator<Item = (Exclusion, u64)> {
         self.0.iter().map(|(exclusion, count)| (*exclusion, *count))
     }

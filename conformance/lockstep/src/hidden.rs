@@ -1,4 +1,4 @@
-//! In what the production states differ that one model state was met with.
+//! Explains hidden state: how production states that pair with the same model state differ.
 
 use super::report::HiddenRow;
 use super::{Edge, Lockstep, Tally};
@@ -6,7 +6,7 @@ use crate::actors::Production;
 use fencepost_spec::world::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many model states are looked at.
+/// The number of model states sampled.
 const LOOKED_AT: usize = 100;
 
 /// The reasons, each with the number of model states that it was found in.
@@ -17,7 +17,7 @@ pub(super) fn reasons(
 ) -> Vec<HiddenRow> {
     pairs.sort_unstable();
     let mut found: BTreeMap<String, u64> = BTreeMap::new();
-    // Evenly over the run, so that what only happens late is looked at too.
+    // Sample evenly across the run, to include what only happens late.
     let every = pairs.len().div_ceil(LOOKED_AT).max(1);
     for (first, second) in pairs.into_iter().step_by(every) {
         let (Some(first), Some(second)) = (
@@ -37,7 +37,7 @@ pub(super) fn reasons(
         .collect()
 }
 
-/// What a field in which production states differ is there for.
+/// Describes the purpose of a field in which production states differ.
 fn reason(field: &str) -> String {
     let field = field.trim_matches(|c: char| !c.is_alphanumeric() && c != '_');
     let known = match field {
@@ -64,7 +64,7 @@ fn reason(field: &str) -> String {
         | "producer" => {
             "records that the model does not write: tombstones of expired offsets and generations of the group"
         }
-        // One text goes on where the other one closes a list.
+        // One debug text continues a list where the other closes it.
         "" => "the size of a collection",
         "Correlation" => "the correlation ID of an abandoned request that awaits an append",
         other => return format!("field {other}"),
@@ -102,7 +102,7 @@ fn differing_fields(first: &Production, second: &Production) -> BTreeSet<String>
             let around = context.iter().rev().find(|it| !it.is_empty()).cloned();
             fields.extend(named.or(around));
             if a.ends_with(['(', '{', '[']) != b.ends_with(['(', '{', '[']) {
-                // The texts no longer run side by side.
+                // The texts are no longer aligned.
                 break;
             }
         }

@@ -1,8 +1,8 @@
-//! The model's properties, judged on production's own state.
+//! Checks the model's properties on production's own state.
 //!
-//! The predicates are the model's. What they are given is what production's cores hold, as the model would say it, with
-//! the clients, the network and the transaction-state log that both sides share. The transaction that a record, a marker
-//! or a staged offset truly belongs to is known to no actor: it is looked up by its place.
+//! The predicates are the model's. Their input is the abstraction of production's state machines, together with the clients,
+//! the network and the transaction-state log that both sides share. No actor knows which transaction a record, marker or
+//! pending offset really belongs to, so that ghost variable is copied from the same position in the model.
 
 use super::Mismatch;
 use fencepost_spec::coordinator::TransactionMetadata;
@@ -11,22 +11,22 @@ use fencepost_spec::properties::{Id, violated, violated_terminally};
 use fencepost_spec::types::Ghost;
 use fencepost_spec::world::{Action, State, World};
 
-/// What was judged, and what was found broken.
+/// What was checked, and the violations found.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Judged {
-    /// States of production that were judged.
+    /// Production states checked.
     pub states: u64,
-    /// Steps that were judged.
+    /// Steps checked.
     pub steps: u64,
-    /// States that nothing can leave.
+    /// Terminal states checked.
     pub terminal_states: u64,
-    /// The properties that production broke, by their bits.
+    /// The properties that production violated, as a bit mask.
     pub production: u32,
-    /// The properties that the model broke on the same steps.
+    /// The properties that the model violated on the same steps.
     pub model: u32,
 }
 
-/// A verdict of both sides that is not the same.
+/// The two sides violate different properties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Disagree {
     pub(super) model: u32,
@@ -54,7 +54,7 @@ impl Judged {
         }
     }
 
-    /// A state that was not met before.
+    /// Checks a newly reached state.
     pub(super) fn state(
         &mut self,
         world: &World,
@@ -65,7 +65,7 @@ impl Judged {
         self.agree(violated(world, model), violated(world, production))
     }
 
-    /// A step from one state to the next.
+    /// Checks a transition.
     pub(super) fn step(
         &mut self,
         world: &World,
@@ -80,7 +80,7 @@ impl Judged {
         )
     }
 
-    /// A state that nothing can leave.
+    /// Checks a terminal state.
     pub(super) fn terminal(
         &mut self,
         world: &World,
@@ -100,8 +100,8 @@ pub(super) fn names(mask: u32) -> Vec<&'static str> {
     Id::in_mask(mask).map(Id::name).collect()
 }
 
-/// Production's state with the ghosts by their place, and with what is the harness's own. `batches` are left out of the
-/// comparison where snapshots are taken, and on the offsets partition, and so of the judgement.
+/// Production's state, with the ghost variables (matched by position) and the harness's own fields copied from the model.
+/// Producers' `batches` are neither compared nor checked when snapshots are taken, or on the offsets partition.
 pub(super) fn with_ghosts(model: &State, mut found: State, leaves_batches: bool) -> State {
     let offsets = model.offsets_partition().map(|it| it.index);
     for (found, model) in found.partitions.iter_mut().zip(&model.partitions) {

@@ -1,6 +1,6 @@
-//! Answers that are known to differ: where neither Kafka nor a KIP says which is right.
+//! Responses that are known to differ, in cases that neither Kafka nor a KIP specifies.
 //!
-//! Each is recognised by the step, by what the model's actor knows, and by both answers; anything else is a divergence.
+//! Each is recognised by the step, the state of the model's actor and both responses. Any other difference is a divergence.
 
 use super::Exclusion;
 use fencepost_spec::coordinator::{Slot, TransactionState};
@@ -9,7 +9,7 @@ use fencepost_spec::message::Message;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State};
 
-/// What is known to differ between the two sides' answers to this step, if it is known.
+/// The known difference, if any, between the two sides' responses to this step.
 pub(super) fn known_difference(
     before: &State,
     action: &Action,
@@ -69,7 +69,7 @@ fn refuses(code: ErrorCode) -> bool {
     )
 }
 
-/// The verdict of the one answer that was sent.
+/// The error code, if exactly one response was sent.
 fn error(sent: &[Message]) -> Option<ErrorCode> {
     match sent {
         [Message::CoordinatorAnswer(m)] => Some(m.error),

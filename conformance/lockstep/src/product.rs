@@ -1,4 +1,4 @@
-//! The product of model and production, breadth first.
+//! Breadth-first search of the product of model and production.
 
 use super::compare::{applied, takes_snapshots};
 use super::divergence::Place;
@@ -19,16 +19,15 @@ use std::time::Instant;
 /// Bounds and faults of a run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
-    /// The most pairs that are explored; none for all.
+    /// The maximum number of pairs to explore, or `None` for no limit.
     pub max_pairs: Option<usize>,
-    /// A fault of a test's.
+    /// A fault that a test injects.
     pub tamper: Option<Tamper>,
-    /// Whether nothing is compared, and only the properties judge production.
+    /// Whether to skip comparison and check production only against the properties.
     pub only_properties: bool,
 }
 
-/// Runs these cases, several at a time; the report has them in their order. A case whose scenario does not exist is left
-/// out.
+/// Runs these cases in parallel and reports them in their original order. Skips cases whose scenario does not exist.
 pub fn run(cases: &[Case], options: Options) -> Report {
     let found: Vec<(&'static Entry, RuleSet)> = cases
         .iter()
@@ -37,7 +36,7 @@ pub fn run(cases: &[Case], options: Options) -> Report {
     run_all(&found, options, &|_| {})
 }
 
-/// The same for runs of the catalogue; `done` is told of each as it ends.
+/// Runs these catalogue entries in parallel, calling `done` as each run finishes.
 pub fn run_all(
     found: &[(&'static Entry, RuleSet)],
     options: Options,
@@ -111,7 +110,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
             product.path(at)
         }),
         complete,
-        // What only happens past a step that production lacks cannot be met.
+        // An expected violation may be unreachable if it lies beyond a step that production lacks.
         properties: Properties::new(&product.judged, expected, complete && !product.is_cut()),
         crash_points: crash_rows(&product.tally.crash_points),
         exclusions: rows(&product.tally.exclusions),
@@ -120,14 +119,14 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     }
 }
 
-/// A pair that was reached: by which action of which pair.
+/// How a pair was reached: its parent pair and the action.
 #[derive(Clone, Copy)]
 struct Link {
     parent: u32,
     candidate: u32,
 }
 
-/// A production state that a model state was met with, and the first pair of the two.
+/// A production state seen with a model state, and the index of their first pair.
 struct Met {
     production: u128,
     index: u32,
@@ -137,14 +136,14 @@ struct Pair {
     index: u32,
     state: State,
     production: Production,
-    /// Both sides' states as the properties are judged on them.
+    /// Both sides' states in the form that the properties are checked on.
     judged: Box<(State, State)>,
 }
 
 struct Found {
     at: u32,
     action: Option<Action>,
-    /// The request that waits, where it is the one on which the sides differ.
+    /// The waiting request, if the sides differ on one.
     waiting: Option<Action>,
     after: Box<State>,
     sides: Option<(State, State)>,
@@ -153,7 +152,7 @@ struct Found {
 
 struct Product<'a> {
     lockstep: &'a Lockstep,
-    /// Of each model state, the production states that it was met with.
+    /// The production states seen with each model state.
     seen: HashMap<u128, Vec<Met>>,
     impl_states: HashSet<u128>,
     links: Vec<Link>,
@@ -177,7 +176,7 @@ impl<'a> Product<'a> {
         }
     }
 
-    /// True once every pair was explored, false where the bound was met.
+    /// Returns `true` if every pair was explored, and `false` if the bound was reached.
     fn explore(&mut self, max_pairs: Option<usize>) -> Result<bool, Box<Found>> {
         let world = &self.lockstep.world;
         let nowhere = |mismatch| {
@@ -262,7 +261,7 @@ impl<'a> Product<'a> {
         Ok(())
     }
 
-    /// One edge: the pair that it leads to, if that was not met before.
+    /// Follows one edge, and returns the resulting pair if it is new.
     fn take(
         &mut self,
         pair: &Pair,
@@ -297,7 +296,7 @@ impl<'a> Product<'a> {
         Box::new((model, found))
     }
 
-    /// The pair, if it was not met before.
+    /// Records a pair, and returns it if it is new.
     fn meet(
         &mut self,
         state: State,
@@ -328,13 +327,13 @@ impl<'a> Product<'a> {
         }))
     }
 
-    /// Whether the run stopped short of some steps.
+    /// Whether an exclusion cut off part of the search.
     fn is_cut(&self) -> bool {
         let mut met = self.tally.exclusions.iter();
         met.any(|(exclusion, _)| exclusion.cuts())
     }
 
-    /// The first two pairs of each model state that was met with more than one production state.
+    /// The first two pairs of each model state that was seen with more than one production state.
     fn hidden(&self) -> impl Iterator<Item = (u32, u32)> {
         self.seen.values().filter_map(|met| match met.as_slice() {
             [first, second, ..] => Some((first.index, second.index)),

@@ -1,4 +1,4 @@
-//! Requests that the model leaves waiting: production answers what the model would answer.
+//! Requests that the model leaves waiting: production must return the response that the model would.
 
 use super::compare::refused;
 use super::edge::{new_messages, same_messages};
@@ -14,11 +14,11 @@ use fencepost_spec::world::{Action, State};
 use stateright::Model;
 
 impl Lockstep {
-    /// Every action that is not enabled for the protocol's reasons: the request is there, and its answer is to come
-    /// again. How many there are.
+    /// Checks every request that is in the network but not enabled, because its response would be a retriable error. Returns
+    /// how many there are.
     ///
     /// # Errors
-    /// The action, and the [`Mismatch`], where production does not answer so, or changes by it.
+    /// The action and the [`Mismatch`], if production responds differently or changes state.
     pub fn refusals(
         &self,
         state: &State,
@@ -41,7 +41,7 @@ impl Lockstep {
         Ok(count)
     }
 
-    /// Whether the model has an answer for the request; production must give the same.
+    /// Returns whether the model has a response to the request. If so, production must return the same one.
     fn refusal(
         &self,
         state: &State,
@@ -50,7 +50,7 @@ impl Lockstep {
         tally: &mut Tally,
     ) -> Result<bool, Mismatch> {
         let Some(answered) = self.answering.take(state, action) else {
-            // Who may ask whom is the network's affair.
+            // The network disables this delivery, not the protocol.
             return Ok(false);
         };
         if production.is_ahead() && is_offset_fetch(action) {

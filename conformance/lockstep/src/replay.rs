@@ -1,4 +1,4 @@
-//! One trace on both sides.
+//! Replays one trace on both sides.
 
 use super::divergence::Place;
 use super::{Divergence, Edge, Exclusion, Exclusions, Lockstep, Mismatch, Tally};
@@ -10,26 +10,26 @@ use thiserror::Error;
 /// Why a trace does not show that the two sides agree.
 #[derive(Clone, Debug, Error)]
 pub enum ReplayError {
-    /// The model does not take a line.
+    /// A line of the trace is not enabled in the model.
     #[error(transparent)]
     NotEnabled(#[from] NotEnabled),
     /// The sides differ.
     #[error("model and production differ at step {}", .0.steps)]
     Differs(Box<Divergence>),
-    /// A step is left out of the comparison, and the sides are in different states after it.
+    /// A step is excluded from the comparison, and the sides are in different states after it.
     #[error("step {step} is excluded: {what}")]
     Excluded {
-        /// Which step, from 1.
+        /// The step number, starting at 1.
         step: usize,
-        /// What is left out.
+        /// A description of what is excluded.
         what: &'static str,
-        /// Why.
+        /// The reason for the exclusion.
         reason: &'static str,
     },
 }
 
-/// Replays a trace on the model and on production, every step and every waiting request compared; how many steps. Where
-/// the trace names a mutant, the model has it and production does not.
+/// Replays a trace on the model and on production, comparing every step and every waiting request. Returns the number of steps.
+/// If the trace names a mutant, only the model is mutated.
 ///
 /// # Errors
 /// [`ReplayError`] at the first step that cannot be taken or on which the sides differ.
@@ -83,8 +83,8 @@ fn follow(trace: &TraceFile, tally: &mut Tally) -> Result<usize, ReplayError> {
     Ok(actions.len())
 }
 
-/// Why production cannot be expected to part from a mutant's trace: the mutant edits nothing, or only what is the model's
-/// own on both sides. `None` where production must part from it.
+/// Why production cannot be expected to diverge from a mutant's trace: the mutant changes nothing, or only parts for which both
+/// sides use the model. `None` if production must diverge.
 pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
     let right = trace.scenario.rules(trace.rules);
     let world = trace.world();
@@ -109,7 +109,7 @@ pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
     }
 }
 
-/// Whether a client is not compared to the trace's end.
+/// Whether a client is excluded from the comparison before the trace ends.
 fn leaves_a_client_out(trace: &TraceFile) -> bool {
     let mut tally = Tally::default();
     let followed = follow(trace, &mut tally).is_ok();
@@ -130,7 +130,7 @@ fn leaves_a_client_out(trace: &TraceFile) -> bool {
         })
 }
 
-/// What was met since.
+/// The exclusion that applied between `before` and `after`.
 fn newly_met(before: &Exclusions, after: &Exclusions) -> (&'static str, &'static str) {
     let count = |of: &Exclusions, wanted: Exclusion| {
         let found = of.iter().find(|(exclusion, _)| *exclusion == wanted);

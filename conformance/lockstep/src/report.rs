@@ -1,4 +1,4 @@
-//! What a run has to say.
+//! The results of lockstep runs.
 
 use super::catalogue::keeps_one_state;
 use super::judge::names;
@@ -6,43 +6,43 @@ use super::{CrashPoints, Divergence, Exclusions, Judged};
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 
-/// One line of the exclusions.
+/// One row of the exclusions table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ExclusionRow {
-    /// What was left out.
+    /// A description of what was excluded.
     pub what: String,
-    /// How often it was met.
+    /// How often the exclusion applied.
     pub count: u64,
-    /// Why.
+    /// The reason for the exclusion.
     pub reason: String,
 }
 
-/// One line of the crash points.
+/// One row of the crash points table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CrashRow {
-    /// What was being written.
+    /// The kind of write.
     pub write: &'static str,
-    /// When the process stopped: `before`, `torn` or `after`.
+    /// When the process crashed: `before`, `torn` or `after`.
     pub moment: &'static str,
-    /// How often.
+    /// The number of crashes.
     pub count: u64,
 }
 
-/// What the model's properties say of production's states.
+/// The result of checking the model's properties on production's states.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Properties {
-    /// States of production that were judged.
+    /// Production states checked.
     pub states: u64,
-    /// Steps that were judged.
+    /// Steps checked.
     pub steps: u64,
-    /// States that nothing can leave.
+    /// Terminal states checked.
     pub terminal_states: u64,
-    /// What production breaks.
+    /// The properties that production violates.
     pub violated: Vec<&'static str>,
-    /// What these rules are known to break in this scenario.
+    /// The properties that this rule set is known to violate in this scenario.
     pub expected: Vec<&'static str>,
-    /// Whether the model breaks the same, step by step, and at the end that is what is expected: all of it where every
-    /// step was taken, and no more than that where some are left out.
+    /// Whether the model violates the same properties at every step, and the violations match `expected`: exactly if every step
+    /// was taken, or as a subset if some were excluded.
     pub ok: bool,
 }
 
@@ -66,12 +66,12 @@ impl Properties {
     }
 }
 
-/// Why model states were met with more than one production state.
+/// Why model states paired with more than one production state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct HiddenRow {
-    /// In what the production states differ.
+    /// How the production states differ.
     pub what: String,
-    /// In how many of the model states that were looked at.
+    /// The number of sampled model states with this difference.
     pub count: u64,
 }
 
@@ -84,23 +84,23 @@ pub struct Run {
     pub rules: String,
     /// Distinct states of the model.
     pub model_states: u64,
-    /// Steps that both sides took, every pair's enabled actions.
+    /// Steps that both sides took: the enabled actions of every pair.
     pub edges: u64,
-    /// Requests that the model leaves waiting, and that production answered as predicted.
+    /// Requests that the model leaves waiting, and to which production responded as predicted.
     pub refused_actions: u64,
     /// Distinct states of production.
     pub impl_states: u64,
-    /// States of the model that were met with more than one state of production; each such pair was explored.
+    /// Model states that paired with more than one production state. Every such pair was explored.
     pub hidden_states: u64,
-    /// In what the production states of one model state differ, over a hundred of them, evenly over the run.
+    /// How those production states differ, for up to 100 model states sampled evenly across the run.
     pub hidden_reasons: Vec<HiddenRow>,
-    /// Whether every pair was explored: false after a divergence, or where a bound was met.
+    /// Whether every pair was explored. False after a divergence, or if a bound was reached.
     pub complete: bool,
-    /// The model's properties, judged on production.
+    /// The model's properties, checked on production.
     pub properties: Properties,
-    /// Crashes, each with a recovery that gave what the model's gives.
+    /// The crash points tested, at each of which recovery matched the model's.
     pub crash_points: Vec<CrashRow>,
-    /// What was left out.
+    /// What was excluded from the comparison.
     pub exclusions: Vec<ExclusionRow>,
     /// Wall time of the exploration.
     pub seconds: f64,
@@ -126,7 +126,7 @@ impl Report {
         }
     }
 
-    /// What may be claimed, in a sentence.
+    /// One sentence that states what the runs establish.
     pub fn claim(&self) -> String {
         let edges: u64 = self.runs.iter().map(|run| run.edges).sum();
         let hidden: u64 = self.runs.iter().map(|run| run.hidden_states).sum();
@@ -149,13 +149,13 @@ impl Report {
 }
 
 impl Run {
-    /// Whether it is complete and without a divergence, breaks exactly the properties that it should, and has one state of
-    /// production for each of the model's where that is known.
+    /// Whether the run is complete, has no divergence, violates exactly the expected properties, and has one production state
+    /// per model state where that is required.
     pub fn is_ok(&self) -> bool {
         self.complete && self.divergence.is_none() && self.properties.ok && !self.is_ambiguous()
     }
 
-    /// Whether production keeps something of its own where all of it is known to follow from the model's state.
+    /// Whether production has hidden state in a run where the model's state should determine all of it.
     pub fn is_ambiguous(&self) -> bool {
         self.hidden_states > 0 && keeps_one_state(&self.scenario, &self.rules)
     }

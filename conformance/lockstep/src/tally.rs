@@ -1,12 +1,12 @@
-//! What a run counts beside its steps.
+//! The counters of a run, other than its steps.
 
 use super::{CrashPoints, Exclusions};
 
-/// What was left out, and what was crashed.
+/// Counts of exclusions and crash points.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// What was left out.
+    /// The exclusions that applied.
     pub exclusions: Exclusions,
-    /// The crash points that were taken.
+    /// The crash points tested.
     pub crash_points: CrashPoints,
 }

@@ -1,19 +1,19 @@
-//! Faults that a test puts into the production side, to show that a run can fail.
+//! Faults that a test injects into the production side, to show that a run can fail.
 
 use fencepost_spec::message::Message;
 use fencepost_spec::world::Action;
 
-/// A fault: production takes another step than the model, or says something else.
+/// A fault: production takes a different step from the model, or sends different messages.
 #[derive(Clone, Copy, Debug)]
 pub struct Tamper {
-    /// What production takes instead; `None` for nothing at all.
+    /// Maps the model's action to the one that production takes. `None` skips the step.
     pub takes: fn(Action) -> Option<Action>,
-    /// What becomes of the messages that it sends.
+    /// Rewrites or drops each message that production sends.
     pub sends: fn(Message) -> Option<Message>,
 }
 
 impl Tamper {
-    /// No fault: the start of every other one.
+    /// No fault. Use it as the base for others.
     pub const NONE: Self = Self {
         takes: Some,
         sends: Some,

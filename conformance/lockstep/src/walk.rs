@@ -1,7 +1,7 @@
-//! Long walks through a scenario that is too large to search, both sides compared at each step.
+//! Long random walks through scenarios that are too large to search, comparing both sides at each step.
 //!
-//! A walk is a list of numbers: each chooses one of the actions that are enabled where it stands. A walk on which the
-//! sides differ is shortened action by action, and becomes a trace like any other.
+//! A walk is a list of numbers, each of which selects one of the actions enabled at its step. A diverging walk is minimized
+//! action by action and reported as an ordinary trace.
 
 use super::divergence::Place;
 use super::{Divergence, Edge, Exclusions, Lockstep, Mismatch, Tally};
@@ -14,17 +14,17 @@ use fencepost_spec::world::{Action, State, World};
 use stateright::Model;
 use std::mem::{Discriminant, discriminant};
 
-/// How many choices in turn may find nothing to do before a walk ends.
+/// The number of consecutive choices without a usable action after which a walk ends.
 const PATIENCE: usize = 16;
 
 /// The scenarios to walk through.
 pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 
-/// Walks through every crowd under every rule set, `walks` times up to 6,000 steps, chosen by the seed; how many steps
-/// were taken in all.
+/// Runs `walks` seeded walks of up to 6,000 steps through each crowd scenario under each rule set. Returns the total number of
+/// steps.
 ///
 /// # Errors
-/// The first divergence: as it was met, or `shortened`, which takes its time.
+/// The first divergence, minimized if `shortened` is set, which is slow.
 pub fn walk_crowds(walks: u64, seed: u64, shortened: bool) -> Result<u64, Box<Divergence>> {
     let mut steps = 0;
     for entry in CROWDS.into_iter().filter_map(scenario::find) {
@@ -56,32 +56,32 @@ pub(super) fn choices(seed: u64) -> Vec<u32> {
     (0..6_000).map(|_| next()).collect()
 }
 
-/// What a walk came to.
+/// The result of a walk.
 #[derive(Clone, Debug)]
 pub struct Walk {
     /// The steps that both sides took; after a divergence, the step on which they differ is the last.
     pub actions: Vec<Action>,
-    /// Requests that the model left waiting, and that production answered as predicted.
+    /// Requests that the model left waiting, and to which production responded as predicted.
     pub refused: u64,
-    /// Enabled actions that were passed over because they are left out of the comparison.
+    /// Enabled actions that were skipped because they are excluded from the comparison.
     pub excluded: u64,
-    /// Crashes inside a durable write, each with a recovery that gave what the model's gives.
+    /// Crashes during a durable write, after each of which recovery matched the model's.
     pub crashes: u64,
-    /// What was left out.
+    /// The exclusions that applied.
     pub exclusions: Exclusions,
     /// The model's state at the end.
     pub last: State,
     /// How the sides differ after the last step.
     pub mismatch: Option<Mismatch>,
-    /// The request on which they differ, where it is one that the model leaves waiting.
+    /// The request on which they differ, if it is one that the model leaves waiting.
     pub waiting: Option<Action>,
-    /// Both sides after a step on which they differ, in the form of comparison, where production's can be said.
+    /// Both sides after a diverging step in normal form, if production's state can be abstracted.
     pub sides: Option<Box<(State, State)>>,
 }
 
 impl Lockstep {
-    /// Walks: each number chooses among the actions enabled at its step. The walk ends with the numbers, where nothing
-    /// is enabled, or where the sides differ.
+    /// Runs a walk in which each number selects among the actions enabled at its step. It ends when the numbers run out, no
+    /// action is enabled, or the sides diverge.
     pub fn walk(&self, choices: &[u32]) -> Walk {
         let mut choices = choices.iter();
         self.go(PATIENCE, |state| {
@@ -92,7 +92,7 @@ impl Lockstep {
         .0
     }
 
-    /// Takes these actions one after the other, and leaves out those that are not enabled where they come.
+    /// Takes these actions in order, skipping any that is not enabled at its step.
     pub fn follow(&self, actions: &[Action]) -> Walk {
         self.follow_with_production(actions).0
     }
@@ -111,14 +111,14 @@ impl Lockstep {
                         .actions(&without_strangers(state), &mut candidates);
                 }
             }
-            // What the model would do if asked is not yet a step of it.
+            // The model can apply actions that it does not offer as steps, so only offered ones count.
             candidates.retain(|candidate| candidate == action);
             Some(candidates.clone())
         })
     }
 
-    /// Takes at each step the first of the actions that is enabled and compared. Stops where for so many times in turn
-    /// there was none.
+    /// At each step, takes the first action that is enabled and not excluded. Stops after `patience` consecutive choices
+    /// without one.
     fn go(
         &self,
         patience: usize,
@@ -158,7 +158,7 @@ impl Lockstep {
         (walk, Some(production))
     }
 
-    /// One step, and every request that waits after it; false where the action is passed over.
+    /// Takes one step and checks every request left waiting after it. Returns `false` if the action is skipped.
     pub(super) fn stride(
         &self,
         walk: &mut Walk,
@@ -195,8 +195,7 @@ impl Lockstep {
         true
     }
 
-    /// A walk on which the sides differ, with as few of its actions as still lead to a difference: no single one can
-    /// be left out.
+    /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
     pub fn shorten(&self, walk: Walk) -> Walk {
         let mut best = walk;
         let mut chunk = best.actions.len();
@@ -243,8 +242,8 @@ impl Lockstep {
 
 /// Every candidate, the chosen one first.
 ///
-/// Twelve choices of sixteen go to what needs no fault, two to strangers, two to the other faults; inside, each kind of
-/// action has the same chance, however many of it there are.
+/// Of every 16 choices, 12 select fault-free actions, 2 select arbitrary clients' requests and 2 select other faults. Within a
+/// class, each kind of action is equally likely, however many instances it has.
 fn in_order(world: &World, state: &State, choice: u32) -> Vec<Action> {
     let wanted = match choice % 16 {
         0..12 => Class::Progress,
@@ -275,7 +274,7 @@ fn in_order(world: &World, state: &State, choice: u32) -> Vec<Action> {
     first
 }
 
-/// The same state for whoever asks what is enabled beside strangers' requests, of which there are thousands.
+/// The same state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
 pub(super) fn without_strangers(state: &State) -> State {
     State {
         budgets: state.budgets.with(Fault::Stranger, 0),

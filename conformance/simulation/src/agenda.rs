@@ -1,4 +1,4 @@
-//! What happens next: one queue, in which time is a number.
+//! The event queue, ordered by simulated time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,36 +6,36 @@ use std::time::Duration;
 use bytes::Bytes;
 use fencepost_broker::node::{ConnectionId, Position, Reply};
 
-/// One of the clients.
+/// Identifies a client task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TaskId(pub(crate) usize);
 
-/// Something that will happen.
+/// A scheduled event.
 #[derive(Debug)]
 pub(crate) enum Happening {
-    /// A client looks whether what it waits for is there.
+    /// A client task is polled.
     Look(TaskId),
-    /// Somebody connects to the broker.
+    /// A client connects to the broker.
     Opened(ConnectionId),
     /// A request reaches the broker.
     Request(ConnectionId, Bytes),
-    /// The broker sees that a connection has ended.
+    /// The broker sees that a connection has closed.
     ClosedByClient(ConnectionId),
-    /// An answer reaches its client.
+    /// A response reaches its client.
     Reply(ConnectionId, Reply),
-    /// A client sees that a connection has ended.
+    /// A client sees that a connection has closed.
     ClosedByBroker(ConnectionId),
-    /// The broker's process begins.
+    /// The broker process starts.
     Start,
-    /// For the process with this number.
+    /// A thread's turn in the process with this number.
     Inside(u64, Turn),
-    /// The fault with this place in the plan.
+    /// The fault at this index in the plan is due.
     Fault(usize),
-    /// This fault has waited for an operation of the disk for long enough.
+    /// This fault has timed out waiting for a disk operation.
     Overdue(usize),
-    /// The power fails, if the process with this number still runs.
+    /// Power is lost, if the process with this number is still running.
     Strike(u64),
-    /// What a full disk was full of is gone.
+    /// Space is freed on a full disk.
     Room,
     /// The cluster's event with this number.
     Cluster(u64),
@@ -44,23 +44,23 @@ pub(crate) enum Happening {
 /// The turn of one of a broker's threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Turn {
-    /// The node has something to do by itself.
+    /// The node's timer fires.
     Wake,
-    /// The journal's thread writes the group that it was given.
+    /// The journal thread writes the proposed group.
     Write,
-    /// It tells the node how far it has come.
+    /// The journal thread reports the position that it has written up to.
     Written(Position),
-    /// Nothing has come for a moment.
+    /// The journal's idle timer fires.
     Rest,
-    /// One of the workers does what the node has left to it: it reads segments, or looks at records.
+    /// A worker runs one of the node's jobs: reading segments or inspecting records.
     Work,
-    /// It tells the node what came of it.
+    /// A worker returns its result to the node.
     Done,
-    /// The thread behind moves batches into segments.
+    /// The maintenance thread moves batches into segments.
     Keep,
 }
 
-/// The queue. Of two things at one time the first that was put in comes first.
+/// The event queue. Simultaneous events are delivered in insertion order.
 #[derive(Debug, Default)]
 pub(crate) struct Agenda {
     now: Duration,
@@ -69,23 +69,23 @@ pub(crate) struct Agenda {
 }
 
 impl Agenda {
-    /// The time that has passed since the beginning.
+    /// The simulated time since the start of the run.
     pub(crate) fn now(&self) -> Duration {
         self.now
     }
 
-    /// Lets something happen after a while.
+    /// Schedules an event after a delay.
     pub(crate) fn after(&mut self, wait: Duration, what: Happening) {
         self.at(self.now + wait, what);
     }
 
-    /// Lets something happen at a time, or now if that has passed.
+    /// Schedules an event at `time`, or now if that is in the past.
     pub(crate) fn at(&mut self, time: Duration, what: Happening) {
         self.next += 1;
         self.queue.insert((time.max(self.now), self.next), what);
     }
 
-    /// Goes to the next thing that happens.
+    /// Advances the clock to the next event and returns it.
     pub(crate) fn next(&mut self) -> Option<Happening> {
         let ((time, _), what) = self.queue.pop_first()?;
         self.now = time;

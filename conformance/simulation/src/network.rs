@@ -1,7 +1,7 @@
-//! Connections between clients and the broker, and what becomes of the bytes on them.
+//! The simulated network between clients and the broker.
 //!
-//! A connection keeps the order of its frames. When it breaks, requests on their way may still arrive, and answers never do:
-//! so a client cannot know whether what it asked for was done.
+//! A connection delivers frames in order. After a disconnect, in-flight requests may still arrive but responses never do, so a
+//! client cannot know whether its request took effect.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -12,38 +12,38 @@ use fencepost_storage::Random;
 
 use crate::agenda::{Agenda, Happening, TaskId};
 
-/// The usual way of a frame takes up to so many microseconds.
+/// The maximum latency of a normal frame, in microseconds.
 const WAY: u64 = 1500;
-/// One that meets a queue takes up to so many.
+/// The maximum latency of a frame that is delayed in a queue, in microseconds.
 const SLOW_WAY: u64 = 800_000;
 
 /// One connection.
 #[derive(Debug)]
 struct Link {
-    /// Who looks when something has come.
+    /// The task to wake when something arrives.
     client: TaskId,
     /// The node that it connects to.
     node: i32,
     /// The broker's process that accepted it.
     process: Option<u64>,
-    /// Answers that the client has not taken yet.
+    /// Responses that the client has not read yet.
     answers: VecDeque<Bytes>,
-    /// Whether the client still takes it for open.
+    /// Whether the client still considers it open.
     is_open: bool,
-    /// Whether requests still arrive, and answers.
+    /// Whether it still delivers requests and responses, respectively.
     carries: (bool, bool),
-    /// When the last frame arrives, there and back.
+    /// The arrival time of the last frame in each direction: to the broker, and to the client.
     last: (Duration, Duration),
 }
 
-/// All connections that there have been.
+/// All connections of a run, including closed ones.
 #[derive(Debug)]
 pub(crate) struct Network {
     links: BTreeMap<ConnectionId, Link>,
     next: u64,
     random: Random,
-    /// Whether a request may arrive after its client has given its connection up, and has asked again on another. Before
-    /// `transaction.version` 2 such a copy can end the wrong transaction, whatever the broker does.
+    /// Whether a request may arrive after its client has closed the connection and retried on another. Before
+    /// `transaction.version` 2, such a duplicate can end the wrong transaction, whatever the broker does.
     late_copies: bool,
 }
 
@@ -63,7 +63,7 @@ impl Network {
         Duration::from_micros(50 + self.random.below(most))
     }
 
-    /// A client connects; whether somebody listens it hears later.
+    /// Opens a connection. The client learns later whether a broker is listening.
     pub(crate) fn connect(
         &mut self,
         client: TaskId,
@@ -91,14 +91,14 @@ impl Network {
         self.links[&id].node
     }
 
-    /// The broker's process takes a connection.
+    /// A broker process accepts a connection.
     pub(crate) fn accept(&mut self, id: ConnectionId, process: u64) {
         if let Some(link) = self.links.get_mut(&id) {
             link.process = Some(process);
         }
     }
 
-    /// Sends a request, or the end of the connection.
+    /// Sends a request or a close to the broker.
     pub(crate) fn send_there(&mut self, id: ConnectionId, what: Happening, agenda: &mut Agenda) {
         let way = self.way();
         if let Some(link) = self.links.get_mut(&id) {
@@ -113,13 +113,13 @@ impl Network {
         link.is_some_and(|it| it.process == Some(process))
     }
 
-    /// Whether a request that has come this far still reaches this process.
+    /// Whether an arriving request is still delivered to this process.
     pub(crate) fn reaches(&self, id: ConnectionId, process: u64) -> bool {
         let link = self.links.get(&id);
         link.is_some_and(|it| it.carries.0) && self.is_of(id, process)
     }
 
-    /// Sends an answer.
+    /// Sends a response.
     pub(crate) fn send_back(&mut self, id: ConnectionId, reply: Reply, agenda: &mut Agenda) {
         let way = self.way();
         if let Some(link) = self.links.get_mut(&id) {
@@ -128,7 +128,7 @@ impl Network {
         }
     }
 
-    /// An answer has arrived: who should look.
+    /// Delivers a response. Returns the task to wake.
     pub(crate) fn arrived(&mut self, id: ConnectionId, reply: Reply) -> Option<TaskId> {
         let link = self.links.get_mut(&id)?;
         if !link.carries.1 {
@@ -142,7 +142,7 @@ impl Network {
         Some(link.client)
     }
 
-    /// The client sees that a connection has ended: who should look.
+    /// Delivers a disconnect to the client. Returns the task to wake.
     pub(crate) fn ended(&mut self, id: ConnectionId) -> Option<TaskId> {
         let link = self.links.get_mut(&id)?;
         link.is_open = false;
@@ -150,7 +150,7 @@ impl Network {
         Some(link.client)
     }
 
-    /// The next answer, if one has come; an error where none will.
+    /// Takes the next response, if one has arrived. Returns an error if none ever will.
     pub(crate) fn take(&mut self, id: ConnectionId) -> Option<Result<Bytes, Cut>> {
         let link = self.links.get_mut(&id)?;
         match link.answers.pop_front() {
@@ -160,7 +160,7 @@ impl Network {
         }
     }
 
-    /// The client has no use for a connection any more.
+    /// Closes a connection from the client's side.
     pub(crate) fn close(&mut self, id: ConnectionId, agenda: &mut Agenda) {
         if let Some(link) = self.links.get_mut(&id) {
             (link.is_open, link.carries.1) = (false, false);
@@ -168,7 +168,7 @@ impl Network {
         }
     }
 
-    /// Every connection to a process ends with it.
+    /// Closes every connection to a process that has ended.
     pub(crate) fn process_ended(&mut self, process: u64, agenda: &mut Agenda) {
         for (id, link) in &mut self.links {
             if link.process == Some(process) && link.is_open {
@@ -181,7 +181,7 @@ impl Network {
         }
     }
 
-    /// Breaks some connection that is in use. Answers on their way are lost, and requests may be.
+    /// Drops a random active connection. In-flight responses are lost, and requests may be.
     pub(crate) fn cut(&mut self, agenda: &mut Agenda) -> bool {
         let in_use = |(id, link): (&ConnectionId, &Link)| {
             (link.is_open && link.carries.1 && link.process.is_some()).then_some(*id)
@@ -205,6 +205,6 @@ impl Network {
     }
 }
 
-/// A connection has ended, and what was asked on it may have been done or not.
+/// The connection was lost, so the outcome of its in-flight requests is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cut;

@@ -1,4 +1,4 @@
-//! Somebody who watches the broker's nodes, one after the other, and judges what they do.
+//! A hook for checking the behaviour of the broker's node across restarts.
 
 use std::cell::RefCell;
 use std::fmt::Debug;
@@ -6,26 +6,26 @@ use std::rc::Rc;
 
 use fencepost_broker::node::{Position, Unwatched, Watch};
 
-/// What a node does shows at once, and may be gone after a crash. So whoever watches hears, too, how far the journal is
-/// written: what lies behind the place that the next process finds has never happened.
+/// A node's steps are observed immediately, but a crash may undo them. The observer is therefore also notified of the journal's
+/// progress: steps past the position that the next process recovers never took effect.
 pub trait Observer: Debug {
-    /// A process begins, and finds the journal up to here.
+    /// A process starts, having recovered the journal up to `found`.
     fn begins(&mut self, found: Position) -> Box<dyn Watch>;
 
-    /// What was shown since the last call, and only that, stays if the journal does up to here.
+    /// Exactly the steps observed since the last call depend on the journal surviving up to `last`.
     fn appended(&mut self, last: Position);
 
-    /// Everything up to here stays.
+    /// The journal is durable up to this position.
     fn written(&mut self, up_to: Position);
 
-    /// What was seen that must not be, as a sentence.
+    /// A description of the violation, if one was observed.
     fn refused(&self) -> Option<String>;
 }
 
-/// An observer that the caller goes on holding.
+/// An observer to which the caller keeps a reference.
 pub type SharedObserver = Rc<RefCell<dyn Observer>>;
 
-/// Nobody watches.
+/// An observer that checks nothing.
 #[derive(Debug)]
 pub(crate) struct Nobody;
 

@@ -1,4 +1,4 @@
-//! Panics of the code that is simulated: a sentence instead of an end.
+//! Converts panics in the simulated code to error messages.
 
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
@@ -9,7 +9,7 @@ thread_local! {
     static SAID: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// Runs it; where it panics, says where and why, and nothing is printed.
+/// Calls `run`. If it panics, returns the location and message without printing them.
 pub(crate) fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -23,7 +23,7 @@ pub(crate) fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
         }));
     });
     IS_CAUGHT.set(true);
-    // What it has worked on is dropped with it.
+    // The closure's state is dropped with it.
     let done = catch_unwind(AssertUnwindSafe(run));
     IS_CAUGHT.set(false);
     done.map_err(|_| SAID.take())

@@ -1,4 +1,4 @@
-//! What a seed chooses before anything happens: settings, clients and faults. A story becomes shorter by leaving parts out.
+//! The settings, clients and faults that a seed selects before a run. A failing run is minimised by removing parts of its plan.
 
 use std::time::Duration;
 
@@ -9,58 +9,58 @@ use fencepost_storage::{Fsync, Random};
 /// How many partitions each topic has.
 pub(crate) const PARTITIONS: i32 = 2;
 
-/// A simulation, but for what chance decides on the way.
+/// The inputs of a simulation, apart from the random choices made while it runs.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Where every choice comes from.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// What answers wait for.
+    /// The fsync policy, which determines when responses are released.
     pub fsync: Fsync,
-    /// The cluster's.
+    /// The cluster's transaction version.
     pub transaction_version: TransactionVersion,
-    /// Bytes of batches that the cores keep in memory.
+    /// Bytes of batches that the state machines keep in memory.
     pub held_bytes: usize,
-    /// How long a group waits for the disk, at most.
+    /// The longest that a journal group waits for the disk.
     pub flush: Duration,
-    /// For how long clients begin something new.
+    /// How long clients keep starting new work.
     pub time: Duration,
     /// The producers.
     pub producers: Vec<Producer>,
     /// The members of the group.
     pub processors: Vec<Processor>,
-    /// Whether they speak the consumer protocol of KIP-848, and not the classic one.
+    /// Whether they use the KIP-848 consumer protocol instead of the classic one.
     pub by_consumer_protocol: bool,
-    /// Whether members of both protocols share the group, and one that has vanished comes back by the other one.
+    /// Whether the group mixes both protocols, and a crashed member rejoins with the other one.
     pub changes_protocol: bool,
-    /// How many others only read.
+    /// The number of read-only consumers.
     pub readers: usize,
-    /// How many ask again and again where the group is.
+    /// The number of clients that poll the group's committed offsets.
     pub watchers: usize,
-    /// What goes wrong.
+    /// The faults to inject.
     pub faults: Vec<Fault>,
-    /// What a test breaks between the node and its cores.
+    /// A test's interference between the node and its state machines.
     pub tamper: Tamper,
 }
 
-/// A producer. Several may have one transactional id.
+/// A producer. Several may share a transactional ID.
 #[derive(Clone, Debug)]
 pub struct Producer {
-    /// Which of the clients it is: its random numbers stay the same without the others.
+    /// The client number. It selects the random stream, which stays the same when other clients are removed.
     pub number: u64,
-    /// Its transactional id.
+    /// Its transactional ID.
     pub transactional_id: String,
-    /// What it does.
+    /// The transactions that it runs.
     pub transactions: Vec<Transaction>,
 }
 
 /// A transaction of a producer.
 #[derive(Clone, Debug)]
 pub struct Transaction {
-    /// How long it waits before it begins, about.
+    /// The approximate delay before it begins.
     pub wait: Duration,
     /// What it sends.
     pub batches: Vec<Batch>,
-    /// How long it stops in the middle, about.
+    /// The approximate length of a pause in the middle.
     pub pause: Duration,
     /// How it ends.
     pub end: End,
@@ -69,69 +69,69 @@ pub struct Transaction {
 /// A batch.
 #[derive(Clone, Debug)]
 pub struct Batch {
-    /// Where to.
+    /// The target partition.
     pub partition: i32,
-    /// How many bytes each record has beside its value.
+    /// The padding of each record, in bytes.
     pub records: Vec<usize>,
 }
 
-/// How a transaction ends, if its client has its way.
+/// How the client intends to end a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// It is committed.
     Commit,
-    /// The client asks for the commit, and ends with its connection: nobody asks again.
+    /// The client requests a commit, and exits on a disconnect instead of retrying.
     CommitOnce,
     /// It is aborted.
     Abort,
-    /// The client ends without a word.
+    /// The client crashes.
     Vanish,
 }
 
 /// A member of the group that processes what producers write.
 #[derive(Clone, Debug)]
 pub struct Processor {
-    /// Which of the clients it is.
+    /// The client number.
     pub number: u64,
-    /// Its transactional id.
+    /// Its transactional ID.
     pub transactional_id: String,
-    /// How its transactions end, again and again.
+    /// How its transactions end, repeated cyclically.
     pub ends: Vec<End>,
-    /// How long it is away when it vanishes, about.
+    /// Its approximate downtime after a crash.
     pub absence: Duration,
 }
 
-/// Something that goes wrong.
+/// A fault to inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault {
-    /// When.
+    /// The time of injection.
     pub at: Duration,
-    /// What.
+    /// The kind of fault.
     pub kind: FaultKind,
 }
 
-/// What can go wrong.
+/// The kinds of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultKind {
-    /// The broker's process is killed between two operations of its disk.
+    /// The broker process is killed between two disk operations.
     Kill,
-    /// It is killed during the next but so many.
+    /// The process is killed during a disk operation, after this many others.
     KillDuring(u64),
-    /// The power fails between two operations.
+    /// Power is lost between two disk operations.
     PowerLoss,
-    /// It fails during the next but so many, which may be a write, a flush or a name.
+    /// Power is lost during a write, fsync or directory operation, after this many other disk operations.
     PowerLossDuring(u64),
-    /// It fails as the journal is written or flushed.
+    /// Power is lost during a journal write or fsync.
     PowerLossInJournal,
-    /// The next start is followed by a power loss, so much later.
+    /// Power is lost this long after the next start.
     PowerLossAfterStart(Duration),
-    /// The next operation but so many fails.
+    /// A disk operation fails, after this many others.
     IoError(u64),
-    /// Nothing more fits on the disk but so many bytes, for a while.
+    /// The disk's free space is temporarily limited to this many bytes.
     FullDisk(u64),
-    /// The broker's time of day moves by so many milliseconds.
+    /// The broker's wall clock steps by this many milliseconds.
     ClockStep(i64),
-    /// A connection breaks.
+    /// A connection is dropped.
     Cut,
 }
 
@@ -172,7 +172,7 @@ impl Plan {
             absence: Duration::from_millis(random.below(3000)),
         });
         let processors = processors.collect();
-        // What `fsync=never` promises is for the end of the process; after a power cut it has to start, and no more.
+        // `fsync=never` only protects against process crashes. After a power loss the broker is only required to start.
         let power_may_fail = match fsync {
             Fsync::Group => true,
             Fsync::Never => random.chance(20),
@@ -181,7 +181,7 @@ impl Plan {
         for _ in 0..random.below(7) {
             let at = Duration::from_micros(random.below(time.as_micros() as u64));
             let kind = fault(random, power_may_fail);
-            // What a start has read, and told, must outlive what comes right after it.
+            // State that the broker has recovered and served must survive a power loss right after startup.
             if power_may_fail && kind.ends_the_process() && random.chance(30) {
                 let soon = Duration::from_micros(random.below(400_000));
                 let kind = FaultKind::PowerLossAfterStart(soon);
@@ -189,7 +189,7 @@ impl Plan {
             }
             faults.push(Fault { at, kind });
         }
-        // Writes are torn where the power fails between a write and its flush, which no other moment is.
+        // A torn write needs a power loss between a write and its fsync, a window that random times miss.
         if fsync == Fsync::Group {
             for _ in 0..random.below(4) {
                 let at = Duration::from_micros(random.below(time.as_micros() as u64));
@@ -204,7 +204,7 @@ impl Plan {
             flush: Duration::from_micros([100, 3000, 30_000][random.below(3) as usize]),
             readers: random.below(3) as usize,
             watchers: random.below(2) as usize,
-            // The last choices: without them the others are the same.
+            // Drawn last, so that they do not affect the seed's other choices.
             by_consumer_protocol: random.chance(40),
             changes_protocol: random.chance(30),
             seed,

@@ -1,4 +1,4 @@
-//! What happened in simulations, in numbers.
+//! Simulation statistics.
 
 use std::ops::AddAssign;
 
@@ -6,32 +6,32 @@ use serde::Serialize;
 
 use crate::history::{Event, Kind, Property, Violation, What};
 
-/// How often things really happened. A simulation in which nothing went wrong shows nothing.
+/// How often each fault and outcome occurred. A run in which no fault took effect proves nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
-    /// The broker's process ended against its will, with its disk alive.
+    /// Process crashes without power loss.
     pub crashes: u64,
-    /// The power failed.
+    /// Power losses.
     pub power_losses: u64,
-    /// A power loss left a part of what had been written to a file since its last flush, and took the rest.
+    /// Power losses that preserved only part of a file's unsynced writes.
     pub torn_writes: u64,
-    /// A start met a write of the journal that was not whole, and cut it off.
+    /// Starts that truncated an incomplete journal write.
     pub cut_off: u64,
-    /// An operation of the disk failed.
+    /// Failed disk operations.
     pub io_errors: u64,
-    /// The disk became full.
+    /// Times that the disk became full.
     pub full_disks: u64,
-    /// The broker's time of day moved.
+    /// Steps of the broker's wall clock.
     pub clock_steps: u64,
-    /// A connection broke.
+    /// Dropped connections.
     pub cuts: u64,
-    /// Transactions whose client was told that they are committed.
+    /// Transactions whose commit was acknowledged to the client.
     pub commits_acknowledged: u64,
-    /// Transactions that were surely not committed.
+    /// Transactions that definitely did not commit.
     pub aborts: u64,
-    /// Transactions whose client does not know.
+    /// Transactions whose outcome is unknown to the client.
     pub unknown: u64,
-    /// Committed records that were gone.
+    /// Committed records that were lost.
     pub lost: u64,
 }
 

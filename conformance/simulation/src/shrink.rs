@@ -1,22 +1,22 @@
-//! Makes a story shorter: what can be left out, while the same property stays broken, is left out.
+//! Minimises a failing plan by removing parts for as long as the same property is violated.
 
 use crate::Outcome;
 use crate::history::{Event, Kind, Property, What};
 use crate::plan::Plan;
 
-/// The most simulations that a story is worth.
+/// The most runs spent on minimising one violation.
 const TRIES: usize = 400;
 
-/// A violation as somebody should read it.
+/// A minimised counterexample.
 #[derive(Clone, Debug)]
 pub struct Story {
-    /// What is left of the plan.
+    /// The minimised plan.
     pub plan: Plan,
-    /// What came of it.
+    /// The result of running it.
     pub outcome: Outcome,
 }
 
-/// Leaves out of a plan that breaks a property all that is not needed for it, as `simulate` runs it.
+/// Removes every part of a plan that is not needed to violate `property` under `simulate`.
 #[must_use]
 pub fn shrink(
     plan: &Plan,
@@ -66,7 +66,7 @@ pub(crate) fn minimise<P>(
     }
 }
 
-/// How many parts there are to leave out: faults, readers, watchers, members of the group, producers' transactions.
+/// The number of removable parts: faults, consumers, offset watchers, group members and producers' transactions.
 pub(crate) fn parts(plan: &Plan) -> usize {
     let transactions = plan.producers.iter().map(|it| it.transactions.len());
     let readers = plan.readers + plan.watchers;
@@ -93,7 +93,7 @@ pub(crate) fn without(plan: &Plan, left_out: std::ops::Range<usize>) -> Plan {
 }
 
 impl Story {
-    /// The story, a line a step: who there was, what went wrong, and what was seen.
+    /// Describes the counterexample, one line per step: the clients, the faults and what was observed.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let plan = &self.plan;

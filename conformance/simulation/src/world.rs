@@ -16,21 +16,21 @@ use crate::plan::{Fault, FaultKind, Plan};
 use crate::report::Counts;
 use crate::workload::{Brokers, Workload};
 
-/// How long the broker's process is gone, at most.
+/// The broker's maximum downtime.
 const AWAY_MICROS: u64 = 600_000;
-/// How long a fault waits for an operation of the disk.
+/// How long a fault waits for a disk operation.
 const OVERDUE: Duration = Duration::from_millis(400);
-/// How long a disk is full.
+/// How long a disk stays full.
 const FULL: Duration = Duration::from_millis(1500);
 
-/// What came of a plan.
+/// The result of running a plan.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// What clients did and saw, and what went wrong.
+    /// The clients' operations and the faults.
     pub history: Vec<history::Event>,
-    /// How often what happened.
+    /// How often each fault and outcome occurred.
     pub counts: Counts,
-    /// What must not be.
+    /// Empty if every property held.
     pub violations: Vec<Violation>,
 }
 
@@ -250,7 +250,7 @@ impl World {
         match done {
             _ if self.machine.is_interrupted().is_some() => self.interrupted(),
             Ok(step) => self.follow(step),
-            // With the journal the process ends.
+            // A journal failure is fatal to the process.
             Err(_) if is_excused => self.end(Ending::Killed),
             Err(error) => self.refuse(format!("the journal failed without a disk fault: {error}")),
         }
@@ -292,7 +292,7 @@ impl World {
         }
     }
 
-    /// The process ends, and another one begins after a while.
+    /// Ends the process and schedules a restart.
     fn end(&mut self, how: Ending) {
         self.record(match how {
             Ending::Killed => "kill",

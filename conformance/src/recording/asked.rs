@@ -160,7 +160,7 @@ pub struct MarkerAsked {
     pub commit: bool,
     /// Epoch of the coordinator.
     pub coordinator_epoch: i32,
-    /// The transaction's version (KIP-1228), 0 where the request does not say.
+    /// The transaction version (KIP-1228), or 0 if the request has none.
     pub version: i8,
     /// The partitions.
     pub partitions: Vec<Place>,

@@ -106,7 +106,7 @@ impl Watch for Journal {
         });
     }
 
-    /// A record of the transaction log. One that cannot be read is left out, and the next event shows it.
+    /// A record of the transaction log. An undecodable one is skipped, which shows at the next event.
     fn logged(&mut self, record: &LogRecord) {
         self.write(|| {
             let key = TransactionLogKey::decode(&record.key).ok()?;

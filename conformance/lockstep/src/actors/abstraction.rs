@@ -10,10 +10,10 @@ use fencepost_spec::message::RequestKind;
 use fencepost_spec::types::*;
 
 impl Broker {
-    /// The coordinator that the model would have in its place. `ids` is how many the scenario has.
+    /// Abstracts this broker to the model's coordinator. `ids` is the number of transactional IDs in the scenario.
     ///
     /// # Errors
-    /// [`Difference`] for a state that the model cannot say.
+    /// [`Difference`] for a state that the model cannot represent.
     pub fn abstract_state(&self, ids: usize, blocking: bool) -> Result<Coordinator, Difference> {
         let role = match self.ownership() {
             Some(i::Ownership::Led(led)) if led.coordinator_epoch() == self.impl_epoch() => {
@@ -115,7 +115,7 @@ fn without_decided_partitions(metadata: TransactionMetadata) -> TransactionMetad
     }
 }
 
-/// Who waits for an append, in the model's words.
+/// The continuation of an append, as the model represents it.
 fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
     let then = match ticket {
         i::AppendTicket::Tombstones { .. } => return Ok(Then::Expire),

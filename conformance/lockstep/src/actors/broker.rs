@@ -1,4 +1,4 @@
-//! A broker's coordinator core, with what its shell keeps: appends under way and markers not sent yet.
+//! A broker's coordinator state machine, with the state that its driver keeps: in-flight appends and unsent markers.
 
 use super::{Difference, Outbox, Write};
 use crate::map::{
@@ -16,15 +16,15 @@ use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 use std::collections::BTreeMap;
 
-/// The one partition of the transaction log.
+/// The only partition of the transaction log.
 pub(super) const LOG_PARTITION: i32 = 0;
 
-/// The markers of one completion: what they say, and where they have yet to be sent.
+/// The markers of one completion, and the partitions that they have yet to be sent to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Sending {
-    /// What to hand back with the answers.
+    /// The ticket to return with each response.
     pub ticket: MarkerTicket,
-    /// Where they have not been sent yet.
+    /// The partitions whose marker has not been sent yet.
     pub queued: PartitionSet,
 }
 
@@ -34,7 +34,7 @@ pub struct Broker {
     pub(super) id: BrokerId,
     pub(super) topics: Topics,
     pub(super) core: Coordinator,
-    /// The last leadership that it was told of.
+    /// The last coordinator epoch that it was notified of.
     pub(super) epoch: CoordinatorEpoch,
     pub(super) clock: Clock,
     pub(super) appending: BTreeMap<TransactionalId, AppendTicket>,
@@ -42,7 +42,7 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// A broker that leads nothing, with a block of producer ids from `first` on.
+    /// Creates a broker that leads nothing, with a block of producer IDs starting at `first`.
     pub fn new(
         id: BrokerId,
         topics: Topics,
@@ -75,8 +75,8 @@ impl Broker {
         }
     }
 
-    /// Takes a request, at a time of the harness's choice. With `blocking`, a fence is followed by the client's next
-    /// try.
+    /// Handles a request at a time that the harness chooses. With `blocking`, a request that starts a fence is sent again, as
+    /// the client's retry.
     pub(super) fn request(
         &mut self,
         message: &Message,
@@ -94,7 +94,7 @@ impl Broker {
         Ok(())
     }
 
-    /// An append of this broker has ended.
+    /// Handles the result of one of this broker's appends.
     pub(super) fn append_finished(
         &mut self,
         answer: &AppendTxnRecordAnswer,
@@ -115,7 +115,8 @@ impl Broker {
         self.retry(out)
     }
 
-    /// Hands a ticket back. With `blocking`, the answer to a fence is not sent: the client's next try is on its way.
+    /// Completes an append. With `blocking`, the retriable response to a fence is dropped, because the client's retry is
+    /// already in flight.
     pub(super) fn finish(
         &mut self,
         ticket: AppendTicket,
@@ -132,7 +133,7 @@ impl Broker {
         self.absorb(effects, out)
     }
 
-    /// A partition leader has answered a marker of this completion.
+    /// Handles a partition leader's response to a marker of the current completion.
     pub(super) fn marker_answered(
         &mut self,
         answer: &MarkerAnswer,
@@ -142,7 +143,7 @@ impl Broker {
         self.marker_outcome(answer.transactional_id, answer.partition, outcome, out)
     }
 
-    /// What became of a marker, for the completion that is under way.
+    /// Reports a marker's outcome for the completion in progress.
     pub(super) fn marker_outcome(
         &mut self,
         id: TransactionalId,
@@ -160,7 +161,7 @@ impl Broker {
         self.retry(out)
     }
 
-    /// Sends a marker that is queued.
+    /// Sends a queued marker.
     pub(super) fn send_marker(
         &mut self,
         id: TransactionalId,
@@ -177,7 +178,7 @@ impl Broker {
         self.resend_marker(id, partition, round, out)
     }
 
-    /// Sends a marker again although the first may still arrive.
+    /// Resends a marker while the first copy may still arrive.
     pub(super) fn resend_marker(
         &mut self,
         id: TransactionalId,
@@ -201,7 +202,7 @@ impl Broker {
         Ok(())
     }
 
-    /// A sweep of the coordinator's own.
+    /// Delivers an input that is not a request, such as a periodic sweep.
     pub(super) fn sweep(
         &mut self,
         input: Input,
@@ -212,13 +213,13 @@ impl Broker {
         self.absorb(effects, out)
     }
 
-    /// What could not be done is tried again at once.
+    /// Retries failed completions immediately.
     fn retry(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let effects = self.core.step(Input::RetryCompletions, self.clock.late());
         self.absorb(effects, out)
     }
 
-    /// Turns effects into messages and into what the shell keeps.
+    /// Converts effects to messages and driver state.
     pub(super) fn absorb(&mut self, effects: Effects, out: &mut Outbox) -> Result<(), Difference> {
         for effect in effects {
             match effect {
@@ -235,7 +236,7 @@ impl Broker {
                     let answer = coordinator_answer(self.topics, token, &answer, self.epoch)?;
                     out.push(answer);
                 }
-                // The model says it by the stage.
+                // The model represents this in the stage.
                 Effect::MarkerAbandoned { .. } => {}
                 Effect::Loaded {
                     skipped_records: 0, ..
@@ -277,7 +278,7 @@ impl Broker {
         Ok(())
     }
 
-    /// Whether these bytes are what their meaning is written as, at the times at which it may have been decided.
+    /// Whether `record` is the encoding of `value` for one of the possible timestamps.
     fn is_written_so(
         &self,
         id: TransactionalId,
@@ -304,20 +305,20 @@ impl Broker {
         Ok(())
     }
 
-    /// What the core knows of an id, if it leads.
+    /// The coordinator's state for a transactional ID, if it is the leader.
     pub(super) fn slot(&self, id: TransactionalId) -> Option<&Slot> {
         slot(&self.core, id)
     }
 
-    /// The leadership in which it believes, as the model calls it.
+    /// The coordinator's own view of its ownership of the transaction log partition.
     pub(super) fn ownership(&self) -> Option<&Ownership> {
         self.core.partitions().get(&LOG_PARTITION)
     }
 
-    /// The producer id that it would hand out next, asked of a copy.
+    /// The producer ID that it would allocate next, found by sending InitProducerId to a copy.
     ///
     /// # Errors
-    /// [`Difference`] where the block is empty.
+    /// [`Difference`] if the block is exhausted.
     pub(super) fn next_producer_id(&self) -> Result<ProducerId, Difference> {
         let asked = Message::InitProducerId(InitProducerId {
             correlation: Correlation {
@@ -343,7 +344,7 @@ impl Broker {
         }
     }
 
-    /// The leadership that markers and records of this broker carry.
+    /// The coordinator epoch in this broker's markers and records.
     pub(super) fn impl_epoch(&self) -> fencepost::types::CoordinatorEpoch {
         coordinator_epoch(self.epoch)
     }

@@ -1,4 +1,4 @@
-//! A broker's elections: what the shell tells the core when the transaction-state partition moves.
+//! Coordinator elections: the inputs that the driver delivers when leadership of the transaction-state partition moves.
 
 use super::broker::LOG_PARTITION;
 use super::{Broker, Difference, Outbox};
@@ -9,7 +9,7 @@ use fencepost_spec::coordinator::TransactionLog;
 use fencepost_spec::types::*;
 
 impl Broker {
-    /// Learns that it leads, and starts to load.
+    /// Becomes leader and starts loading.
     pub(super) fn elected(
         &mut self,
         epoch: CoordinatorEpoch,
@@ -25,7 +25,7 @@ impl Broker {
         self.leadership(told, out)
     }
 
-    /// Reads the replicated part of the log, as bytes.
+    /// Loads the replicated prefix of the log from its serialized records.
     pub(super) fn load(
         &mut self,
         log: &TransactionLog,
@@ -45,7 +45,7 @@ impl Broker {
         self.replay(records, out)
     }
 
-    /// Takes the records of its log, and serves.
+    /// Replays the records of its log and starts serving.
     pub(super) fn replay(
         &mut self,
         records: Vec<LogRecord>,
@@ -65,7 +65,7 @@ impl Broker {
         self.leadership(loaded, out)
     }
 
-    /// Learns that another broker leads. The log then fails what this one was appending.
+    /// Resigns because another broker leads. Its in-flight appends then fail.
     pub(super) fn resign(
         &mut self,
         leads: CoordinatorEpoch,
@@ -86,7 +86,7 @@ impl Broker {
         Ok(())
     }
 
-    /// The process stops and starts again: nothing in memory is left but the block, which the harness keeps.
+    /// Restarts the process. All in-memory state is lost except the producer ID block, which the harness keeps.
     pub(super) fn crash(
         &mut self,
         version: TransactionVersion,
@@ -101,7 +101,7 @@ impl Broker {
         Ok(())
     }
 
-    /// The cluster's transaction version is raised.
+    /// Upgrades the cluster's transaction version.
     pub(super) fn upgrade(&mut self, version: TransactionVersion) -> Result<(), Difference> {
         let input = Input::TransactionVersionChanged(map::cluster_version(version));
         self.sweep(input, self.clock.late(), &mut Outbox::default())
@@ -112,7 +112,7 @@ impl Broker {
         self.clock = Clock { back: true };
     }
 
-    /// The ticket of the append that an id waits for.
+    /// The ticket of a transactional ID's in-flight append.
     pub(super) fn ticket(&self, id: TransactionalId) -> Option<&AppendTicket> {
         self.appending.get(&id)
     }

@@ -1,20 +1,20 @@
-//! Steps of the model that the harness has no single step of production for.
+//! Model steps that the harness cannot map to a single production step.
 
 use super::{Excluded, Frame};
 use fencepost_spec::coordinator::{Slot, TransactionMetadata, TransactionState};
 use fencepost_spec::types::*;
 use fencepost_spec::world::Action;
 
-/// A request of which two copies are outstanding already.
+/// A request that already has two copies outstanding.
 pub const THIRD_COPY: Excluded = Excluded {
     what: "third copy of a request",
     reason: "the harness's correlation IDs distinguish only two copies",
 };
 
-/// What keeps the harness from taking the step on production, if anything does.
+/// The reason, if any, why the harness cannot take this step on production.
 ///
-/// The model's sweeps take one id or one producer. The cores' sweeps, as Kafka's, take all that are due, and the harness's
-/// clock makes all of them due together: so a sweep is compared where there is one to take.
+/// A model sweep handles one transactional ID or producer. Production sweeps, like Kafka's, handle all that are due, and the
+/// harness's clock makes them all due at once. A sweep is therefore compared only if there is a single candidate.
 pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
     match *action {
         Action::Timeout(broker, id) => others_are_due(frame, broker, id, |slot| {
@@ -33,7 +33,7 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
             let alone = producers.all(|it| it.producer_id == id || it.open.is_some());
             (asked || !alone).then_some(SWEEP)
         }
-        // The model forgets the answer at once, the core has it wait for the replicas.
+        // The model drops the response immediately, but production holds it until the marker is replicated.
         Action::LoseMarkerAnswer(_) if frame.scenario.pace.replica_behind => Some(WAITING_ANSWER),
         _ => None,
     }

@@ -1,8 +1,8 @@
-//! The production cores behind the model's messages.
+//! The production state machines, adapted to the model's messages.
 //!
-//! Each core is wrapped with the little that its shell would keep for it (tickets of appends under way, markers not
-//! sent yet, what is on its disk; for a client its script). The network, the budgets, the readers' positions and the
-//! transaction-state log are the model's own.
+//! Each is wrapped with the minimal state that its driver would keep: tickets of in-flight appends, unsent markers, the disk
+//! contents, or a client's script. The network, the fault budgets, the consumers' positions and the transaction-state log are
+//! the model's.
 
 mod abstraction;
 mod broker;
@@ -30,27 +30,27 @@ pub use replica::{Replica, Stopped};
 use crate::map::Unmapped;
 use thiserror::Error;
 
-/// Why a step of the production side cannot be compared with the model's: itself a difference.
+/// Why a production step cannot be compared with the model's. This counts as a divergence.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Difference {
-    /// A value that the model has no word for.
+    /// A value that the model cannot represent.
     #[error(transparent)]
     Unmapped(#[from] Unmapped),
-    /// An effect where none was expected.
+    /// An unexpected effect.
     #[error("unexpected effect of {core}: {effect}")]
     Effect {
-        /// Which core.
+        /// The state machine that emitted it.
         core: &'static str,
         /// The effect, as its debug text.
         effect: String,
     },
-    /// The record of an append does not come back as the same bytes.
+    /// An appended record does not round-trip to the same bytes.
     #[error("an appended record does not round-trip: {0}")]
     Record(String),
-    /// A third copy of a request: the harness's tokens tell two apart.
+    /// A third copy of a request. The harness's tokens distinguish only two.
     #[error("a third copy of a request is outstanding")]
     ThirdCopy,
-    /// Production does not have what the model's step takes.
+    /// Production lacks something that the model's step requires.
     #[error("production has no {0}")]
     Missing(String),
 }

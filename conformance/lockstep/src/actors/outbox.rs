@@ -1,40 +1,40 @@
-//! What a step of the production side sends, and what it makes durable.
+//! The messages and durable writes of a production step.
 
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
 use fencepost_spec::message::Message;
 use fencepost_spec::types::{BrokerId, PartitionIndex};
 
-/// Something that must be on a disk before anybody may rely on it.
+/// A write that must be durable before anything relies on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
     /// A record of the transaction-state log.
     TransactionState {
-        /// Whose coordinator wrote it.
+        /// The broker whose coordinator wrote it.
         broker: BrokerId,
         /// The record.
         record: LogRecord,
     },
     /// A batch of a data or offsets partition: records or a marker.
     Batch {
-        /// Where.
+        /// The partition.
         partition: PartitionIndex,
-        /// The batch, at its place in the log.
+        /// The batch, with its log offset.
         batch: RecordBatch,
     },
-    /// A snapshot of the producers of a partition.
+    /// A partition's producer state snapshot.
     Snapshot {
-        /// Of which.
+        /// The partition.
         partition: PartitionIndex,
     },
 }
 
-/// What a step leaves behind.
+/// The output of a step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outbox {
-    /// The messages that it sends, without ghosts.
+    /// The messages that it sends, without ghost variables.
     pub messages: Vec<Message>,
-    /// What it writes, in order.
+    /// Its writes, in order.
     pub writes: Vec<Write>,
 }
 

@@ -1,4 +1,4 @@
-//! What a reader's steps find at a production partition, against what the model's found.
+//! Compares a consumer's reads from a production partition with the model's.
 
 use super::replica::abstract_batch;
 use super::{Difference, Frame, Production};
@@ -10,19 +10,19 @@ use fencepost_spec::partition::Record;
 use fencepost_spec::types::*;
 use fencepost_spec::world::Action;
 
-/// What both sides found at one step of a reader.
+/// The result of one consumer step on both sides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Read {
     /// The model's bound, end of data, or delivered records.
     pub model: String,
-    /// Production's.
+    /// The same for production.
     pub production: String,
 }
 
-/// What both sides find at a reader's step; `None` for a step that is none of a reader's.
+/// Returns both sides' results for a consumer step, or `None` for any other action.
 ///
 /// # Errors
-/// [`Difference`] where production cannot take the step.
+/// [`Difference`] if production cannot take the step.
 pub fn read_step(
     production: &Production,
     frame: &Frame<'_>,

@@ -1,6 +1,6 @@
-//! Crashes: what is on a disk when the process stops inside a write, and who comes up from it.
+//! Crash recovery: the disk contents after a crash during a write, and the state recovered from them.
 //!
-//! Nothing of the memory is used, only bytes: batches with their checksums, the snapshot's file, the transaction index.
+//! Recovery uses no in-memory state, only bytes: checksummed batches, the snapshot file and the transaction index.
 
 use super::{Broker, Difference, Frame, Outbox, Production, Write};
 use crate::map::{self, RecordForm, Unmapped, log_record};
@@ -14,14 +14,14 @@ use fencepost_spec::group::Group;
 use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
 
-/// When the process stops.
+/// When the process crashes, relative to a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Moment {
-    /// Before a byte of it is on the disk.
+    /// Before any byte reaches the disk.
     Before,
-    /// With a part of it on the disk.
+    /// With part of the write on disk.
     Torn,
-    /// With all of it on the disk, and nobody told.
+    /// With the whole write on disk, but not yet acknowledged.
     After,
 }
 
@@ -29,7 +29,7 @@ impl Moment {
     /// Every moment.
     pub const ALL: [Self; 3] = [Self::Before, Self::Torn, Self::After];
 
-    /// Its word.
+    /// Its name in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::Before => "before",
@@ -38,7 +38,7 @@ impl Moment {
         }
     }
 
-    /// What may be on the disk of a write of these bytes. A torn write ends early, or has its length and holes in it.
+    /// The possible disk contents after a write of these bytes. A torn write is either truncated, or full length with holes.
     pub fn cuts(self, written: &[u8]) -> Vec<Bytes> {
         let first = |length: usize| Bytes::copy_from_slice(&written[..length]);
         match self {
@@ -60,14 +60,14 @@ impl Moment {
     }
 }
 
-/// What a partition has on its disk.
+/// A partition's disk contents.
 #[derive(Clone, Debug)]
 pub(super) struct Disk {
     log: Vec<u8>,
-    /// The files of snapshots, oldest first, with the offset in their name.
+    /// The snapshot files, oldest first, each with the offset in its name.
     snapshots: Vec<(ImplOffset, Bytes)>,
     aborted: Bytes,
-    /// The high watermark that was last stored.
+    /// The last checkpointed high watermark.
     high_watermark: ImplOffset,
 }
 
@@ -86,7 +86,7 @@ impl Disk {
         }
     }
 
-    /// The core that comes up from it, and the snapshot that it has read: the newest that is whole.
+    /// Recovers the partition. Also returns the snapshot that it loaded, which is the newest intact one.
     pub(super) fn recover(
         &self,
         config: PartitionConfig,
@@ -107,7 +107,7 @@ impl Disk {
     }
 }
 
-/// The batches up to a torn end; damage before the end is no end.
+/// The batches up to a torn tail. Corruption before the tail is an error.
 fn whole_batches(log: Bytes) -> Result<Vec<RecordBatch>, Difference> {
     let found = scan(log);
     match found.end {
@@ -117,7 +117,7 @@ fn whole_batches(log: Bytes) -> Result<Vec<RecordBatch>, Difference> {
 }
 
 impl Broker {
-    /// The transaction-state log as its leader has it, as bytes, with the batch of one more record beside it.
+    /// Serializes the leader's transaction-state log and, separately, the batch of one more record.
     pub(super) fn disk(
         &self,
         log: &TransactionLog,
@@ -141,7 +141,7 @@ impl Broker {
         Ok((image, log_batch(end, record)?.bytes().clone()))
     }
 
-    /// The broker that is elected at `epoch` after a crash, and finds this log.
+    /// The broker that is elected at `epoch` after a crash and loads this log.
     pub(super) fn recovered(
         &self,
         version: TransactionVersion,
@@ -197,20 +197,20 @@ fn log_records(log: Bytes) -> Result<Vec<LogRecord>, Difference> {
     Ok(records)
 }
 
-/// A partition that has come up after a crash, as the model would say it.
+/// A partition after crash recovery, as the model represents it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveredPartition {
     /// The partition.
     pub partition: s::Partition,
-    /// The offsets that its log holds, where it is the offsets partition.
+    /// The group's offsets in its log, if it is the offsets partition.
     pub offsets: Option<Group>,
 }
 
 impl Production {
-    /// The brokers that may come up at `frame` after a crash in this write of a record, elected at `epoch`.
+    /// The brokers that can result from a crash at `frame` while this record is written, each elected at `epoch`.
     ///
     /// # Errors
-    /// [`Difference`] where one does not come up.
+    /// [`Difference`] if one fails to recover.
     pub fn brokers_after_crash(
         &self,
         frame: &Frame<'_>,
@@ -230,11 +230,11 @@ impl Production {
         recovered.collect()
     }
 
-    /// The partitions that may come up after a crash in a write that led from here to `after`. `applied` is how far
-    /// readers are served, where that lags.
+    /// The partitions that can result from a crash during a write between this state and `after`. `applied` is the offset up to
+    /// which consumers are served, if that lags.
     ///
     /// # Errors
-    /// [`Difference`] where one does not come up.
+    /// [`Difference`] if one fails to recover.
     pub fn partitions_after_crash(
         &self,
         after: &Self,

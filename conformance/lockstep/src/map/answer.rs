@@ -1,4 +1,4 @@
-//! The implementation's answers as the model's messages.
+//! Translates the implementation's responses to the model's messages.
 
 use super::{CoordinatorToken, PartitionToken, Topics, Unmapped, spec_error, spec_identity};
 use fencepost::error_code::ErrorCode as ImplError;
@@ -8,10 +8,10 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{CoordinatorAnswer, MarkerAnswer, Message};
 use fencepost_spec::types::{CoordinatorEpoch, Generation, Identity, PartitionIndex, Payload};
 
-/// A coordinator's answer. `epoch` is the leadership that answers.
+/// Translates a transaction coordinator's response. `epoch` is the responder's coordinator epoch.
 ///
 /// # Errors
-/// [`Unmapped`] for an answer that the model cannot say.
+/// [`Unmapped`] for a response that the model cannot represent.
 pub fn coordinator_answer(
     topics: Topics,
     token: CoordinatorToken,
@@ -107,10 +107,10 @@ fn code<T>(result: &Result<T, ImplError>) -> Result<ErrorCode, Unmapped> {
     }
 }
 
-/// A data partition's answer.
+/// Translates a data partition's response.
 ///
 /// # Errors
-/// [`Unmapped`] for an answer that does not fit its request.
+/// [`Unmapped`] for a response that does not match its request.
 pub fn partition_answer(
     partition: PartitionIndex,
     token: PartitionToken,
@@ -170,10 +170,10 @@ fn marker_answer(
     }))
 }
 
-/// A group coordinator's answer. `generation` is the group's.
+/// Translates a group coordinator's response. `generation` is the group's generation.
 ///
 /// # Errors
-/// [`Unmapped`] for an answer that does not fit its request.
+/// [`Unmapped`] for a response that does not match its request.
 pub fn group_answer(
     partition: PartitionIndex,
     input: &OffsetCommitKey,

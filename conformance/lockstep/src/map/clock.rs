@@ -1,8 +1,8 @@
-//! The time that the harness gives to every step.
+//! The timestamps that the harness assigns to steps.
 //!
-//! The model has no time. The harness chooses it so that a timestamp is a function of what the model knows: what opens
-//! a transaction happens early, everything else late, and late is past every transaction's timeout. So a timer can
-//! fire whenever the model lets it, and no state differs from another in its timestamps alone.
+//! The model has no time, so the harness makes each timestamp a function of the model's state. Steps that open a transaction
+//! happen early, all others happen late, and late is past every transaction's timeout. A timer can therefore fire whenever the
+//! model allows it, and no two states differ only in their timestamps.
 
 use fencepost::types::Timestamp;
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
@@ -33,23 +33,23 @@ impl Clock {
         Timestamp::from_millis(millis - step)
     }
 
-    /// When partitions are added, and nothing is aborted.
+    /// The time at which partitions are added. No transaction has timed out yet.
     pub fn early(self) -> Timestamp {
         self.at(EARLY_MS)
     }
 
-    /// When all else happens: past the timeout of what began early.
+    /// The time of all other steps: past the timeout of a transaction that began early.
     pub fn late(self) -> Timestamp {
         self.at(EARLY_MS + LATER_MS)
     }
 
-    /// When whatever changed last late has been idle for too long, before the clock stepped back as well.
+    /// The time by which anything last updated late has expired, even if that was before the clock stepped back.
     pub fn much_later(self) -> Timestamp {
         self.late()
             .plus_millis(Self::ID_EXPIRATION_MS + STEP_BACK_MS + 1)
     }
 
-    /// When an InitProducerId arrives: one that keeps a transaction leaves it as early as it began.
+    /// The time of an InitProducerId: early if it keeps an ongoing transaction, so that its timestamps do not change.
     pub fn init_producer_id(self, keeps: bool, stored: Option<&TransactionMetadata>) -> Timestamp {
         if keeps && stored.is_some_and(|it| it.state == TransactionState::Ongoing) {
             self.early()
@@ -58,7 +58,7 @@ impl Clock {
         }
     }
 
-    /// When an EndTxn arrives: one that may begin an empty abort opens a transaction, so it is early.
+    /// The time of an EndTxn: early if it may start an empty abort, because that opens a transaction.
     pub fn end_txn(self, stored: Option<&TransactionMetadata>) -> Timestamp {
         let opens = stored.is_some_and(|metadata| match metadata.state {
             TransactionState::Empty

@@ -1,4 +1,4 @@
-//! Error codes: both sides number them as the wire does.
+//! Error codes. Both sides use the wire protocol's numbers.
 
 use super::Unmapped;
 use fencepost::error_code::ErrorCode as Impl;
@@ -7,7 +7,7 @@ use fencepost_spec::error_code::ErrorCode as Spec;
 /// The implementation's code of the same number.
 ///
 /// # Errors
-/// [`Unmapped`] where it has none.
+/// [`Unmapped`] if there is none.
 pub fn impl_error(code: Spec) -> Result<Impl, Unmapped> {
     Impl::ALL
         .into_iter()
@@ -18,7 +18,7 @@ pub fn impl_error(code: Spec) -> Result<Impl, Unmapped> {
 /// The model's code of the same number.
 ///
 /// # Errors
-/// [`Unmapped`] where it has none.
+/// [`Unmapped`] if there is none.
 pub fn spec_error(code: Impl) -> Result<Spec, Unmapped> {
     Spec::ALL
         .iter()

@@ -1,9 +1,9 @@
-//! Messages without the numbers that no actor knows.
+//! Strips ghost variables, which no actor can observe, from messages.
 
 use fencepost_spec::message::*;
 use fencepost_spec::types::Ghost;
 
-/// The message with every ghost number taken out: what an implementation can say.
+/// The message with its ghost variables cleared, as an implementation would send it.
 pub fn without_ghost(message: Message) -> Message {
     let ghost = Ghost::NONE;
     match message {

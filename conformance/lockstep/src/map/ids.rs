@@ -14,7 +14,7 @@ pub fn producer_id(id: s::ProducerId) -> i::ProducerId {
     i::ProducerId::new(i64::from(id.0))
 }
 
-/// A producer id, back.
+/// A producer ID, converted to the model's.
 ///
 /// # Errors
 /// [`Unmapped`] past 255.
@@ -27,12 +27,12 @@ pub fn spec_producer_id(id: i::ProducerId) -> Result<s::ProducerId, Unmapped> {
 /// An epoch.
 ///
 /// # Errors
-/// [`Unmapped`] for a negative one, which only an overflow of the model makes.
+/// [`Unmapped`] for a negative epoch, which only an overflow in the model produces.
 pub fn producer_epoch(epoch: s::ProducerEpoch) -> Result<i::ProducerEpoch, Unmapped> {
     i::ProducerEpoch::from_wire(epoch.0).ok_or_else(|| Unmapped::new("producer epoch", epoch))
 }
 
-/// An epoch, back.
+/// An epoch, converted to the model's.
 pub fn spec_producer_epoch(epoch: i::ProducerEpoch) -> s::ProducerEpoch {
     s::ProducerEpoch(epoch.get())
 }
@@ -48,7 +48,7 @@ pub fn identity(identity: s::Identity) -> Result<i::ProducerIdAndEpoch, Unmapped
     })
 }
 
-/// Producer id and epoch, back.
+/// A producer ID and epoch, converted to the model's.
 ///
 /// # Errors
 /// [`Unmapped`], as [`spec_producer_id`].
@@ -59,20 +59,20 @@ pub fn spec_identity(identity: i::ProducerIdAndEpoch) -> Result<s::Identity, Unm
     ))
 }
 
-/// The texts of a scenario's transactional ids.
+/// The names of a scenario's transactional IDs.
 const TRANSACTIONAL_IDS: [&str; 8] = [
     "id-0", "id-1", "id-2", "id-3", "id-4", "id-5", "id-6", "id-7",
 ];
 
-/// A transactional id: the model's index as a text. There are eight.
+/// The transactional ID for the model's index. There are eight.
 pub fn transactional_id(id: s::TransactionalId) -> i::TransactionalId {
     i::TransactionalId::new(TRANSACTIONAL_IDS[usize::from(id.0) % TRANSACTIONAL_IDS.len()])
 }
 
-/// A transactional id, back.
+/// A transactional ID, converted to the model's.
 ///
 /// # Errors
-/// [`Unmapped`] for a text that no scenario uses.
+/// [`Unmapped`] for a name that no scenario uses.
 pub fn spec_transactional_id(id: &i::TransactionalId) -> Result<s::TransactionalId, Unmapped> {
     (0..)
         .map(s::TransactionalId)
@@ -82,10 +82,10 @@ pub fn spec_transactional_id(id: &i::TransactionalId) -> Result<s::Transactional
         .ok_or_else(|| Unmapped::new("transactional id", id))
 }
 
-/// Which partitions of a scenario there are: `data` of them hold data, the next one holds offsets.
+/// A scenario's partitions: the first `data` hold data, and the next one holds offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Topics {
-    /// How many data partitions.
+    /// The number of data partitions.
     pub data: u8,
 }
 
@@ -144,7 +144,7 @@ pub fn coordinator_epoch(epoch: s::CoordinatorEpoch) -> i::CoordinatorEpoch {
     i::CoordinatorEpoch::new(i32::from(epoch.0))
 }
 
-/// The leader epoch of the transaction-state partition, back.
+/// The leader epoch of the transaction-state partition, converted to the model's.
 ///
 /// # Errors
 /// [`Unmapped`] past 255.
@@ -159,7 +159,7 @@ pub fn offset(offset: s::Offset) -> i::Offset {
     i::Offset::new(i64::from(offset.0))
 }
 
-/// An offset, back.
+/// An offset, converted to the model's.
 ///
 /// # Errors
 /// [`Unmapped`] past 255.
@@ -177,7 +177,7 @@ pub fn sequence(sequence: s::Sequence) -> Result<i::Sequence, Unmapped> {
     i::Sequence::from_wire(sequence.0).ok_or_else(|| Unmapped::new("sequence", sequence))
 }
 
-/// A sequence, back.
+/// A sequence, converted to the model's.
 pub fn spec_sequence(sequence: i::Sequence) -> s::Sequence {
     s::Sequence(sequence.get())
 }
@@ -190,7 +190,7 @@ pub fn result(result: s::TransactionResult) -> i::TransactionResult {
     }
 }
 
-/// Commit or abort, back.
+/// Commit or abort, converted to the model's.
 pub fn spec_result(result: i::TransactionResult) -> s::TransactionResult {
     match result {
         i::TransactionResult::Abort => s::TransactionResult::Abort,
@@ -198,7 +198,7 @@ pub fn spec_result(result: i::TransactionResult) -> s::TransactionResult {
     }
 }
 
-/// The cluster's level: TV1 writes flexible records, so that nothing of a record is lost.
+/// The cluster's `transaction.version`. TV1 maps to level 1, whose flexible records preserve every field.
 pub fn cluster_version(version: s::TransactionVersion) -> i::TransactionVersion {
     match version {
         s::TransactionVersion::Tv1 => i::TransactionVersion::V1,
@@ -214,7 +214,7 @@ pub fn client_version(version: s::TransactionVersion) -> i::TransactionVersion {
     }
 }
 
-/// A client's version, back: TV1 stands for 0 and 1.
+/// A client's version, converted to the model's. TV1 stands for both 0 and 1.
 pub fn spec_version(version: i::TransactionVersion) -> s::TransactionVersion {
     match version {
         i::TransactionVersion::V0 | i::TransactionVersion::V1 => s::TransactionVersion::Tv1,
@@ -222,7 +222,7 @@ pub fn spec_version(version: i::TransactionVersion) -> s::TransactionVersion {
     }
 }
 
-/// What a reader may see.
+/// A consumer's isolation level.
 pub fn isolation(level: s::IsolationLevel) -> i::IsolationLevel {
     match level {
         s::IsolationLevel::ReadUncommitted => i::IsolationLevel::ReadUncommitted,

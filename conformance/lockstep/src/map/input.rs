@@ -18,7 +18,7 @@ use fencepost_spec::types as s;
 /// The consumer group of every scenario with offsets.
 pub const GROUP: &str = "group";
 
-/// Whether a message is a request to whoever believes to coordinate.
+/// Whether a message is a request to a broker that acts as transaction coordinator.
 pub fn is_to_coordinator(message: &Message) -> bool {
     match message {
         Message::InitProducerId(_)
@@ -41,10 +41,10 @@ pub fn is_to_coordinator(message: &Message) -> bool {
     }
 }
 
-/// A request to a coordinator, with the token for its answer.
+/// Translates a coordinator request, and returns it with the token for its response.
 ///
 /// # Errors
-/// [`Unmapped`] for a message that is none, or a value that the implementation cannot express.
+/// [`Unmapped`] for any other message, or a value that the implementation cannot represent.
 pub fn coordinator_request(
     topics: Topics,
     message: &Message,
@@ -156,7 +156,7 @@ fn claim(claimed: s::Identity) -> Result<c::Claim, Unmapped> {
     })
 }
 
-/// A batch, at the version that its sender speaks: 11 under TV1, 12 under TV2.
+/// Translates a Produce request, at version 11 under TV1 and 12 under TV2.
 ///
 /// # Errors
 /// [`Unmapped`] for a value that a batch cannot hold.
@@ -198,12 +198,12 @@ pub fn produce(m: &Produce, copy: u8) -> Result<p::Produce, Unmapped> {
     })
 }
 
-/// The word by which a version of TxnOffsetCommit is asked: 4 under TV1, 5 under TV2.
+/// The TxnOffsetCommit request version: 4 under TV1, 5 under TV2.
 pub fn request_word(version: s::TransactionVersion) -> i16 {
     version_of(version)
 }
 
-/// A staged offset of the scenario's one input partition.
+/// Translates a TxnOffsetCommit for the scenario's only input partition.
 ///
 /// # Errors
 /// [`Unmapped`] for a value that the request cannot hold.
@@ -254,7 +254,7 @@ pub fn write_txn_marker(m: &WriteTxnMarkers, copy: u8) -> Result<p::WriteTxnMark
     })
 }
 
-/// What a marker's answer tells the coordinator. A partition that is not there is known from the cluster's metadata.
+/// The outcome that the coordinator receives for a marker response. A missing partition is detected from cluster metadata.
 ///
 /// # Errors
 /// [`Unmapped`] for a code that the implementation does not know.

@@ -1,4 +1,4 @@
-//! What a coordinator knows of one id: the implementation's value as the model's.
+//! Translates the implementation's transaction metadata to the model's.
 
 use super::{Topics, Unmapped, spec_identity, spec_producer_epoch, spec_producer_id, spec_version};
 use fencepost::coordinator as i;
@@ -6,7 +6,7 @@ use fencepost::types::{ProducerEpoch, ProducerIdAndEpoch};
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::types::{Ghost, TransactionVersion};
 
-/// The model's value; `None` for an id whose first identity is not durable.
+/// The model's metadata, or `None` if the transactional ID's first producer ID and epoch are not durable yet.
 ///
 /// # Errors
 /// [`Unmapped`] for a state that is never stored, or a value out of the model's range.
@@ -23,7 +23,7 @@ pub fn abstract_metadata(
         .map(|producer_id| {
             spec_identity(ProducerIdAndEpoch {
                 producer_id,
-                // Only a kept transaction stores the next epoch; without one it is 0.
+                // The next epoch is stored only after keepPreparedTxn. Otherwise it is 0.
                 producer_epoch: metadata.next_producer_epoch.unwrap_or(ProducerEpoch::ZERO),
             })
         })

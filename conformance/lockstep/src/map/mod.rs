@@ -1,7 +1,7 @@
-//! The one translator between the model's values and the implementation's.
+//! All translation between the model's values and the implementation's.
 //!
-//! Each direction is total over the values that the other side can express: an exhaustive match, and an [`Unmapped`]
-//! where one side has a value that the other has no word for. That is a difference, never a panic.
+//! Each direction is an exhaustive match that returns [`Unmapped`] for a value that the other side cannot represent. That
+//! counts as a divergence, and never panics.
 
 mod answer;
 mod clock;
@@ -30,11 +30,11 @@ pub use token::{CoordinatorToken, PartitionToken};
 
 use thiserror::Error;
 
-/// A value of one side that the other side has no word for.
+/// A value that the other side cannot represent.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{what} has no counterpart: {value}")]
 pub struct Unmapped {
-    /// What kind of value.
+    /// The kind of value.
     pub what: &'static str,
     /// The value.
     pub value: String,

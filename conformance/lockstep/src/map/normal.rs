@@ -1,7 +1,7 @@
-//! The form in which states of the two sides are compared.
+//! The normal form in which the two sides' states are compared.
 //!
-//! Every function takes out of a model's actor exactly what the implementation's abstraction cannot say; each such
-//! field is an exclusion of the report.
+//! Each function removes from a model actor exactly what the implementation's abstraction cannot represent. The report lists
+//! each such field as an exclusion.
 
 use super::without_ghost;
 use fencepost_spec::coordinator::{Coordinator, Slot, TransactionMetadata};
@@ -10,9 +10,9 @@ use fencepost_spec::partition::{ParkedRequest, Partition};
 use fencepost_spec::step::{Context, Out, Step};
 use fencepost_spec::types::{Ghost, PartitionSet, Sequence};
 
-/// A coordinator without ghosts, without the partitions of a decided transaction (in the implementation those are only
-/// the ones that still wait for their marker: the stage says which), and without rounds. Once decided, a failed fence is
-/// remembered by nobody who asks.
+/// A coordinator without ghost variables, rounds, or the partitions of a decided transaction. The implementation keeps only the
+/// partitions that still await their marker, which the stage lists. The failed-fence flag is cleared after the decision,
+/// because nothing reads it then.
 pub fn normal_coordinator(coordinator: &Coordinator) -> Coordinator {
     let mut coordinator = coordinator.clone();
     coordinator.slots.iter_mut().for_each(normal_slot);
@@ -41,8 +41,8 @@ fn normal_metadata(metadata: &mut TransactionMetadata) {
     metadata.ghost = Ghost::NONE;
 }
 
-/// A partition without ghosts and without what is the harness's own: who is known to coordinate, the pace, the replica
-/// that was away. `offsets` says that it holds staged offsets, which have no sequences.
+/// A partition without ghost variables or the harness's own fields: the known coordinator, the pace and the lagging follower.
+/// `offsets` marks the offsets partition, whose records have no sequences.
 pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
     let mut partition = partition.clone();
     partition.known_coordinator = Default::default();
@@ -55,7 +55,7 @@ pub fn normal_partition(partition: &Partition, offsets: bool) -> Partition {
     for parked in &mut partition.parked {
         match &mut parked.request {
             ParkedRequest::Produce(m) => {
-                // The implementation gives the id away with its question.
+                // The implementation moves the transactional ID into its verification request.
                 m.transactional_id = None;
                 m.ghost = Ghost::NONE;
             }
@@ -87,7 +87,7 @@ pub fn materialised(group: &Group, ctx: &Context<'_>) -> Group {
     group
 }
 
-/// A group after every marker, and without ghosts.
+/// A group with every marker applied, and without ghost variables.
 pub fn normal_group(group: &Group, ctx: &Context<'_>) -> Group {
     let mut group = materialised(group, ctx);
     group.ghost_published.clear();

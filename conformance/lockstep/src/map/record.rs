@@ -1,4 +1,4 @@
-//! Records of the transaction-state log: the model's value as the implementation's bytes, and back.
+//! Converts transaction-state log records between the model's values and the implementation's bytes.
 
 use super::{
     Clock, Topics, Unmapped, client_version, producer_epoch, producer_id, spec_producer_epoch,
@@ -12,19 +12,19 @@ use fencepost::types::TransactionVersion as ImplVersion;
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::types::{Ghost, Identity, ProducerEpoch, TransactionalId};
 
-/// What the model's value does not say of a record's bytes.
+/// The parts of a record's encoding that the model's value does not determine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RecordForm {
-    /// The clock by which the transaction began.
+    /// The clock at the start of the transaction.
     pub began: Clock,
-    /// The clock by which it was last changed.
+    /// The clock at its last update.
     pub changed: Clock,
-    /// The next epoch is written even where it is 0: the transaction was kept (KIP-939).
+    /// Whether the next epoch is written even if it is 0, as it is after keepPreparedTxn (KIP-939).
     pub kept: bool,
 }
 
 impl RecordForm {
-    /// All by one clock, and nothing kept.
+    /// Uses one clock for both timestamps, without keepPreparedTxn.
     pub fn at(clock: Clock) -> Self {
         Self {
             began: clock,
@@ -90,7 +90,7 @@ fn log_value(
         producer_epoch: Some(producer_epoch(m.producer_epoch)?),
         next_producer_epoch: m
             .next
-            // A decision without a kept transaction promises epoch 0 without saying so.
+            // Without keepPreparedTxn, a decision leaves a next epoch of 0 implicit.
             .filter(|next| {
                 form.kept
                     || m.state == TransactionState::Ongoing
@@ -118,10 +118,10 @@ fn log_value(
     })
 }
 
-/// What a record of the implementation says, as the model's record.
+/// Decodes a record of the implementation to the model's record.
 ///
 /// # Errors
-/// [`Unmapped`] for bytes that are no record, or values out of the model's range.
+/// [`Unmapped`] for a malformed record, or values outside the model's range.
 pub fn read_log_record(
     topics: Topics,
     record: &LogRecord,

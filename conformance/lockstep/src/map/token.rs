@@ -1,5 +1,5 @@
-//! The tokens by which the implementation's answers find their requests: what the model's answer will say, packed into
-//! the number that the implementation hands back.
+//! Correlation tokens. The fields of the model's response are packed into the number that the implementation returns with its
+//! own response.
 
 use super::Unmapped;
 use fencepost::coordinator::Correlation as CoordinatorCorrelation;
@@ -7,61 +7,61 @@ use fencepost::types::RequestId;
 use fencepost_spec::message::{Correlation, RequestKind};
 use fencepost_spec::types::*;
 
-/// Who waits for a coordinator's answer.
+/// The recipient of a transaction coordinator's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CoordinatorToken {
     /// A producer.
     Producer(RequestKind, Correlation),
-    /// A partition leader, for a batch that it has parked.
+    /// A partition leader, for a batch that awaits verification.
     Leader {
         /// The partition.
         partition: PartitionIndex,
-        /// The identity on the batch.
+        /// The batch's producer ID and epoch.
         identity: Identity,
-        /// The batch.
+        /// The batch's sequence number.
         sequence: Sequence,
     },
 }
 
-/// Who waits for a partition's or a group's answer. `copy` tells identical requests apart.
+/// The recipient of a partition's or a group coordinator's response. `copy` distinguishes identical requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PartitionToken {
     /// A producer, for a batch.
     Produce {
-        /// Who asks.
+        /// The producer and its request.
         correlation: Correlation,
-        /// The identity on the batch.
+        /// The batch's producer ID and epoch.
         identity: Identity,
-        /// The batch.
+        /// The batch's sequence number.
         sequence: Sequence,
         /// Which copy: 0 or 1.
         copy: u8,
     },
     /// A coordinator, for a marker.
     Marker {
-        /// Which broker.
+        /// The coordinator's broker.
         broker: BrokerId,
         /// Its epoch.
         coordinator_epoch: CoordinatorEpoch,
-        /// Whose transaction.
+        /// The transactional ID.
         transactional_id: TransactionalId,
-        /// Which completion.
+        /// The completion round.
         round: u8,
         /// Which copy: 0 or 1.
         copy: u8,
     },
-    /// A producer, for a staged offset.
+    /// A producer, for a transactional offset commit.
     TxnOffsetCommit {
-        /// Who asks.
+        /// The producer and its request.
         correlation: Correlation,
         /// Which copy: 0 or 1.
         copy: u8,
     },
-    /// A member, for the offset to start from.
+    /// A group member, for its committed offset.
     OffsetFetch(Correlation),
 }
 
-/// Packs fields into a number, the first one highest.
+/// Packs fields into a number, with the first in the highest bits.
 #[derive(Default)]
 struct Packer(u64);
 
@@ -89,7 +89,7 @@ impl Packer {
     }
 }
 
-/// Takes fields out of a number, the last one first.
+/// Unpacks fields from a number, last field first.
 struct Unpacker(u64);
 
 impl Unpacker {
@@ -100,7 +100,7 @@ impl Unpacker {
     }
 
     fn take_u8(&mut self, bits: u32) -> u8 {
-        // At most eight bits are asked for.
+        // Callers take at most eight bits.
         self.take(bits) as u8
     }
 
@@ -133,7 +133,7 @@ const KINDS: [RequestKind; 6] = [
 ];
 
 impl CoordinatorToken {
-    /// The number.
+    /// Packs the token into a number.
     ///
     /// # Errors
     /// [`Unmapped`] for a field too large for its bits.
@@ -159,7 +159,7 @@ impl CoordinatorToken {
         Ok(CoordinatorCorrelation(packer.0))
     }
 
-    /// What the number stands for.
+    /// Unpacks a token.
     ///
     /// # Errors
     /// [`Unmapped`] for a number that was never packed.
@@ -182,7 +182,7 @@ impl CoordinatorToken {
 }
 
 impl PartitionToken {
-    /// The number.
+    /// Packs the token into a number.
     ///
     /// # Errors
     /// [`Unmapped`] for a field too large for its bits.
@@ -229,7 +229,7 @@ impl PartitionToken {
         Ok(RequestId(packer.0))
     }
 
-    /// What the number stands for.
+    /// Unpacks a token.
     pub fn unpack(number: RequestId) -> Self {
         let mut fields = Unpacker(number.0);
         match fields.take(2) {
@@ -272,7 +272,7 @@ impl PartitionToken {
         }
     }
 
-    /// The same request, another copy.
+    /// The token for another copy of the same request.
     #[must_use]
     pub fn copied(self, copy: u8) -> Self {
         match self {

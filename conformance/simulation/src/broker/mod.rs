@@ -1,7 +1,7 @@
-//! The broker's machine: a disk that outlives processes, and at most one process, with the real node and the real storage.
+//! The broker's machine: a disk that outlives processes, and at most one process running the production node and storage.
 //!
-//! The server's threads take turns here. A turn is one call of what its thread would call, so that a process can end, and the
-//! power fail, between any two of them; inside a turn it is at an operation of the disk.
+//! The server's threads take turns. A turn is one call that the real thread would make. A crash or power loss can occur between
+//! any two turns, or at a disk operation within a turn.
 
 mod process;
 
@@ -25,18 +25,18 @@ pub(crate) struct Machine {
     options: Options,
     config: NodeConfig,
     random: Random,
-    /// How many processes there have been.
+    /// The number of processes started so far.
     pub(crate) starts: u64,
     pub(crate) process: Option<Process>,
-    /// How far the time of day is off, in milliseconds, and the most that it has been.
+    /// The wall clock's current and maximum offset, in milliseconds.
     offset: (i64, i64),
-    /// The operation of the disk that is to fail.
+    /// The number of the disk operation that will fail.
     fails_at: Option<u64>,
-    /// The fault by which an operation is to end the process, and how.
+    /// The fault that will end the process at a disk operation, and how.
     pub(crate) armed: Option<(usize, Ending)>,
-    /// The fault that waits for the next write of the journal.
+    /// The fault that waits for the next journal write.
     pub(crate) in_journal: Option<usize>,
-    /// How long after the next start the power fails, if it is to.
+    /// The delay from the next start to a power loss, if one is planned.
     pub(crate) after_start: Option<Duration>,
     flush: Duration,
     observer: SharedObserver,
@@ -44,21 +44,21 @@ pub(crate) struct Machine {
     pub(crate) counts: Counts,
 }
 
-/// How a process ends against its will.
+/// How a process crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// Alone: what it has written stays.
+    /// Only the process dies, so its writes survive.
     Killed,
-    /// With everything that was not flushed.
+    /// Writes that were not fsynced may be lost.
     PowerLoss,
 }
 
-/// Why a broker does not run.
+/// Why the broker failed to start.
 #[derive(Debug)]
 pub(crate) enum NotStarted {
-    /// Something else went wrong, and it may be tried again.
+    /// An injected fault interrupted startup, which can be retried.
     Interrupted,
-    /// It refuses what its disk holds.
+    /// The broker rejected the contents of its disk.
     Refused(String),
 }
 
@@ -83,7 +83,7 @@ impl Machine {
         }
     }
 
-    /// What the broker's process takes for the time.
+    /// The time as the broker process sees it.
     pub(crate) fn clock(&self, now: Duration) -> Clock {
         let passed = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
         Clock {
@@ -92,7 +92,7 @@ impl Machine {
         }
     }
 
-    /// Begins a process, and says under which epoch it leads its partitions.
+    /// Starts a process and returns its partitions' leader epoch.
     pub(crate) fn start(&mut self, now: Duration) -> Result<i32, NotStarted> {
         self.starts += 1;
         self.config.seed = self.random.number();
@@ -127,7 +127,7 @@ impl Machine {
         }
     }
 
-    /// Whether an error of the disk is the disk's: an operation has failed since this was last asked, or nothing more fits.
+    /// Whether an injected fault explains an I/O error: an operation has failed since the last call, or the disk is full.
     pub(crate) fn is_excused(&mut self) -> bool {
         let has = self.fails_at.is_some_and(|at| self.disk.operations() >= at);
         if has {
@@ -137,7 +137,7 @@ impl Machine {
         has || self.is_full
     }
 
-    /// How the process has ended in the middle of an operation, if it has.
+    /// How the process crashed during a disk operation, if it did.
     pub(crate) fn is_interrupted(&self) -> Option<Ending> {
         let armed = self.armed.filter(|_| self.disk.is_off());
         armed.map(|(_, how)| how)
@@ -162,7 +162,7 @@ impl Machine {
         process
     }
 
-    /// The next operation of the disk but so many ends the process. No, where another one is to do that already.
+    /// Arms a crash after `operations` more disk operations. Returns `false` if one is already armed.
     pub(crate) fn arm(&mut self, fault: usize, how: Ending, operations: u64) -> bool {
         if self.armed.is_some() {
             return false;
@@ -173,14 +173,14 @@ impl Machine {
         true
     }
 
-    /// The next operation of the disk but so many fails.
+    /// Injects one I/O error after `operations` more disk operations.
     pub(crate) fn fail(&mut self, operations: u64) {
         let at = self.disk.operations() + 1 + operations;
         self.fails_at = Some(at);
         self.disk.fail_at(at);
     }
 
-    /// Nothing more fits on the disk but so many bytes.
+    /// Limits the disk's free space to `left` bytes.
     pub(crate) fn fill(&mut self, left: u64) {
         let used: u64 = self.disk.files().iter().map(|(_, length)| length).sum();
         self.disk.set_capacity(used + left);
@@ -188,20 +188,20 @@ impl Machine {
         self.counts.full_disks += 1;
     }
 
-    /// There is room again.
+    /// Lifts the limit on disk space.
     pub(crate) fn make_room(&mut self) {
         self.disk.set_capacity(u64::MAX);
         self.is_full = false;
     }
 
-    /// The time of day moves.
+    /// Steps the wall clock.
     pub(crate) fn step_clock(&mut self, millis: i64) {
         let offset = self.offset.0 + millis;
         self.offset = (offset, self.offset.1.max(offset));
         self.counts.clock_steps += 1;
     }
 
-    /// The time of day goes on where it was latest: what has a deadline meets it.
+    /// Restores the wall clock's maximum offset, so that pending deadlines expire on time.
     pub(crate) fn mend_clock(&mut self) {
         self.offset.0 = self.offset.1;
     }
@@ -212,7 +212,7 @@ pub(crate) fn config(plan: &Plan) -> NodeConfig {
     let mut config = NodeConfig::new(advertised, plan.transaction_version);
     config.coordinator.transaction_log_partitions = 2;
     config.coordinator.offsets_partitions = 2;
-    // Nobody waits for longer than a transaction may last.
+    // Check timeouts often, so that no client waits much longer than the transaction timeout.
     config.timeouts_every = Duration::from_millis(100);
     config.group.initial_rebalance_delay_ms = 0;
     config.group.min_session_timeout_ms = 100;

@@ -14,13 +14,13 @@ use fencepost_storage::{Background, Group, Random, Writer};
 use crate::agenda::Turn;
 use crate::observer::SharedObserver;
 
-/// How long nothing comes before the journal is closed behind the last group.
+/// The idle time after which the journal records that its last group is durable.
 const REST: Duration = Duration::from_millis(50);
 
 /// The node and its storage.
 #[derive(Debug)]
 pub(crate) struct Process {
-    /// Which process of the machine it is.
+    /// The sequence number of this process on its machine.
     pub(crate) number: u64,
     node: Node,
     writer: Writer,
@@ -28,18 +28,18 @@ pub(crate) struct Process {
     scheduler: Scheduler,
     written_at: Duration,
     gate: CommitGate<SimulatedJournal, ConnectionId, Reply>,
-    /// What the workers are to do, and what they have done.
+    /// The workers' queued jobs and their results.
     jobs: VecDeque<Job>,
     done: VecDeque<JobDone>,
     wakes: Option<Duration>,
-    /// How long a group waits for the disk, at most, in microseconds.
+    /// The longest that a group waits for the disk, in microseconds.
     flush: u64,
     observer: SharedObserver,
-    /// The last place that the observer has heard of.
+    /// The last journal position reported to the observer.
     appended: Position,
 }
 
-/// What a turn leads to: answers that may leave, and further turns.
+/// The result of a turn: released responses and further turns to schedule.
 #[derive(Debug, Default)]
 pub(crate) struct Step {
     pub(crate) replies: Vec<(ConnectionId, Reply)>,
@@ -71,20 +71,20 @@ impl Process {
         }
     }
 
-    /// What the node has written as it began, and the first turn of the thread behind.
+    /// Handles the node's startup writes and schedules the maintenance thread's first turn.
     pub(crate) fn begin(&mut self, clock: Clock, random: &mut Random) -> Step {
         let mut step = self.after(Vec::new(), clock, random);
         step.turns.push((soon(random, 700_000), Turn::Keep));
         step
     }
 
-    /// The node hears of something.
+    /// Delivers an event to the node.
     pub(crate) fn step(&mut self, event: Event, clock: Clock, random: &mut Random) -> Step {
         let outgoing = self.node.step(event, clock);
         self.after(outgoing, clock, random)
     }
 
-    /// What follows once the node has done something.
+    /// Passes the node's output to the commit gate and schedules the resulting turns.
     fn after(&mut self, outgoing: Vec<Outgoing>, clock: Clock, random: &mut Random) -> Step {
         let replies = outgoing.into_iter();
         let mut step = Step {
@@ -117,10 +117,10 @@ impl Process {
         step
     }
 
-    /// One of the threads has its turn.
+    /// Runs one turn of a thread.
     ///
     /// # Errors
-    /// One of the disk, with which the process ends.
+    /// An I/O error, on which the process exits.
     pub(crate) fn turn(
         &mut self,
         turn: Turn,

@@ -1,4 +1,4 @@
-//! A client's connection: requests out, answers back in their order.
+//! A client connection. Responses arrive in request order.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -19,12 +19,12 @@ use crate::agenda::Happening;
 use crate::network::Cut;
 
 pub(super) const CLIENT: Encoder = Encoder("simulated");
-/// How long a client waits for an answer before it gives the connection up: `request.timeout.ms`.
+/// How long a client waits for a response before it closes the connection: `request.timeout.ms`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// Lets a client leave a paused leader that still has its request. Only TV2 makes that safe.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(1800);
 
-/// An open connection, as far as its client knows. It ends when it is dropped.
+/// A connection that its client considers open. Dropping it closes it.
 #[derive(Debug)]
 pub(crate) struct Connection {
     context: Context,
@@ -68,10 +68,10 @@ impl Connection {
         }
     }
 
-    /// Sends a request. Its answer comes after those of the requests before it.
+    /// Sends a request. Its response follows those of earlier requests.
     ///
     /// # Panics
-    /// Where the request cannot be written in this version: the client is wrong.
+    /// If the request cannot be encoded at this version, which is a bug in the client.
     pub(crate) fn ask<R: Request>(&self, version: i16, request: &R) -> Asked<R> {
         let sent = self.send(CLIENT.encode(version, request));
         Asked(sent, version, PhantomData)
@@ -96,7 +96,7 @@ impl Connection {
         }
     }
 
-    /// Waits for the answer to the earliest request that has none.
+    /// Waits for the response to the oldest in-flight request.
     pub(crate) async fn answer<R: Request>(&self, asked: &Asked<R>) -> Result<R::Response, Cut> {
         let Asked(sent, version, _) = asked;
         self.response(sent, |it| decode::<R>(*version, it)).await
@@ -170,7 +170,7 @@ impl Connection {
         decode(frame.slice(size_of::<i32>()..)).map_err(|_| Cut)
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     pub(crate) async fn call<R: Request>(
         &self,
         version: i16,
@@ -195,7 +195,7 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        // A world that is being dropped itself needs no word of it.
+        // The borrow fails only while the simulation itself is being dropped, when there is no need to close.
         if let Ok(mut shared) = self.context.shared.try_borrow_mut() {
             let shared = &mut *shared;
             shared.network.close(self.id, &mut shared.agenda);

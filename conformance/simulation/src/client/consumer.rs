@@ -1,4 +1,5 @@
-//! The consumer protocol of KIP-848 as a member speaks it: one request, with what the member has and what it is to have.
+//! The member's side of the KIP-848 consumer protocol: a single heartbeat RPC reports owned partitions and returns the
+//! assignment.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,18 +21,18 @@ use crate::network::Cut;
 
 const RETRY: Duration = Duration::from_millis(40);
 
-/// A member, as far as it knows.
+/// A member's local state.
 #[derive(Debug, Default)]
 pub(super) struct Consumer {
     id: String,
     epoch: i32,
-    /// The topic's id, which assignments name it by.
+    /// The topic ID, which assignments use instead of the name.
     topic: Option<Uuid>,
     has: BTreeSet<i32>,
 }
 
 impl Consumer {
-    /// Comes until it has partitions, while clients still begin something.
+    /// Heartbeats until the member has partitions or the workload ends.
     pub(super) async fn join(
         &mut self,
         context: &Context,
@@ -41,7 +42,7 @@ impl Consumer {
             if self.id.is_empty() {
                 self.id = format!("consumer-{}", context.below(u64::MAX));
             }
-            // Whoever has given partitions up says so at once.
+            // A member acknowledges a revocation immediately.
             let is_told = self.beat(connection).await?;
             if !is_told && !self.has.is_empty() {
                 return Ok(self.member());
@@ -55,7 +56,7 @@ impl Consumer {
         }
     }
 
-    /// Whether the member may go on with what it has. Its epoch may be another one by now.
+    /// Whether the member's assignment is still valid. Its epoch may have changed.
     pub(super) async fn is_current(
         &mut self,
         connection: &Connection,
@@ -69,8 +70,8 @@ impl Consumer {
         Ok(!is_told && has_same)
     }
 
-    /// A heartbeat. Answers whether the member is told to have other partitions, which it then has: it does nothing
-    /// meanwhile.
+    /// Sends a heartbeat and returns whether the assignment changed. The member is idle meanwhile, so it adopts the new
+    /// assignment immediately.
     async fn beat(&mut self, connection: &Connection) -> Result<bool, Cut> {
         let owned = self.topic.map(|topic| {
             TopicPartitions::default()
@@ -88,7 +89,7 @@ impl Consumer {
         let answer: ConsumerGroupHeartbeatResponse = connection.call(1, &request).await?;
         connection.expect_leader(answer.error_code).await?;
         if answer.error_code != 0 {
-            // Fenced, or forgotten: it gives everything up, and joins again.
+            // Fenced or unknown: the member gives up its partitions and rejoins.
             self.epoch = 0;
             self.has.clear();
             return Ok(false);

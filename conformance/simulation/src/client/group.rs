@@ -1,4 +1,4 @@
-//! The group as its members know it, and the classic protocol as they speak it.
+//! The members' view of the group, and their side of the classic rebalance protocol.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,14 +31,14 @@ pub(super) const GROUP: &str = "group";
 const PROTOCOL: &str = "by-number";
 pub(super) const SESSION_MS: i32 = 1500;
 const RETRY: Duration = Duration::from_millis(40);
-/// MEMBER_ID_REQUIRED, which the cores know as a refusal that carries an id.
+/// MEMBER_ID_REQUIRED, which the state machines represent as a rejection that carries a member ID.
 const MEMBER_ID_REQUIRED: i16 = 79;
 
 /// A member of the group, in one generation.
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     pub(super) metadata: ConsumerGroupMetadata,
-    /// The partitions that it reads.
+    /// Its assigned partitions.
     pub(super) assigned: Vec<i32>,
 }
 
@@ -50,7 +50,7 @@ fn group() -> WireGroupId {
     WireGroupId(text(GROUP))
 }
 
-/// What a member reads, as Kafka's consumers say it: in a group of both protocols the coordinator has to understand that.
+/// The subscription in Kafka's consumer protocol format, which the coordinator must parse in a group that mixes both protocols.
 fn subscription() -> Bytes {
     let reads = ConsumerProtocolSubscription::default().with_topics(vec![text(TOPIC)]);
     versioned(&reads)
@@ -77,7 +77,7 @@ fn partitions(mut assignment: Bytes) -> Vec<i32> {
     topics.into_iter().flat_map(|it| it.partitions).collect()
 }
 
-/// Joins the group, with the member id of before if there is one; waits for the others.
+/// Joins the group, with the previous member ID if there is one, and waits for the rebalance to complete.
 pub(super) async fn join(
     context: &Context,
     connection: &Connection,
@@ -104,7 +104,7 @@ pub(super) async fn join(
                 }
             }
             MEMBER_ID_REQUIRED => *member_id = joined.member_id.to_string(),
-            // The group has changed its protocol, and knows the member there too.
+            // The group has changed protocol, and the member ID is still valid.
             code if code == ErrorCode::RebalanceInProgress.code() => {}
             _ => {
                 member_id.clear();
@@ -114,7 +114,7 @@ pub(super) async fn join(
     }
 }
 
-/// Hears which partitions are the member's, or gives everybody theirs first; nothing where the group moves on again.
+/// Sends SyncGroup, with all assignments if this member is the leader. Returns `None` if another rebalance has begun.
 async fn sync(connection: &Connection, joined: &JoinGroupResponse) -> Result<Option<Member>, Cut> {
     let members = joined.members.iter().map(|it| it.member_id.clone());
     let members: Vec<StrBytes> = members.sorted().collect();
@@ -146,7 +146,7 @@ async fn sync(connection: &Connection, joined: &JoinGroupResponse) -> Result<Opt
     }))
 }
 
-/// Whether the member is still one, and the group has not moved on.
+/// Whether the member is still in the group and no rebalance has begun.
 pub(super) async fn is_current(connection: &Connection, member: &Member) -> Result<bool, Cut> {
     let metadata = &member.metadata;
     let request = HeartbeatRequest::default()
@@ -158,7 +158,7 @@ pub(super) async fn is_current(connection: &Connection, member: &Member) -> Resu
     Ok(code == 0)
 }
 
-/// Where the group has come to, once no transaction is open that could change it.
+/// Fetches the group's committed offsets, waiting until no open transaction can change them.
 pub(crate) async fn committed_offsets(
     context: &Context,
     connection: &Connection,

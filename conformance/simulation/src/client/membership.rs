@@ -5,10 +5,10 @@ use super::group::{Member, is_current, join};
 use super::{Connection, Context};
 use crate::network::Cut;
 
-/// How a member speaks with its group.
+/// A member's rebalance protocol.
 #[derive(Debug)]
 enum Protocol {
-    /// With its member id, once it has one.
+    /// The classic protocol, with the member ID once one is assigned.
     Classic(String),
     /// KIP-848.
     Consumer(Consumer),
@@ -24,11 +24,11 @@ impl Protocol {
     }
 }
 
-/// A member's place in the group.
+/// A client's membership of the group.
 #[derive(Debug)]
 pub(crate) struct Membership {
     protocol: Protocol,
-    /// Whether it comes back by the other protocol each time.
+    /// Whether it switches protocol each time it returns as a new member.
     changes: bool,
 }
 
@@ -40,13 +40,13 @@ impl Membership {
         }
     }
 
-    /// The member goes without a word, and comes back as another one.
+    /// Drops the membership without leaving the group, so that the client rejoins as a new member.
     pub(super) fn forget(&mut self) {
         let was_consumer = matches!(self.protocol, Protocol::Consumer(_));
         self.protocol = Protocol::new(was_consumer ^ self.changes);
     }
 
-    /// Comes to have partitions, or its part in the generation.
+    /// Joins the group and waits for an assignment.
     pub(super) async fn join(
         &mut self,
         context: &Context,
@@ -58,7 +58,7 @@ impl Membership {
         }
     }
 
-    /// Whether the member is still one, and has what it had.
+    /// Whether the member is still in the group with the same assignment.
     pub(super) async fn is_current(
         &mut self,
         connection: &Connection,

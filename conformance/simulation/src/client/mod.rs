@@ -1,4 +1,4 @@
-//! Clients: each is a future that waits for answers and for time to pass, and that the agenda wakes.
+//! Simulated clients. Each is a future that waits for responses and timers, and is polled from the event queue.
 
 mod connection;
 mod consumer;
@@ -32,10 +32,10 @@ pub(crate) use producer::produce;
 pub(crate) use reader::{follow, watch};
 pub(crate) use session::TRANSACTION_TIMEOUT;
 
-/// The time of day at which every simulation begins.
+/// The wall-clock time at which every simulation starts.
 pub(crate) const BEGIN: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
-/// What clients and broker have in common.
+/// State shared by the clients and the broker.
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) agenda: Agenda,
@@ -45,9 +45,9 @@ pub(crate) struct Shared {
     pub(crate) leaders: Option<Leaders>,
     processes: u32,
     values: Value,
-    /// Clients that have not ended.
+    /// The number of clients still running.
     pub(crate) busy: usize,
-    /// When clients begin nothing new any more.
+    /// The time after which clients start no new work.
     pub(crate) until: Duration,
 }
 
@@ -65,7 +65,7 @@ impl Shared {
         }
     }
 
-    /// Writes an event down.
+    /// Appends an event to the history.
     pub(crate) fn record(&mut self, process: Option<u32>, kind: Kind, what: What) {
         self.history.push(Event {
             time: self.agenda.now(),
@@ -76,7 +76,7 @@ impl Shared {
     }
 }
 
-/// A client's hold on the world. It has random numbers of its own, so that a story without some other client stays the same.
+/// A client's handle to the simulation. Each has its own random stream, so removing another client does not change its choices.
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
     shared: Rc<RefCell<Shared>>,
@@ -84,7 +84,7 @@ pub(crate) struct Context {
     random: Rc<RefCell<Random>>,
     /// The leader in its latest metadata, and the one before.
     leaders: Rc<Cell<[i32; 2]>>,
-    /// The cluster's.
+    /// The cluster's transaction version.
     pub(crate) version: TransactionVersion,
 }
 
@@ -108,13 +108,13 @@ impl Context {
         self.shared.borrow().agenda.now()
     }
 
-    /// Whether clients still begin something.
+    /// Whether clients may still start new work.
     pub(crate) fn goes_on(&self) -> bool {
         let shared = self.shared.borrow();
         shared.agenda.now() < shared.until
     }
 
-    /// The client's own time of day.
+    /// The client's wall-clock time.
     pub(crate) fn time_of_day(&self) -> Timestamp {
         BEGIN.plus_millis(i64::try_from(self.now().as_millis()).unwrap_or(i64::MAX))
     }
@@ -123,14 +123,14 @@ impl Context {
         self.random.borrow_mut().below(bound)
     }
 
-    /// A process that has no past.
+    /// Allocates a new process number for the history.
     pub(crate) fn new_process(&self) -> u32 {
         let mut shared = self.shared.borrow_mut();
         shared.processes += 1;
         shared.processes
     }
 
-    /// A value that nobody has sent.
+    /// Allocates a unique record value.
     pub(crate) fn new_value(&self) -> Value {
         let mut shared = self.shared.borrow_mut();
         shared.values += 1;
@@ -142,7 +142,7 @@ impl Context {
         shared.record(Some(process), kind, what);
     }
 
-    /// Waits until so much time has passed.
+    /// Sleeps for exactly `time`.
     pub(crate) async fn sleep(&self, time: Duration) {
         let until = self.now() + time;
         self.look_at(until);
@@ -153,7 +153,7 @@ impl Context {
         .await;
     }
 
-    /// Waits for about so long.
+    /// Sleeps for `time`, with jitter.
     pub(crate) async fn pause(&self, time: Duration) {
         let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         let time = Duration::from_micros(micros / 2 + self.below(micros.max(1)));
@@ -166,7 +166,7 @@ impl Context {
     }
 }
 
-/// A client, counted as busy until it ends.
+/// Runs a client, which counts as busy until it finishes.
 pub(crate) async fn counted(context: Context, client: impl Future<Output = ()>) {
     client.await;
     context.shared.borrow_mut().busy -= 1;

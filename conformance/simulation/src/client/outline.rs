@@ -1,4 +1,4 @@
-//! What comes before the clients' work, and after it.
+//! Setup before the workload, and the final reads after it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -52,7 +52,7 @@ pub(crate) async fn create_topics(context: Context, is_compacted: bool) {
     }
 }
 
-/// Reads every partition to its end, and asks where the group is.
+/// Reads every partition to its end and fetches the group's committed offsets.
 pub(crate) async fn look_back(context: Context) {
     read_to_the_end(context.clone()).await;
     let process = context.new_process();

@@ -1,4 +1,5 @@
-//! A member of the group that reads, writes, and commits its offsets with what it wrote: each record is processed once.
+//! A consume-transform-produce application. It commits its offsets in the same transaction as its output, so each record is
+//! processed exactly once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::plan::{End, PARTITIONS, Processor};
 pub(crate) const OUT: &str = "out";
 const RETRY: Duration = Duration::from_millis(50);
 
-/// Runs a member until clients begin nothing new any more.
+/// Runs a member until the workload ends.
 pub(crate) async fn process(context: Context, plan: Processor, membership: Membership) {
     let mut work = Work {
         context: context.clone(),
@@ -30,7 +31,7 @@ pub(crate) async fn process(context: Context, plan: Processor, membership: Membe
         transactions: 0,
     };
     while context.goes_on() {
-        // Whatever has ended it, the next time it asks where the group is.
+        // However the attempt ends, the next one fetches the committed offsets again.
         if work.as_member().await.is_err() {
             context.pause(RETRY).await;
         }
@@ -46,7 +47,7 @@ struct Work {
 }
 
 impl Work {
-    /// Joins, and works until the group moves on or something fails.
+    /// Joins the group and processes records until a rebalance or a failure.
     async fn as_member(&mut self) -> Result<(), Cut> {
         let connection = Connection::open(&self.context);
         let mut member = self.membership.join(&self.context, &connection).await?;
@@ -71,7 +72,7 @@ impl Work {
             let finished = self.transact(session, &member, read, end).await?;
             let Some(next) = finished.session else {
                 if matches!(end, End::Vanish | End::CommitOnce) {
-                    // The others hear nothing of it until its session has ended.
+                    // The group notices only when the member's session times out.
                     self.membership.forget();
                     self.context.pause(self.plan.absence).await;
                 }
@@ -86,7 +87,7 @@ impl Work {
         Ok(())
     }
 
-    /// Goes on where the group is.
+    /// Resumes from the group's committed offsets.
     async fn assign(
         &self,
         connection: &Connection,
@@ -105,7 +106,7 @@ impl Work {
         Ok(offsets)
     }
 
-    /// Writes a record for each that it has read, and commits them with the offsets.
+    /// Produces one output record per input record, and commits them with the offsets.
     async fn transact(
         &self,
         mut session: Session,
@@ -133,7 +134,7 @@ impl Work {
         }
         let begun = What::Txn(txn.clone());
         self.context.record(session.process, Kind::Invoke, begun);
-        // Now and then it takes so long that the group goes on without it.
+        // Occasionally stall for long enough to be removed from the group.
         if self.context.below(8) == 0 {
             let millis = self.context.below(2 * SESSION_MS as u64);
             self.context.pause(Duration::from_millis(millis)).await;

@@ -14,7 +14,7 @@ use crate::plan::{End, Producer, Transaction};
 /// The topic that producers write to.
 pub(crate) const TOPIC: &str = "in";
 
-/// Runs the transactions of the plan, each in the session of the last one as long as that is good.
+/// Runs the plan's transactions, reusing the producer session while it remains usable.
 pub(crate) async fn produce(context: Context, plan: Producer) {
     let mut session = None;
     for transaction in &plan.transactions {
@@ -26,7 +26,7 @@ pub(crate) async fn produce(context: Context, plan: Producer) {
             Some(current) => current,
             None => match Session::start(&context, &plan.transactional_id).await {
                 Ok(started) => started,
-                // Somebody else has the id; this one comes back with its next transaction.
+                // Another producer has taken the transactional ID. This one initializes again for its next transaction.
                 Err(_) => continue,
             },
         };
@@ -34,7 +34,7 @@ pub(crate) async fn produce(context: Context, plan: Producer) {
     }
 }
 
-/// Runs one transaction; the session, if it can go on.
+/// Runs one transaction. Returns the session if it is still usable.
 async fn transact(context: &Context, mut session: Session, plan: &Transaction) -> Option<Session> {
     session.begin().await.ok()?;
     let batches: Vec<(i32, Vec<(Value, usize)>)> = plan
@@ -82,12 +82,12 @@ pub(super) fn sent(key: &Key, records: &[(Value, usize)]) -> Vec<Sent> {
 /// How a transaction has ended.
 #[derive(Debug)]
 pub(super) struct Finished {
-    /// The session, if it can go on.
+    /// The session, if it is still usable.
     pub(super) session: Option<Session>,
     pub(super) is_committed: bool,
 }
 
-/// Ends a transaction, of which something may have failed already, and writes down how.
+/// Ends a transaction, part of which may already have failed, and records the outcome.
 pub(super) async fn finish(
     context: &Context,
     mut session: Session,
@@ -108,7 +108,7 @@ pub(super) async fn finish(
     let kind = match is_committed {
         true => Kind::Ok,
         false if session.may_be_committed => Kind::Info,
-        // Nobody has asked for a commit, and nobody will.
+        // No commit was requested, and none will be.
         false => Kind::Fail,
     };
     let offsets: BTreeMap<Value, i64> = std::mem::take(&mut session.offsets);

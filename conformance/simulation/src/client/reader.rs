@@ -13,19 +13,19 @@ use crate::plan::PARTITIONS;
 
 const RETRY: Duration = Duration::from_millis(60);
 
-/// Every partition, at its beginning.
+/// Offset 0 of every partition.
 fn beginning() -> BTreeMap<Key, i64> {
     let topics = [TOPIC, OUT].into_iter();
     let keys = topics.flat_map(|topic| (0..PARTITIONS).map(move |it| key(topic, it)));
     keys.map(|key| (key, 0)).collect()
 }
 
-/// Reads from the beginning on, as long as there is something new.
+/// Consumes from the beginning until the workload ends.
 pub(crate) async fn follow(context: Context) {
     read(&context, |_| context.goes_on()).await;
 }
 
-/// Asks again and again where the group is, as whoever shows its lag does.
+/// Polls the group's committed offsets, as a lag monitor does.
 pub(crate) async fn watch(context: Context) {
     let process = context.new_process();
     let all: Vec<i32> = (0..PARTITIONS).collect();
@@ -52,7 +52,7 @@ pub(super) async fn read_to_the_end(context: Context) {
     read(&context, |is_at_the_end| !is_at_the_end).await;
 }
 
-/// Reads until `goes_on`, which hears whether every partition has been read to its end, says no.
+/// Consumes while `goes_on` returns `true`. Its argument is whether every partition has been read to its end.
 async fn read(context: &Context, goes_on: impl Fn(bool) -> bool) {
     let process = context.new_process();
     let mut positions = beginning();

@@ -39,10 +39,10 @@ pub(crate) fn key(topic: &str, partition: i32) -> Key {
     format!("{topic}-{partition}")
 }
 
-/// Topic and number of a partition.
+/// Splits a key into its topic and partition number.
 ///
 /// # Panics
-/// Where it is no partition's key.
+/// If the key is malformed.
 pub(crate) fn parts(key: &str) -> (&str, i32) {
     let parts = key.rsplit_once('-');
     let parts = parts.and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
@@ -52,7 +52,7 @@ pub(crate) fn parts(key: &str) -> (&str, i32) {
     parts
 }
 
-/// Records as a batch takes them: each has a value, and so many bytes beside it.
+/// Builds a batch's records from pairs of a value and a padding length in bytes.
 pub(super) fn written(records: &[(Value, usize)], now: Timestamp) -> Vec<NewRecord> {
     let record = |(value, padding): &(Value, usize)| {
         let mut bytes = BytesMut::with_capacity(8 + padding);
@@ -94,7 +94,7 @@ fn convert(batch: &RecordBatch, codec: Compression) -> RecordBatch {
     converted.unwrap_or_else(|error| panic!("a client cannot decode a batch: {error}"))
 }
 
-/// What a fetch has brought.
+/// The result of a fetch.
 #[derive(Debug, Default)]
 pub(super) struct Fetched {
     pub(super) records: Polled,
@@ -103,7 +103,7 @@ pub(super) struct Fetched {
     pub(super) has_failed: bool,
 }
 
-/// Reads committed records from these positions on, and moves them.
+/// Fetches committed records from these positions and advances them.
 pub(super) async fn fetch(
     connection: &Connection,
     positions: &mut BTreeMap<Key, i64>,
@@ -159,10 +159,10 @@ pub(super) async fn fetch(
     Ok(fetched)
 }
 
-/// The records of an answer, as the client core filters them.
+/// The records of a response, after the production client's `read_committed` filtering.
 ///
 /// # Panics
-/// Where a batch cannot be read.
+/// If a batch cannot be decoded.
 fn values(position: &mut i64, data: PartitionData) -> Vec<(i64, Value)> {
     let aborted = data.aborted_transactions.unwrap_or_default();
     let aborted = aborted.iter().filter_map(|it| {

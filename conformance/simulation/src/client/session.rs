@@ -18,9 +18,9 @@ use super::{Connection, Context};
 use crate::history::{Kind, Value, What};
 use crate::network::Cut;
 
-/// After which the coordinator aborts what is open.
+/// The time after which the coordinator aborts an open transaction.
 pub(crate) const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(4);
-/// Before something is sent again.
+/// The backoff before a retry.
 const RETRY: Duration = Duration::from_millis(40);
 
 /// An in-flight request.
@@ -30,7 +30,7 @@ enum Flight {
     Produce(ProduceBatch, Asked<ProduceRequest>),
 }
 
-/// A producer from its `initTransactions` on.
+/// A producer session, which starts with `initTransactions`.
 #[derive(Debug)]
 pub(super) struct Session {
     context: Context,
@@ -41,11 +41,11 @@ pub(super) struct Session {
     in_flight: VecDeque<Flight>,
     records: BTreeMap<BatchId, Vec<(Value, usize)>>,
     next_batch: u64,
-    /// Where the broker says that records are.
+    /// The offsets at which the broker acknowledged records.
     pub(super) offsets: BTreeMap<Value, i64>,
-    /// Whether a commit was asked for since the transaction began: nobody but the coordinator knows then.
+    /// Whether a commit was requested in this transaction. If so, only the coordinator knows the outcome after a failure.
     pub(super) may_be_committed: bool,
-    /// Whether it ends with its connection.
+    /// Whether the session ends on a disconnect instead of retrying.
     pub(super) ends_with_connection: bool,
     ended: Option<Result<(), CallError>>,
 }
@@ -90,7 +90,7 @@ impl Session {
         self.call(Call::BeginTransaction).await
     }
 
-    /// Sends a batch, and does not wait for it.
+    /// Sends a batch without waiting for its acknowledgement.
     pub(super) async fn send(
         &mut self,
         partition: TopicPartition,
@@ -108,7 +108,7 @@ impl Session {
         .await
     }
 
-    /// A call that has its answer at once.
+    /// Makes a call that completes immediately.
     async fn call(&mut self, call: Call) -> Result<(), CallError> {
         self.ended = None;
         let effects = self.manager.step(Input::Call(call));
@@ -116,7 +116,7 @@ impl Session {
         self.ended.take().unwrap_or(Ok(()))
     }
 
-    /// A call that takes time.
+    /// Makes a call and waits for it to complete.
     pub(super) async fn perform(&mut self, call: Call) -> Result<(), CallError> {
         self.ended = None;
         let effects = self.manager.step(Input::Call(call));
@@ -129,10 +129,10 @@ impl Session {
         }
     }
 
-    /// Waits for the next answer, and does what follows from it.
+    /// Waits for the next response and executes the resulting effects.
     ///
     /// # Panics
-    /// Where none can come: the client core waits for nothing.
+    /// If no request is in flight, which means that the transaction manager is stuck.
     async fn poll_response(&mut self) {
         let Some(flight) = self.in_flight.pop_front() else {
             panic!("a producer waits for nothing: {:?}", self.manager);
@@ -185,7 +185,7 @@ impl Session {
                         Operation::Init | Operation::SendOffsets | Operation::Commit | Operation::Abort,
                     outcome,
                 } => self.ended = Some(outcome),
-                // The transaction fails with it, which the next call says.
+                // A failed batch fails the transaction, which the next call reports.
                 Effect::BatchFinished { batch, .. } => {
                     self.records.remove(&batch);
                 }

@@ -157,7 +157,7 @@ impl Injector {
                 nodes.outcome.counts.full_disks += 1;
             }
             FaultKind::Corruption | FaultKind::Wipe | FaultKind::Removal if !can_lose_node => {}
-            // After a crash, corruption of the last append cannot be told from a torn write.
+            // After a crash, corruption of the last append is indistinguishable from a torn write.
             FaultKind::Corruption => {
                 if nodes.shut_down(node, duration) {
                     let location = nodes.machines[node as usize - 1].corrupt(&mut nodes.random);

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Event, Kind, What};
 
-/// A history as text, an event a line.
+/// Serializes a history, one event per line.
 #[must_use]
 pub fn lines(history: &[Event]) -> String {
     let events = history.iter().enumerate();

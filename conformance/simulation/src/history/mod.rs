@@ -1,33 +1,34 @@
-//! What clients did and saw, in the form of Jepsen's `kafka` workload: one event as an operation begins, and one as it ends.
+//! Client histories in the format of Jepsen's `kafka` workload: one event when an operation is invoked, and one when it
+//! completes.
 //!
-//! [`lines`] writes a history as JSON lines, and [`read`] reads it back: so clients and brokers of any kind can be judged,
-//! whose test writes down what they did. An event is
+//! [`lines`] writes a history as JSON lines and [`read`] parses it, so any client and broker can be checked if their test
+//! records a history. An event looks like this:
 //!
 //! ```json
 //! {"index":3,"time":120500000,"process":1,"type":"ok","f":"txn","value":[["send","in-0",[7,42]],["offsets",{"in-1":9}]]}
 //! ```
 //!
-//! `time` is in nanoseconds, `type` is `invoke`, `ok`, `fail` (it has not happened, and never will) or `info` (nobody knows; a
-//! fault is `info` too, and its process is `nemesis`). A partition is a key, and a value is a number that is sent once. The
-//! words of `value` are
+//! `time` is in nanoseconds. `type` is `invoke`, `ok`, `fail` (the operation did not and will not take effect) or `info` (the
+//! outcome is unknown). A fault is also `info`, with the process `nemesis`. A key is a partition, and a value is a number that
+//! is sent only once. The micro-operations in `value` are
 //!
 //! | | |
 //! |---|---|
-//! | `["send", KEY, [OFFSET, VALUE]]` | a record; `OFFSET` is null while nobody knows it, and may then be left out with its brackets |
-//! | `["poll", {KEY: [[OFFSET, VALUE], ..]}]` | what a `read_committed` consumer was given, in its order |
-//! | `["offsets", {KEY: OFFSET}]` | offsets that are committed with the transaction, for the one group that there is |
+//! | `["send", KEY, [OFFSET, VALUE]]` | a record; an unknown `OFFSET` is null, or is omitted along with the brackets |
+//! | `["poll", {KEY: [[OFFSET, VALUE], ..]}]` | the records that a `read_committed` consumer received, in order |
+//! | `["offsets", {KEY: OFFSET}]` | offsets committed with the transaction, for the only consumer group |
 //!
 //! and the functions `f`:
 //!
 //! | | |
 //! |---|---|
 //! | `txn` | a transaction |
-//! | `poll` | a consumer outside of a transaction |
-//! | `assign` | a consumer goes on at `{KEY: OFFSET}` |
-//! | `subscribe` | the same for a member of the group, which are the committed offsets |
-//! | `init` | a producer has got `[PRODUCER ID, EPOCH]` |
-//! | `crash` | the client ends without a word |
-//! | `start` | the broker leads its partitions from here on, under this leader epoch |
+//! | `poll` | a poll outside a transaction |
+//! | `assign` | a consumer seeks to `{KEY: OFFSET}` |
+//! | `subscribe` | the same for a group member, which resumes from the committed offsets |
+//! | `init` | a producer obtained `[PRODUCER ID, EPOCH]` |
+//! | `crash` | the client crashed |
+//! | `start` | the broker became leader of its partitions at this leader epoch |
 //! | anything else | a fault |
 
 mod check;
@@ -46,59 +47,59 @@ pub use violation::{Property, Violation};
 /// A partition: topic and number, as in `in-0`.
 pub type Key = String;
 
-/// The number in a record. No two records have the same.
+/// A record's unique number.
 pub type Value = u64;
 
 /// One event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
-    /// When, since the beginning.
+    /// The time since the start of the run.
     pub time: Duration,
-    /// Who; none for a fault. A client that begins anew is another process.
+    /// The client process, or `None` for a fault. A restarted client is a new process.
     pub process: Option<u32>,
-    /// Whether it begins or ends, and how.
+    /// Whether this is an invocation or a completion, and the outcome.
     pub kind: Kind,
-    /// What.
+    /// The operation.
     pub what: What,
 }
 
-/// Whether an operation begins or ends, and how.
+/// The invocation of an operation, or its outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// It begins.
+    /// The operation was invoked.
     Invoke,
-    /// It has happened.
+    /// It took effect.
     Ok,
-    /// It has not happened, and never will.
+    /// It did not take effect, and never will.
     Fail,
-    /// It may have happened, or may yet happen.
+    /// The outcome is unknown: it may have taken effect, or may still do so.
     Info,
 }
 
-/// What an event is about.
+/// The operation or fault of an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     /// A transaction.
     Txn(Txn),
-    /// Records that a consumer was given outside of a transaction.
+    /// Records that a consumer received outside a transaction.
     Poll(Polled),
-    /// Where a consumer goes on.
+    /// A consumer sets its positions.
     Assign {
         /// The next offset of each partition.
         offsets: BTreeMap<Key, i64>,
-        /// Whether it is a member of the group, which goes on at what is committed.
+        /// Whether these are the group's committed offsets.
         is_committed: bool,
     },
-    /// The identity that a producer has got.
+    /// A producer obtains its ID and epoch.
     Init {
-        /// Its producer id.
+        /// The producer ID.
         producer_id: i64,
-        /// Its epoch.
+        /// The producer epoch.
         epoch: i16,
     },
-    /// The client ends without a word.
+    /// The client crashes.
     Crash,
-    /// The broker leads from here on.
+    /// The broker becomes leader.
     Start {
         /// Its partitions' leader epoch.
         leader_epoch: i32,
@@ -107,12 +108,12 @@ pub enum What {
     Fault(String),
 }
 
-/// A transaction, as far as its client knows.
+/// A transaction as its client observed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Txn {
-    /// What it has read before.
+    /// The records that it consumed.
     pub polled: Polled,
-    /// What it has sent, in this order.
+    /// The records that it produced, in order.
     pub sent: Vec<Sent>,
     /// The offsets that are committed with it.
     pub offsets: BTreeMap<Key, i64>,
@@ -121,11 +122,11 @@ pub struct Txn {
 /// A record that was sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sent {
-    /// Where to.
+    /// The partition.
     pub key: Key,
     /// Its number.
     pub value: Value,
-    /// Where it is, if the broker has said so.
+    /// Its offset, if the broker acknowledged it.
     pub offset: Option<i64>,
 }
 

@@ -1,4 +1,4 @@
-//! Histories from JSON lines.
+//! Parses histories from JSON lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,10 +8,10 @@ use serde_json::{Map, Value as Json};
 
 use super::{Event, Key, Kind, Polled, Sent, Txn, Value, What};
 
-/// A line that is no event.
+/// A line that is not a valid event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unreadable {
-    /// Which, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
     /// What is wrong with it.
     pub why: String,
@@ -25,10 +25,10 @@ impl fmt::Display for Unreadable {
 
 impl std::error::Error for Unreadable {}
 
-/// The history that [`lines`](super::lines) has written, or somebody else in the same form.
+/// Parses a history in the format that [`lines`](super::lines) writes.
 ///
 /// # Errors
-/// The first line that is no event, or none that can follow on those before it.
+/// The first line that is not a valid event, or is inconsistent with earlier lines.
 pub fn read(text: &str) -> Result<Vec<Event>, Unreadable> {
     let lines = text.lines().enumerate();
     let lines = lines.filter(|(_, line)| !line.trim().is_empty());
@@ -42,18 +42,17 @@ pub fn read(text: &str) -> Result<Vec<Event>, Unreadable> {
     lines.map(read).collect()
 }
 
-/// What the lines before one have said.
+/// State accumulated from earlier lines.
 #[derive(Default)]
 struct Before {
     /// Every record that was sent.
     sent: BTreeSet<Value>,
-    /// Who is in a transaction.
+    /// The processes with an open transaction.
     open: BTreeSet<Option<u32>>,
 }
 
 impl Before {
-    /// A transaction begins before it ends, and a record that is sent again is another one: nobody could tell else which of
-    /// the two was read.
+    /// A transaction must be invoked before it completes. Values must be unique, or a read could not be attributed to one send.
     fn allows(&mut self, event: &Event) -> Result<(), String> {
         let What::Txn(txn) = &event.what else {
             return Ok(());

@@ -1,33 +1,33 @@
-//! What a history can show that must not be.
+//! The anomalies that a run can reveal.
 
 use std::fmt;
 
-/// What is promised.
+/// The checked properties, each named after its violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Property {
-    /// A committed record was passed over by a reader.
+    /// A consumer skipped a committed record.
     LostWrite,
-    /// A committed record was never given to anybody, though everything was read to its end.
+    /// No consumer received a committed record, although every partition was read to its end.
     UnseenMessage,
-    /// A `read_committed` reader was given a record that no committed transaction has.
+    /// A `read_committed` consumer received a record that belongs to no committed transaction.
     AbortedRead,
-    /// A record stands twice in a log, or was processed by two committed transactions.
+    /// A record appears twice in a log, or was processed by two committed transactions.
     Duplicate,
-    /// Records are not in the order in which they were sent, or a reader went back.
+    /// Records are not in send order, or a consumer moved backwards.
     Reordered,
-    /// Two records are said to have the same offset.
+    /// Two records were reported at the same offset.
     InconsistentOffset,
-    /// A committed offset went back.
+    /// A committed offset decreased.
     OffsetWentBack,
-    /// Two sessions of producers were given one identity.
+    /// Two producer sessions received the same producer ID and epoch.
     IdentityGivenTwice,
-    /// The broker led its partitions twice under one leader epoch: nobody can tell then what a power cut has taken.
+    /// The broker reused a leader epoch, so clients cannot detect truncation after a power loss.
     LeaderEpochReused,
-    /// The broker's node did what the protocol's model does not: an observer says so.
+    /// An observer reported node behaviour that the protocol model does not allow.
     NotInModel,
-    /// The broker did not start with what its disk held.
+    /// The broker failed to start from the contents of its disk.
     NoStart,
-    /// The broker's own code gave up.
+    /// The broker panicked.
     Panic,
 }
 
@@ -48,7 +48,7 @@ impl Property {
         Self::Panic,
     ];
 
-    /// Its word in reports.
+    /// Its name in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -68,12 +68,12 @@ impl Property {
     }
 }
 
-/// Something that must not be.
+/// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// What is broken.
+    /// The violated property.
     pub property: Property,
-    /// What was seen, as a sentence.
+    /// A description of the evidence.
     pub says: String,
 }
 

@@ -29,7 +29,7 @@ pub fn kafka_folder() -> &'static Path {
             return source.to_owned();
         }
         let folder = cache().join("fencepost").join("kafka");
-        // Where this fails, whoever opens a file of the folder says which.
+        // If this fails, opening a file in the directory reports the error with its path.
         let _ = write_out(&folder);
         folder
     })

@@ -14,7 +14,7 @@ const UNKNOWN_TOPIC: ErrorCode = ErrorCode(3);
 const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
 const GROUP_ID_NOT_FOUND: ErrorCode = ErrorCode(69);
 
-/// How long a broker may take to complete an abort. One that never does holds up each case so long.
+/// How long a broker may take to complete an abort. A broker that never completes it delays each case by this long.
 const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Stage {

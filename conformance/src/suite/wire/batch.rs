@@ -8,7 +8,7 @@ use super::requests::Producer;
 use super::{Reader, malformed};
 
 const HEADER: usize = 61;
-/// Where the CRC's cover begins: the attributes.
+/// The start of the bytes that the CRC covers: the attributes field.
 const CRC_FROM: usize = 21;
 const TRANSACTIONAL: i16 = 0x10;
 const CONTROL: i16 = 0x20;

@@ -8,11 +8,11 @@ use fencepost_spec::client::{InFlight, Phase, Producer};
 use fencepost_spec::types::*;
 
 impl Client {
-    /// The producer that the model would have in its place. What is the model's alone (ghosts, what it knows of
-    /// coordinators, its first identity) is `model`'s own.
+    /// Abstracts this client to the model's producer. Fields that only the model has (ghost variables, the known coordinator,
+    /// the initial producer ID and epoch) are copied from `model`.
     ///
     /// # Errors
-    /// [`Difference`] for a client that the model cannot say.
+    /// [`Difference`] for a client state that the model cannot represent.
     pub fn abstract_producer(
         &self,
         frame: &Frame<'_>,
@@ -62,7 +62,7 @@ impl Running {
             State::AbortableError => Phase::AbortableError,
             State::CommittingTransaction => Phase::Ending(TransactionResult::Commit),
             State::AbortingTransaction => Phase::Ending(TransactionResult::Abort),
-            // The application goes on or closes at once.
+            // These states are transient: the application continues or closes immediately.
             State::Ready | State::FatalError => {
                 return Err(Unmapped::new("client state", self.core.state()).into());
             }
@@ -99,7 +99,7 @@ impl Running {
             registered: self.registered(place, phase, model)?,
             request,
             number: self.number,
-            // Nobody reads them while nothing waits.
+            // These fields are only read while a request is in flight.
             attempt: if waits { self.attempt } else { model.attempt },
             resent: if waits { self.resent } else { model.resent },
             in_flight: in_flight.collect::<Result<_, Difference>>()?,
@@ -112,7 +112,8 @@ impl Running {
         })
     }
 
-    /// What TV1 has registered. Of the group the client remembers only that the transaction has begun.
+    /// The partitions added to the transaction under TV1. For the group, the client only records that the transaction has
+    /// begun.
     fn registered(
         &self,
         place: Place<'_>,
@@ -121,7 +122,7 @@ impl Running {
     ) -> Result<PartitionSet, Difference> {
         let between = matches!(phase, Phase::Initializing | Phase::Bumping);
         if between || self.version() == TransactionVersion::Tv2 {
-            // The last transaction's, until the next one begins; or none.
+            // The model keeps the last transaction's partitions until the next one begins.
             return Ok(if between {
                 model.registered
             } else {
@@ -152,7 +153,7 @@ impl Running {
         next
     }
 
-    /// The epoch that is raised because of an upgrade is the model's to raise later.
+    /// The model schedules the epoch bump for an upgrade later than production does, so its flag is used meanwhile.
     fn needs_bump(&self, place: Place<'_>, phase: Phase, model: &Producer) -> bool {
         let ends = matches!(phase, Phase::Ending(_));
         let upgrades = self.version() == TransactionVersion::Tv1

@@ -1,4 +1,4 @@
-//! Which request an answer belongs to, and what the client is told of it.
+//! Matches responses to requests and delivers them to the client.
 
 use super::application::input;
 use super::shell::{Early, Sent, partition_of};
@@ -12,7 +12,7 @@ use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 
 impl Running {
-    /// An answer arrives; one that nobody waits for is dropped.
+    /// Handles a response, or drops it if no request is waiting for it.
     pub(super) fn answered(
         &mut self,
         place: Place<'_>,
@@ -92,7 +92,7 @@ impl Running {
         }
     }
 
-    /// Of a request that nobody waits for, no try is remembered.
+    /// Resets the retry state if no request is in flight.
     pub(super) fn forget_tries(&mut self) {
         if !self.waits() {
             self.attempt = 0;
@@ -106,7 +106,7 @@ impl Running {
             && self.attempt == correlation.attempt
     }
 
-    /// The batch in flight whose answer this is.
+    /// The in-flight batch that this response belongs to.
     fn awaiting(
         &self,
         place: Place<'_>,
@@ -148,7 +148,7 @@ impl Running {
         let number = self.number;
         let resent = std::mem::replace(&mut self.resent, true);
         self.drive(place, Input::Answered(response), said)?;
-        // Only the same request again is one that was sent again.
+        // `resent` stays set only if the same request was retried.
         if self.number == number && !self.waits() {
             self.resent = resent;
         }
@@ -172,10 +172,10 @@ impl Running {
             batch: sent.batch,
             code,
         };
-        // Whether it goes again is the client's to say; how it went is the shell's to know.
+        // The client decides whether to retry. The driver records that a response arrived.
         self.note_answered(sent.batch);
         if error == ErrorCode::UnknownTopicOrPartition {
-            // The client sends it until its time is over. In the model a deleted topic never comes back, so that is one step.
+            // The client retries until the batch expires. The model never recreates a deleted topic, so this is one step.
             let expired = Input::BatchExpired {
                 partition,
                 batch: sent.batch,
@@ -201,7 +201,7 @@ impl Running {
         }
     }
 
-    /// The copy that went before its turn is answered.
+    /// Handles the response to a copy that was sent ahead of the client's own retry.
     fn early_answered(
         &mut self,
         place: Place<'_>,
@@ -222,7 +222,7 @@ impl Running {
             Class::Retry | Class::FindAndRetry | Class::OutOfOrder => {
                 self.copy_early(place, &sent, said)
             }
-            // To the client, whose own copy has yet to go, the batch is one that comes to nothing.
+            // The client has not sent its own retry yet, so it sees the batch expire.
             Class::Abortable => {
                 let expired = Input::BatchExpired {
                     partition: partition_of(place, sent.partition),

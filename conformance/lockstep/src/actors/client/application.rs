@@ -63,7 +63,7 @@ impl Running {
         self.drive(place, Input::Call(call), said)
     }
 
-    /// Goes on as far as it can without an answer. `Some` where the application has nothing more to do.
+    /// Runs the script until it needs a response. Returns `Some` if the application has finished.
     pub(super) fn proceed(
         &mut self,
         place: Place<'_>,
@@ -113,7 +113,7 @@ impl Running {
         }
     }
 
-    /// The transaction has ended as it was asked to.
+    /// Records that the transaction ended with the requested result.
     fn ended(&mut self) {
         self.ending = false;
         let told = match self.outcome.get(usize::from(self.txn)) {
@@ -124,7 +124,7 @@ impl Running {
         self.txn += 1;
     }
 
-    /// The producer is done: what that says of a commit that was asked for.
+    /// Records the outcome of a requested commit after the producer has failed.
     fn failed(&mut self) {
         let asked = self.outcome.get(usize::from(self.txn));
         if self.ending && asked == Some(&Outcome::CommitAsked) {
@@ -142,7 +142,7 @@ impl Running {
         }
     }
 
-    /// The next item of the script, if nothing is waited for.
+    /// Runs the next item of the script, unless the client is blocked.
     fn next_item(&mut self, place: Place<'_>, said: &mut Said) -> Result<bool, Difference> {
         let most = usize::from(place.workload.max_in_flight);
         if self.waits() || self.in_flight().count() >= most {
@@ -187,7 +187,7 @@ impl Running {
         }
     }
 
-    /// After a failed send only an abort may follow: once no request waits, and nothing is in flight.
+    /// After a failed send the transaction must abort, once no request or batch is in flight.
     fn abort(&mut self, place: Place<'_>, said: &mut Said) -> Result<bool, Difference> {
         while !self.sent.is_empty() {
             said.gaps.push(Gap::GivenUpTogether);
@@ -200,13 +200,13 @@ impl Running {
         Ok(true)
     }
 
-    /// Whether every input is read: an offset was fetched, and it is the last one.
+    /// Whether all input is consumed: an offset was fetched, and it is at the end of the input.
     fn consumed_all(&self, workload: &Workload) -> bool {
         let consumes = workload.items.contains(&Item::FetchOffset);
         consumes && self.item > 0 && self.position.0 >= workload.inputs
     }
 
-    /// Whether the version of the next transaction is chosen already, and there is a next one.
+    /// Whether there is a next transaction and its transaction version is already selected.
     pub(super) fn has_chosen_next_version(&self, workload: &Workload) -> bool {
         let ends = match self.core.state() {
             State::CommittingTransaction | State::AbortingTransaction => {
@@ -222,7 +222,7 @@ impl Running {
         ends && self.version() == TransactionVersion::Tv1
     }
 
-    /// Gives a batch up, at its place among those in flight.
+    /// Expires the in-flight batch at index `at`.
     fn expire(&mut self, place: Place<'_>, at: usize, said: &mut Said) -> Result<(), Difference> {
         let sent = self.in_flight().nth(at).copied();
         let sent = sent.ok_or_else(|| Difference::Missing("batch in flight".to_owned()))?;
@@ -234,7 +234,7 @@ impl Running {
     }
 }
 
-/// The scenario's one input partition.
+/// The scenario's only input partition.
 pub(super) fn input() -> TopicPartition {
     TopicPartition::new(DATA_TOPIC, 0)
 }

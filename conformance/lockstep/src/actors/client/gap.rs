@@ -1,30 +1,30 @@
-//! Where the model's client is coarser than production's, by name.
+//! The known gaps where the model's client is coarser than the production client.
 
-/// Something about a client that is not compared.
+/// Client behaviour that is excluded from the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Gap {
-    /// Clients of KIP-939.
+    /// Two-phase commit clients (KIP-939).
     TwoPhase,
-    /// Producers without a transactional id.
+    /// Producers without a transactional ID.
     Idempotent,
-    /// From a given-up TxnOffsetCommit on.
+    /// Everything after an abandoned TxnOffsetCommit.
     GivenUpOffsets,
-    /// From an upgrade on that is learnt of while a transaction ends.
+    /// Everything after an upgrade that the client learns of while ending a transaction.
     LateUpgrade,
-    /// The search for a coordinator.
+    /// Coordinator lookup.
     Lookup,
-    /// A copy of a batch out of its turn.
+    /// A batch that is retried out of order.
     EarlyCopy,
-    /// A request that is asked again in an error state.
+    /// A request that is retried in an error state.
     AskedInError,
-    /// Batches that are given up together with one that failed.
+    /// Batches that are abandoned because another one failed.
     GivenUpTogether,
-    /// The bump after the last transaction.
+    /// The epoch bump after the last transaction.
     LastBump,
 }
 
 impl Gap {
-    /// Every one.
+    /// Every gap.
     pub const ALL: &[Self] = &[
         Self::TwoPhase,
         Self::Idempotent,
@@ -37,7 +37,7 @@ impl Gap {
         Self::LastBump,
     ];
 
-    /// Whether the client is not compared any more from there on.
+    /// Whether the client is excluded from all further comparison.
     pub fn leaves_out(self) -> bool {
         match self {
             Self::TwoPhase | Self::Idempotent | Self::GivenUpOffsets | Self::LateUpgrade => true,
@@ -49,7 +49,7 @@ impl Gap {
         }
     }
 
-    /// What is left out.
+    /// A description of what is excluded.
     pub fn what(self) -> &'static str {
         match self {
             Self::TwoPhase => "two-phase commit client",
@@ -64,7 +64,7 @@ impl Gap {
         }
     }
 
-    /// Why.
+    /// The reason for the exclusion.
     pub fn reason(self) -> &'static str {
         match self {
             Self::TwoPhase => "the transaction manager does not prepare (KIP-939)",

@@ -1,8 +1,8 @@
-//! A producer of the model as the production client: its transaction manager, with the shell that carries its requests
-//! and the application that calls it.
+//! The production client in the role of a model producer: its transaction manager, a driver that carries its requests, and the
+//! application that calls it.
 //!
-//! The application is the model's script, walked by calls; the shell has the little that a connection would know (which
-//! request an answer belongs to, which copy of a batch). Nothing here decides what the transaction manager decides.
+//! The application runs the model's script as API calls. The driver keeps only what a connection would know: which request or
+//! copy of a batch a response belongs to. All protocol decisions are left to the transaction manager.
 
 mod abstraction;
 mod answers;
@@ -29,15 +29,15 @@ use shell::Sent;
 pub enum Client {
     /// It has not started.
     Unstarted,
-    /// It runs.
+    /// It is running.
     Running(Box<Running>),
     /// Its application has closed it, or it has crashed.
     Closed(Closed),
-    /// It is not compared, from here on.
+    /// It is excluded from further comparison.
     LeftOut(Gap),
 }
 
-/// What is left of a client that is closed.
+/// The remaining state of a closed client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Closed {
     phase: Phase,
@@ -46,23 +46,23 @@ pub struct Closed {
     outcome: [Outcome; 3],
 }
 
-/// A client that runs.
+/// A running client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Running {
     core: TransactionManager,
-    /// The application's place in its script: the transaction, and the next item.
+    /// The application's position in its script: the transaction and the next item.
     txn: u8,
     item: u8,
-    /// What it has read, and as a member of which generation.
+    /// Its consumer's position and group generation.
     position: Payload,
     generation: Option<Generation>,
-    /// Whether it has asked for the transaction's end.
+    /// Whether it has requested a commit or abort.
     ending: bool,
-    /// What it knows of each transaction.
+    /// The outcome of each transaction, as the application knows it.
     outcome: [Outcome; 3],
-    /// Whether its consumer waits for the offset to start from.
+    /// Whether its consumer is waiting for an OffsetFetch response.
     fetching: bool,
-    /// The number of the request that waits, which try of it that is, and whether there was another.
+    /// The in-flight request's number, its attempt, and whether it has been retried.
     number: u8,
     attempt: u8,
     resent: bool,
@@ -70,15 +70,15 @@ pub struct Running {
     sent: Vec<Sent>,
 }
 
-/// Where a client takes a step.
+/// The context of a client's step.
 #[derive(Clone, Copy, Debug)]
 struct Place<'a> {
     index: ProducerIndex,
     workload: &'a Workload,
     topics: Topics,
-    /// What the cluster has finalized.
+    /// The cluster's finalized transaction version.
     version: TransactionVersion,
-    /// Whether requests carry the number of the try.
+    /// Whether requests carry their attempt number.
     tagged: bool,
 }
 
@@ -96,38 +96,38 @@ impl<'a> Place<'a> {
     }
 }
 
-/// What a client's step sends, and where the model's is coarser.
+/// The output of a client's step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Said {
-    /// The messages, without ghosts.
+    /// The messages sent, without ghost variables.
     pub messages: Vec<Message>,
-    /// Where the model's client is coarser, once for each time.
+    /// The gaps encountered, one entry per occurrence.
     pub gaps: Vec<Gap>,
 }
 
-/// What the model's client is told or does.
+/// An input or action of the model's client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Told {
     /// It starts.
     Start,
     /// Its application ends the transaction.
     End(TransactionResult),
-    /// It prepares, or hears of the decision: KIP-939.
+    /// It prepares, or receives the external decision (KIP-939).
     TwoPhase,
-    /// Its request is sent again.
+    /// Its request is resent.
     ResendRequest,
-    /// A batch is sent again: its place among those in flight.
+    /// The in-flight batch at this index is resent.
     ResendBatch(u8),
-    /// A batch is given up, or after the last of them the staging of an offset.
+    /// The in-flight batch at this index is abandoned. The index after the last batch denotes TxnOffsetCommit.
     GiveUp(u8),
     /// It crashes.
     Crash,
-    /// An answer reaches it.
+    /// It receives a response.
     Answer(Message),
 }
 
 impl Client {
-    /// The client of a producer of the model at the scenario's start.
+    /// Creates the client for a model producer in the scenario's initial state.
     pub fn new(producer: &Producer, workload: &Workload) -> Self {
         if workload.two_phase {
             Self::LeftOut(Gap::TwoPhase)
@@ -148,7 +148,7 @@ impl Client {
     /// Takes a step.
     ///
     /// # Errors
-    /// [`Difference`] where the production client does something that the model's has no word for.
+    /// [`Difference`] if the production client does something that the model cannot represent.
     pub fn take(
         &mut self,
         frame: &Frame<'_>,
@@ -169,7 +169,7 @@ impl Client {
                 ended
             }
             (Self::Running(client), told) => client.take(place, told, &mut said)?,
-            // Nobody is there to hear.
+            // No client is running to receive it.
             (Self::Closed(_) | Self::Unstarted, Told::Answer(_)) => None,
             (Self::Closed(_) | Self::Unstarted, _) => {
                 return Err(Difference::Missing(format!("producer {}", index.0)));
@@ -181,10 +181,10 @@ impl Client {
         Ok(said)
     }
 
-    /// The cluster has finalized another version: every client hears of it at once.
+    /// Notifies the client of a newly finalized transaction version. All clients learn of it immediately.
     ///
     /// # Errors
-    /// [`Difference`] where the client does more than to remember it.
+    /// [`Difference`] if the client does more than record it.
     pub fn upgraded(
         &mut self,
         workload: &Workload,
@@ -224,7 +224,7 @@ impl Client {
     }
 }
 
-/// How a client comes to its end.
+/// How a client stops running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ended {
     Closed(Phase),

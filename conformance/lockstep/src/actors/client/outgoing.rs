@@ -1,4 +1,4 @@
-//! What the client sends, as the model's messages.
+//! Translates the client's requests to the model's messages.
 
 use super::application::input;
 use super::shell::{Early, Sent, partition_of, payload};
@@ -12,7 +12,7 @@ use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 
 impl Running {
-    /// A new request.
+    /// Starts a new request.
     pub(super) fn asks(&mut self, place: Place<'_>) {
         self.number += 1;
         self.attempt = u8::from(place.tagged);
@@ -110,8 +110,7 @@ impl Running {
         })
     }
 
-    /// The client sends a batch: for the first time, or again. Where a copy went before, this is the one, and its answer
-    /// may have come.
+    /// Sends or resends a batch. If an early copy was sent, it stands for this send, and its response may already have arrived.
     pub(super) fn produce(
         &mut self,
         place: Place<'_>,
@@ -182,7 +181,7 @@ impl Running {
         })
     }
 
-    /// The number that a batch was sent under.
+    /// The producer ID, epoch and sequence that a batch was sent with.
     pub(super) fn numbered(
         &self,
         place: Place<'_>,
@@ -204,7 +203,7 @@ impl Running {
         ))
     }
 
-    /// Whether the client, too, would send this batch next: none of its partition is before it.
+    /// Whether the production client would also send this batch next: no batch of its partition precedes it.
     pub(super) fn is_its_turn(&self, place: Place<'_>, sent: &Sent) -> bool {
         let batches = self
             .core

@@ -1,4 +1,4 @@
-//! A connection breaks, or the network keeps a copy: what goes again.
+//! Retries after a disconnect, and duplicates in the network.
 
 use super::shell::{Early, Sent, partition_of};
 use super::{Gap, Place, Running, Said};
@@ -10,7 +10,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 
 impl Running {
-    /// The connection breaks before the request is answered.
+    /// The connection drops before the response arrives.
     pub(super) fn lose_request(
         &mut self,
         place: Place<'_>,
@@ -29,7 +29,7 @@ impl Running {
         self.drive(place, Input::Disconnected, said)
     }
 
-    /// Whether the client would drop a request that is answered so, because the transaction can only be aborted.
+    /// Whether the client would drop the request on this error instead of retrying, because the transaction can only abort.
     pub(super) fn is_asked_in_error(&self, error: ErrorCode) -> Result<bool, Difference> {
         let code = impl_error(error)?;
         let api = self.core.in_flight().map(Request::api);
@@ -44,7 +44,8 @@ impl Running {
             }))
     }
 
-    /// The model's client asks until it is answered; production's hears of nothing.
+    /// Resends the request without involving the production client, because the model's client retries until it gets a
+    /// response.
     pub(super) fn ask_in_error(
         &mut self,
         place: Place<'_>,
@@ -58,7 +59,7 @@ impl Running {
         Ok(())
     }
 
-    /// A batch goes again, unasked.
+    /// Resends a batch without having received a response.
     pub(super) fn resend_batch(
         &mut self,
         place: Place<'_>,
@@ -83,7 +84,7 @@ impl Running {
         self.copy_early(place, &sent, said)
     }
 
-    /// The network's copy of a batch, which the client has yet to send again.
+    /// Sends a copy of a batch ahead of the client's own retry.
     pub(super) fn copy_early(
         &self,
         place: Place<'_>,

@@ -1,4 +1,4 @@
-//! The shell: what the client sends as the model's messages, and which answer is whose.
+//! The client's driver: it translates requests to the model's messages and correlates responses.
 
 use super::{Gap, Place, Running, Said};
 use crate::actors::Difference;
@@ -10,26 +10,26 @@ use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 use std::collections::VecDeque;
 
-/// A batch that was sent and is not done.
+/// A batch that was sent and has not completed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Sent {
     pub(super) batch: BatchId,
     pub(super) partition: PartitionIndex,
     pub(super) attempt: u8,
-    /// How many copies were sent unasked, and whether one was sent after an answer.
+    /// The number of copies resent without a response, and whether one was resent after a response.
     pub(super) copies: u8,
     pub(super) answered: bool,
     pub(super) early: Early,
 }
 
-/// Whether a copy is under way that the client has yet to send.
+/// The state of a copy that was sent ahead of the client's own retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Early {
-    /// None is.
+    /// There is no such copy.
     None,
-    /// One is.
+    /// The copy is in flight.
     UnderWay,
-    /// It was acknowledged already.
+    /// The copy has been acknowledged.
     Acknowledged,
 }
 
@@ -38,24 +38,24 @@ pub(super) fn partition_of(place: Place<'_>, partition: PartitionIndex) -> Topic
 }
 
 impl Running {
-    /// The batches whose answer somebody waits for.
+    /// The batches that are waiting for a response.
     pub(super) fn in_flight(&self) -> impl Iterator<Item = &Sent> {
         let open = |sent: &&Sent| sent.early != Early::Acknowledged;
         self.sent.iter().filter(open)
     }
 
-    /// Whether a request waits for its answer.
+    /// Whether a request is in flight.
     pub(super) fn waits(&self) -> bool {
         self.core.in_flight().is_some() || self.fetching
     }
 
-    /// Which request waits.
+    /// The kind of the in-flight request.
     pub(super) fn request(&self) -> Option<RequestKind> {
         if self.fetching {
             return Some(RequestKind::OffsetFetch);
         }
         match self.core.in_flight()? {
-            // The harness answers a search at once.
+            // The harness responds to FindCoordinator immediately.
             Request::FindCoordinator(_) => None,
             Request::InitProducerId { .. } => Some(RequestKind::InitProducerId),
             Request::AddPartitionsToTxn { .. } => Some(RequestKind::AddPartitionsToTxn),
@@ -65,7 +65,8 @@ impl Running {
         }
     }
 
-    /// Whether a refusal of EndTxn says that nothing is committed: one of the only copy does.
+    /// Whether an EndTxn error proves that nothing was committed: the request was never retried, or the error is
+    /// INVALID_TXN_STATE.
     pub(super) fn is_definite(&self) -> bool {
         let refused = match self.core.last_error() {
             Some(Cause::Answered { code, .. }) => code == ImplError::InvalidTxnState,
@@ -74,7 +75,7 @@ impl Running {
         !self.resent || refused
     }
 
-    /// One input of the client, with all that follows from it.
+    /// Delivers one input to the client and executes all resulting effects.
     pub(super) fn drive(
         &mut self,
         place: Place<'_>,
@@ -123,23 +124,23 @@ impl Running {
         self.item.saturating_sub(u8::from(registers))
     }
 
-    /// What a batch in flight says.
+    /// The payload of an in-flight batch.
     pub(super) fn payload_of(&self, place: Place<'_>, sent: &Sent) -> Payload {
         payload(place.workload, self.position, sent.batch)
     }
 }
 
-/// The application's name for the batch of an item.
+/// The application's ID for the batch of a script item.
 pub(super) fn batch_id(txn: u8, item: u8) -> BatchId {
     BatchId(u64::from(txn) << 8 | u64::from(item))
 }
 
-/// What the record of an item says.
+/// The payload of a script item's record.
 pub(super) fn payload(workload: &Workload, position: Payload, batch: BatchId) -> Payload {
     if workload.inputs > 0 {
         position
     } else {
-        // Items are counted by bytes.
+        // The item index is the low byte of the batch ID.
         Payload(batch.0 as u8 + 1)
     }
 }

@@ -1,4 +1,4 @@
-//! The partition and the group that the model would have in the place of the offsets partition.
+//! Abstracts the offsets partition to the model's partition and group.
 
 use super::{Offsets, key};
 use crate::actors::Difference;
@@ -14,12 +14,11 @@ use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
 
 impl Offsets {
-    /// The partition that the model would have in its place, in the form of [`crate::map::normal_partition`].
-    /// Tombstones of expired offsets and records of the group, which the model does not write, are counted out of every
-    /// offset.
+    /// The corresponding model partition, in the form of [`crate::map::normal_partition`]. The model writes neither tombstones
+    /// of expired offsets nor group metadata records, so they are subtracted from every offset.
     ///
     /// # Errors
-    /// [`Difference`] for a state that the model cannot say.
+    /// [`Difference`] for a state that the model cannot represent.
     pub fn abstract_partition(&self) -> Result<s::Partition, Difference> {
         let empty = s::Partition::new(self.index, Default::default());
         let core = self.core.partition();
@@ -100,10 +99,10 @@ impl Offsets {
         Ok(partition)
     }
 
-    /// The group that the model would have in its place, in the form of [`crate::map::normal_group`].
+    /// The corresponding model group, in the form of [`crate::map::normal_group`].
     ///
     /// # Errors
-    /// [`Difference`] for a state that the model cannot say.
+    /// [`Difference`] for a state that the model cannot represent.
     pub fn abstract_group(&self) -> Result<Group, Difference> {
         let membership = match self.stopped {
             Some(stopped) => stopped,
@@ -112,10 +111,10 @@ impl Offsets {
         Ok(membership.of(self.abstract_offsets()?))
     }
 
-    /// The same with nobody in it.
+    /// The corresponding model group, with its offsets but no members.
     ///
     /// # Errors
-    /// [`Difference`] for offsets that the model cannot say.
+    /// [`Difference`] for offsets that the model cannot represent.
     pub fn abstract_offsets(&self) -> Result<Group, Difference> {
         let offsets = self.core.offsets();
         let payload = |offset: &fencepost::group::CommittedOffset| {
@@ -190,7 +189,7 @@ impl Offsets {
                 .holds(commit.producer.producer_id, Some(parked.guard)),
         })
     }
-    /// The first offset that is not decided and replicated, tombstones counted out.
+    /// The last stable offset, not counting tombstones.
     pub(in crate::actors) fn last_stable_offset(&self) -> Result<Option<Offset>, Difference> {
         if self.is_stopped() {
             return Ok(None);

@@ -1,8 +1,8 @@
-//! Membership of the group: the requests that members would send, made by the harness where the model says that a
-//! rebalance begins or ends, or that a member goes.
+//! Group membership. The harness sends the members' requests when the model starts or completes a rebalance, or removes a
+//! member.
 //!
-//! Beside the producers there are two members that never own the input. The model's rebalances begin and end in steps of
-//! their own: one of the two begins them, and the other one, which is the last to join again, holds them open.
+//! Besides the producers, the group has two helper members that never own the input partition. The model starts and completes a
+//! rebalance in separate steps, so one helper triggers it and the other holds it open by rejoining last.
 
 use super::Offsets;
 use crate::actors::{Difference, Excluded};
@@ -16,40 +16,40 @@ use fencepost_spec::group::{Group, GroupState, MemberSet};
 use fencepost_spec::message::GroupMember;
 use fencepost_spec::types::{Generation, ProducerIndex};
 
-/// Whom the model has for somebody who is no member.
+/// The model's producer index for a non-member.
 const STRANGER: ProducerIndex = ProducerIndex(7);
 
-/// What the owner of the input is assigned.
+/// The assignment of the input partition's owner.
 const INPUT: &[u8] = b"input";
 
-/// Its answers are nobody's but the harness's: no token is ever so large.
+/// The ID of the harness's own requests. No packed token is this large.
 pub(in crate::actors) const REQUEST: RequestId = RequestId(u64::MAX);
 
-/// The members that a producer can be; whoever else is no member.
+/// The producers' member IDs. The last one stands for any non-member.
 const MEMBERS: [&str; 3] = ["member-0", "member-1", "member-of-another-group"];
 
 /// The producers that can be members.
 const PRODUCERS: [ProducerIndex; 2] = [ProducerIndex(0), ProducerIndex(1)];
 
-/// The member that leads, and begins the model's rebalances.
+/// The group leader, which triggers the model's rebalances.
 const LEADER: &str = "a-leader";
 
-/// The member that is the last to join again.
+/// The member that rejoins last.
 const KEEPER: &str = "b-keeper";
 
 /// How long the group waits for its first members.
 pub(in crate::actors) const INITIAL_REBALANCE_DELAY_MS: i64 = 1_000;
 
-/// How long a producer may be silent.
+/// The producers' session timeout.
 pub(super) const SESSION_MS: i32 = 10_000;
 
-/// How long the other two may.
+/// The helper members' session timeout.
 const LONG_SESSION_MS: i32 = 1_800_000;
 
-/// Whose instance id each producer has, where members are static. A producer that takes another one's has that.
+/// Each producer's `group.instance.id` under static membership, as the index of the producer that first held it.
 pub(in crate::actors) type Instances = [Option<u8>; 2];
 
-/// Who is in the group and who owns the input, as the model says it.
+/// The group's members and the input partition's owner, as the model represents them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(in crate::actors) struct Membership {
     pub(in crate::actors) state: GroupState,
@@ -60,7 +60,7 @@ pub(in crate::actors) struct Membership {
 }
 
 impl Membership {
-    /// The start of the model's group, where nobody has joined.
+    /// The model's initial membership, used until a member has joined.
     fn of_nobody() -> Self {
         let Group {
             state,
@@ -79,7 +79,7 @@ impl Membership {
         }
     }
 
-    /// The group with these members.
+    /// Applies this membership to `group`.
     pub(in crate::actors) fn of(self, group: Group) -> Group {
         Group {
             state: self.state,
@@ -92,7 +92,7 @@ impl Membership {
     }
 }
 
-/// The member that a producer is.
+/// A producer's member ID.
 pub(in crate::actors) fn member_name(producer: ProducerIndex) -> &'static str {
     MEMBERS[usize::from(producer.0).min(MEMBERS.len() - 1)]
 }
@@ -105,14 +105,14 @@ fn instance_id(instance: u8) -> GroupInstanceId {
     GroupInstanceId::new(&format!("instance-{instance}"))
 }
 
-/// The same in the model's words.
+/// Converts a member identity to the model's group member.
 pub(in crate::actors) fn spec_member(
     member: &MemberIdentity,
 ) -> Result<Option<GroupMember>, Unmapped> {
     spec_member_of(member.generation, &member.member_id)
 }
 
-/// The same of a generation and a member's id.
+/// Converts a generation and member ID to the model's group member.
 pub(in crate::actors) fn spec_member_of(
     generation: Option<GenerationId>,
     member_id: &MemberId,
@@ -135,8 +135,8 @@ pub(in crate::actors) fn spec_member_of(
 }
 
 impl Offsets {
-    /// The same with a group in its first generation, in which the first producer owns the input. Where members are
-    /// static, each producer has an instance id of its own.
+    /// Brings the group to its first generation, in which the first producer owns the input partition. Under static membership
+    /// each producer has its own instance ID.
     pub(in crate::actors) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
         if are_static {
             self.instances = [Some(0), Some(1)];
@@ -145,13 +145,13 @@ impl Offsets {
         self.join_helper(LEADER, false)?;
         self.join_helper(KEEPER, false)?;
         self.join(first, false)?;
-        // Once more as long, because more than one has joined.
+        // Twice the initial delay, because it is extended when more members join.
         self.tick_after(2 * INITIAL_REBALANCE_DELAY_MS)?;
         self.sync(first)?;
         Ok(self)
     }
 
-    /// Who a committer says it is: nobody in the old form of the request.
+    /// The member identity in an offset commit. It is anonymous in the old form of the request.
     pub(in crate::actors) fn member_identity(&self, member: Option<GroupMember>) -> MemberIdentity {
         match member {
             None => MemberIdentity::anonymous(),
@@ -168,12 +168,12 @@ impl Offsets {
         instance.copied().flatten().map(instance_id)
     }
 
-    /// A rebalance begins: the leader joins again.
+    /// Starts a rebalance by having the leader rejoin.
     pub(in crate::actors) fn prepare_rebalance(&mut self) -> Result<(), Difference> {
         self.join_helper(LEADER, true)
     }
 
-    /// The rebalance ends: everybody is there, and this member is assigned the input.
+    /// Completes the rebalance: all members rejoin, and `owner` is assigned the input partition.
     pub(in crate::actors) fn complete_rebalance(
         &mut self,
         owner: ProducerIndex,
@@ -200,7 +200,7 @@ impl Offsets {
         self.sync(owner)
     }
 
-    /// The owner is not heard from for too long; whoever else is a member is.
+    /// Expires the owner's session while all other members keep heartbeating.
     pub(in crate::actors) fn expire_member(&mut self) -> Result<(), Difference> {
         let missing = || Difference::Missing("generation".to_owned());
         let group = self.group().ok_or_else(missing)?;
@@ -224,7 +224,7 @@ impl Offsets {
         self.tick_after(later)
     }
 
-    /// A new process comes with the owner's instance id. None that is a member already has another one's.
+    /// A new process joins with the owner's instance ID. Excluded if it is already a member, whose instance ID cannot change.
     pub(in crate::actors) fn replace_static_member(
         &mut self,
         member: ProducerIndex,
@@ -280,7 +280,7 @@ impl Offsets {
         self.member_step(join, 0)
     }
 
-    /// Every member takes its assignment; the leader brings them along.
+    /// Sends SyncGroup for every member. The leader's request carries the assignments.
     fn sync(&mut self, owner: ProducerIndex) -> Result<(), Difference> {
         let missing = || Difference::Missing("generation".to_owned());
         let group = self.group().ok_or_else(missing)?;
@@ -314,7 +314,7 @@ impl Offsets {
         self.member_step(Event::Tick, millis)
     }
 
-    /// A request of a member's, whose answer only the harness hears, so much later than everything else.
+    /// Sends a member's request `later_ms` after the harness's usual time. Only the harness receives the response.
     fn member_step(&mut self, input: Event, later_ms: i64) -> Result<(), Difference> {
         let now: Timestamp = super::now().plus_millis(later_ms);
         let mut effects = self.step_core(input, now);
@@ -329,8 +329,8 @@ impl Offsets {
         Ok(())
     }
 
-    /// State, generation, owner of the input and members, as the model says them; the start of the model's group where
-    /// nobody has joined.
+    /// The group's state, generation, input owner and members as the model represents them. If no member has joined, this is
+    /// the model's initial membership.
     pub(in crate::actors) fn membership(&self) -> Result<Membership, Difference> {
         let Some(group) = self.group() else {
             return Ok(Membership::of_nobody());
@@ -354,7 +354,7 @@ impl Offsets {
         Ok(Membership {
             state,
             generation,
-            // The model names a member that is gone as the last owner.
+            // The model keeps a departed member as the last owner.
             owner: owner(group)?.unwrap_or(self.owner),
             members: all(&|producer| group.members().contains_key(&member_id(producer))),
             replaced: all(&|producer| {

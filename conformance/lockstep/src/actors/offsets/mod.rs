@@ -1,5 +1,5 @@
-//! The offsets partition: the group coordinator core, with the answers to markers that the model gives in a step of
-//! its own.
+//! The offsets partition: the group coordinator state machine, plus the marker responses that the model sends in a separate
+//! step.
 
 mod abstraction;
 pub(super) mod membership;
@@ -27,20 +27,20 @@ pub struct Offsets {
     index: PartitionIndex,
     config: PartitionConfig,
     core: GroupCoordinator,
-    /// Acknowledged markers whose acknowledgement the model holds back until it applies them.
+    /// Marker acknowledgements that are held back until the model applies the marker.
     held: Vec<Message>,
-    /// Whose instance id each producer has.
+    /// Each producer's instance ID.
     pub(super) instances: Instances,
-    /// Who was last assigned the input.
+    /// The member that was last assigned the input partition.
     pub(super) owner: ProducerIndex,
-    /// Who was in the group when its broker stopped, until it has read its log again.
+    /// The membership at the time the broker stopped, kept until it has reloaded its log.
     stopped: Option<Membership>,
 }
 
 const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
 
 impl Offsets {
-    /// An empty offsets partition that serves.
+    /// Creates an empty offsets partition that is ready to serve.
     pub fn new(index: PartitionIndex, verification: bool) -> Self {
         let config = PartitionConfig {
             verification,
@@ -62,12 +62,12 @@ impl Offsets {
         self.core.set_protocol_fixes(true);
     }
 
-    /// The partition under the group.
+    /// The group coordinator's underlying partition.
     pub(super) fn partition(&self) -> &Partition {
         self.core.partition()
     }
 
-    /// The offsets partition that comes up from this disk, and serves.
+    /// Recovers the offsets partition from this disk, ready to serve.
     pub(super) fn recovered(&self, disk: &Disk) -> Result<Self, Difference> {
         let (partition, _) = disk.recover(self.config)?;
         Ok(Self {
@@ -81,8 +81,8 @@ impl Offsets {
         })
     }
 
-    /// The broker stops: whoever waits for it hears that it does not coordinate any more. An acknowledgement that is held
-    /// has not left it.
+    /// Stops the broker. Pending requests fail because it is no longer the coordinator, and held acknowledgements are never
+    /// sent.
     pub(super) fn stop(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         self.stopped = Some(self.membership()?);
         let leader_epoch = LeaderEpoch::new(LEADERSHIP.get() + 1);
@@ -94,8 +94,8 @@ impl Offsets {
         Ok(())
     }
 
-    /// It comes up from the bytes on its disk. In the model a rebalance goes on; members, who have lost their connection,
-    /// begin it again.
+    /// Recovers from the bytes on disk. In the model a rebalance survives the restart, so the disconnected members start it
+    /// again.
     pub(super) fn recover(&mut self) -> Result<(), Difference> {
         let stopped = self.stopped.ok_or_else(|| missing_stop(self.index))?;
         let end = self.core.partition().log().end_offset();
@@ -111,7 +111,7 @@ impl Offsets {
         self.stopped.is_some()
     }
 
-    /// A staged offset arrives.
+    /// Handles TxnOffsetCommit.
     pub(super) fn txn_offset_commit(
         &mut self,
         request: &TxnOffsetCommit,
@@ -127,7 +127,7 @@ impl Offsets {
         self.step(Event::TxnOffsetCommit(commit), out)
     }
 
-    /// A member asks where to start.
+    /// Handles a member's OffsetFetch.
     pub(super) fn offset_fetch(
         &mut self,
         correlation: &Correlation,
@@ -143,7 +143,7 @@ impl Offsets {
         self.step(Event::OffsetFetch(fetch), out)
     }
 
-    /// A marker arrives. Its refusal is answered at once, its acknowledgement is held.
+    /// Handles a marker. An error is returned immediately, and an acknowledgement is held back.
     pub(super) fn write_txn_marker(
         &mut self,
         marker: &WriteTxnMarkers,
@@ -165,7 +165,7 @@ impl Offsets {
         Ok(())
     }
 
-    /// The model applies the oldest marker: its acknowledgement goes out.
+    /// Releases the oldest held acknowledgement, when the model applies that marker.
     pub(super) fn materialise(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         if self.held.is_empty() {
             return Err(Difference::Missing("acknowledged marker".to_owned()));
@@ -174,7 +174,7 @@ impl Offsets {
         Ok(())
     }
 
-    /// The coordinator's verdict on a parked commit; one that is parked no more hears nothing.
+    /// Delivers the verification result for an offset commit. Ignored if the commit is no longer awaiting verification.
     pub(super) fn verified(
         &mut self,
         (identity, sequence): (Identity, Sequence),
@@ -197,7 +197,7 @@ impl Offsets {
         self.step(Event::CoordinatorAnswered { request, answer }, out)
     }
 
-    /// Committed offsets have been idle for too long.
+    /// Expires the committed offsets by advancing past their retention.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let later = now().plus_millis(Clock::OFFSETS_RETENTION_MS);
         let effects = self.core.handle(Event::Tick, later);
@@ -211,7 +211,7 @@ impl Offsets {
         self.replicate(out)
     }
 
-    /// A step of the core, with its effects.
+    /// Steps the state machine and returns its effects.
     pub(super) fn step_core(
         &mut self,
         input: Event,
@@ -220,13 +220,13 @@ impl Offsets {
         self.core.handle(input, now)
     }
 
-    /// Everything in the log is replicated.
+    /// Marks the whole log as replicated.
     pub(super) fn replicate_core(&mut self) -> Vec<Output> {
         let up_to = self.core.partition().log().end_offset();
         self.step_core(Event::Replicated { up_to }, now())
     }
 
-    /// The group, where somebody has joined it.
+    /// The group, if any member has joined it.
     pub(super) fn group(&self) -> Option<&fencepost::group::Group> {
         self.core.groups().next().map(|(_, group)| group)
     }
@@ -243,7 +243,7 @@ impl Offsets {
                     partition: self.index,
                     batch,
                 }),
-                // The log in memory is the one that is compared.
+                // Only the in-memory log is compared.
                 Output::Truncate { .. } => {}
                 Output::AskCoordinator {
                     request,
@@ -265,7 +265,7 @@ impl Offsets {
                         ghost: Ghost::NONE,
                     }));
                 }
-                // To a member: the harness has its own way to bring it back.
+                // A response to a member. The harness makes it rejoin separately.
                 Output::Reply { request, .. } if request == REQUEST => {}
                 Output::Reply {
                     request,
@@ -301,13 +301,13 @@ impl Offsets {
         Err(Difference::ThirdCopy)
     }
 
-    /// Whether a marker's effect is there that the model has yet to apply.
+    /// Whether production has applied a marker that the model has not applied yet.
     pub(super) fn is_ahead(&self) -> bool {
         !self.held.is_empty()
     }
 }
 
-/// A group coordinator that leads and has read its log.
+/// A group coordinator that is leader and has loaded its log.
 fn serving(partition: Partition) -> GroupCoordinator {
     let config = GroupConfig {
         offsets_retention_ms: Clock::OFFSETS_RETENTION_MS,
@@ -321,7 +321,7 @@ fn serving(partition: Partition) -> GroupCoordinator {
     core
 }
 
-/// The scenario's one input partition, as the group knows it.
+/// The offset commit key of the scenario's only input partition.
 fn key() -> OffsetCommitKey {
     OffsetCommitKey {
         group: GroupId::new(GROUP),
@@ -337,7 +337,7 @@ fn missing_stop(index: PartitionIndex) -> Difference {
     Difference::Missing(format!("stopped p{}", index.0))
 }
 
-/// What the sender hears instead of an acknowledgement that has not left the broker.
+/// The error that the sender receives in place of an acknowledgement that the broker never sent.
 fn lost(answer: Message) -> Message {
     match answer {
         Message::WriteTxnMarkersAnswer(m) => Message::WriteTxnMarkersAnswer(MarkerAnswer {

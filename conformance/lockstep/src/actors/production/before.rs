@@ -1,4 +1,4 @@
-//! What the model's state before a step says: the little that a core's shell would know.
+//! Queries on the model's state before a step, limited to what a state machine's driver would know.
 
 use super::Frame;
 use fencepost_spec::coordinator::{Stage, TransactionMetadata};
@@ -16,13 +16,13 @@ pub(super) fn is_fenced(before: &State, member: ProducerIndex) -> bool {
     group.is_some_and(|group| group.replaced.contains(member))
 }
 
-/// Whether an offset is staged: no rules of Kafka's let offsets expire then.
+/// Whether a transactional offset is pending. No Kafka rule set expires offsets in that case.
 pub(super) fn has_staged(before: &State) -> bool {
     let group = before.group.as_ref();
     group.is_some_and(|group| !group.staged.is_empty())
 }
 
-/// What a broker has stored of an id before the step.
+/// A broker's metadata for a transactional ID before the step.
 pub(super) fn stored(
     before: &State,
     broker: Option<BrokerId>,
@@ -32,17 +32,17 @@ pub(super) fn stored(
     coordinator.slots.get(usize::from(id?.0))?.metadata
 }
 
-/// Which completion of an id a marker sent now belongs to: the sender's bookkeeping.
+/// The completion round that a marker sent now belongs to, which the marker sender tracks.
 pub(super) fn round(before: &State, broker: BrokerId, id: TransactionalId) -> u8 {
     before.coordinators[usize::from(broker.0)].slots[usize::from(id.0)].round
 }
 
-/// Whether an answer belongs to the completion that its sender is at.
+/// Whether a marker response belongs to the coordinator's current completion.
 pub(super) fn is_current(before: &State, answer: &MarkerAnswer) -> bool {
     awaiting(before, answer).is_some()
 }
 
-/// The markers that the sender waits for, where an answer belongs to the completion that it is at.
+/// The partitions whose markers are outstanding, if the response belongs to the coordinator's current completion.
 pub(super) fn awaiting(before: &State, answer: &MarkerAnswer) -> Option<PartitionSet> {
     let coordinator = &before.coordinators[usize::from(answer.broker.0)];
     let slot = &coordinator.slots[usize::from(answer.transactional_id.0)];

@@ -1,4 +1,4 @@
-//! A message reaches the core that it is for.
+//! Delivers a message to the state machine that it is addressed to.
 
 use super::before::{awaiting, is_current, stored};
 use super::{Excluded, Frame, Production, Took};
@@ -44,7 +44,7 @@ impl Production {
                 self.request(frame, message, broker, when, &mut out)?;
             }
             Message::WriteTxnMarkersAnswer(m) => {
-                // The sender knows which of its requests an answer belongs to.
+                // The marker sender correlates responses with its requests.
                 if is_current(frame.before, m) {
                     self.broker(m.broker)?.marker_answered(m, &mut out)?;
                 }
@@ -86,7 +86,7 @@ impl Production {
         Ok(Took::Core(out))
     }
 
-    /// A step of a client. Answers to strangers are nobody's.
+    /// Takes a client's step. Responses to arbitrary clients have no recipient.
     pub(super) fn client(
         &mut self,
         frame: &Frame<'_>,

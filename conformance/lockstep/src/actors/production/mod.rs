@@ -16,7 +16,7 @@ use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 use std::sync::Arc;
 
-/// Where a step happens: the scenario, its rules, and the model's state before the step.
+/// The context of a step: the scenario, its rules, and the model's state before the step.
 #[derive(Clone, Copy, Debug)]
 pub struct Frame<'a> {
     /// The scenario.
@@ -25,33 +25,33 @@ pub struct Frame<'a> {
     pub rules: &'a Rules,
     /// The model's state before the step.
     pub before: &'a State,
-    /// Whether a retriable answer is "not enabled yet".
+    /// Whether a request that would get a retriable error is treated as not yet enabled.
     pub blocking: bool,
 }
 
-/// Which step production has no counterpart for, and why not.
+/// A step that has no counterpart in production.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Excluded {
-    /// What is left out.
+    /// A description of the step.
     pub what: &'static str,
-    /// Why.
+    /// The reason for the exclusion.
     pub reason: &'static str,
 }
 
-/// What a step of the production side was.
+/// How the production side took a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Took {
-    /// A core took it.
+    /// A broker-side state machine took it.
     Core(Outbox),
     /// A client took it.
     Client(ProducerIndex, Said),
-    /// It is a step of the model's own: network, transaction-state log, readers, budgets.
+    /// It affects only what the model owns: the network, the transaction-state log, consumers or fault budgets.
     Own,
     /// It cannot be taken.
     Excluded(Excluded),
 }
 
-/// Every production core of a scenario. Cheap to fork: a step copies only the cores that it touches.
+/// All production state machines of a scenario. Cheap to clone: a step copies only those that it touches.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Production {
     brokers: Vec<Arc<Broker>>,
@@ -61,10 +61,10 @@ pub struct Production {
 }
 
 impl Production {
-    /// The production side at the scenario's start, which `initial` is for the model.
+    /// Creates the production state that corresponds to the model's `initial` state.
     ///
     /// # Errors
-    /// [`Difference`] for a start that production cannot express.
+    /// [`Difference`] for an initial state that production cannot represent.
     pub fn new(scenario: &Scenario, rules: &Rules, initial: &State) -> Result<Self, Difference> {
         let topics = Topics {
             data: scenario.partitions,
@@ -156,7 +156,7 @@ impl Production {
     /// The last stable offset of a partition, while it has a leader.
     ///
     /// # Errors
-    /// [`Difference`] for an offset that the model cannot say.
+    /// [`Difference`] for an offset that the model cannot represent.
     pub fn last_stable_offset(
         &self,
         partition: PartitionIndex,
@@ -194,7 +194,7 @@ impl Production {
     }
 }
 
-/// Whether somebody may name a generation: then the group has members.
+/// Whether any request may carry a generation, in which case the group needs members.
 fn names_generations(scenario: &Scenario) -> bool {
     let fetches = scenario
         .workloads

@@ -1,4 +1,4 @@
-//! One step of the model's, taken by whichever core it is about.
+//! Dispatches a model action to the state machine that it concerns.
 
 use super::before::{has_staged, is_fenced, is_offsets, round};
 use super::{Excluded, Frame, Production, Took};
@@ -14,7 +14,7 @@ impl Production {
     /// Takes a step that the model takes too.
     ///
     /// # Errors
-    /// [`Difference`] where production cannot take it.
+    /// [`Difference`] if production cannot take it.
     pub fn take(&mut self, frame: &Frame<'_>, action: &Action) -> Result<Took, Difference> {
         if let Some(excluded) = limits::beyond(frame, action) {
             return Ok(Took::Excluded(excluded));

@@ -1,4 +1,4 @@
-//! The partition that the model would have in a data partition's place.
+//! Abstracts a data partition to the model's partition.
 
 use super::batch::abstract_batch;
 use super::{Replica, State};
@@ -12,10 +12,10 @@ use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
 
 impl Replica {
-    /// The partition that the model would have in its place, in the form of [`crate::map::normal_partition`].
+    /// The corresponding model partition, in the form of [`crate::map::normal_partition`].
     ///
     /// # Errors
-    /// [`Difference`] for a state that the model cannot say.
+    /// [`Difference`] for a state that the model cannot represent.
     pub fn abstract_state(&self, applied: Option<Offset>) -> Result<s::Partition, Difference> {
         let empty = s::Partition::new(self.index, Default::default());
         let mut partition = match &self.state {
@@ -53,7 +53,7 @@ fn abstract_stopped(empty: s::Partition, stored: &Stored) -> Result<s::Partition
     })
 }
 
-/// The parts that a partition core keeps, for data and offsets partitions alike.
+/// Abstracts a partition state machine, of either a data or an offsets partition.
 pub(in crate::actors) fn abstract_leading(
     empty: s::Partition,
     core: &Partition,
@@ -67,7 +67,7 @@ pub(in crate::actors) fn abstract_leading(
     Ok(partition)
 }
 
-/// The same but for the records.
+/// The same, without the records.
 pub(in crate::actors) fn abstract_leading_without_log(
     empty: s::Partition,
     core: &Partition,
@@ -157,7 +157,7 @@ fn abstract_producer(
     })
 }
 
-/// As the model has it, and Kafka: with each producer's last batch alone.
+/// Keeps only each producer's last batch, as the model and Kafka do.
 fn abstract_snapshot(snapshot: &Snapshot) -> Result<s::Snapshot, Difference> {
     let with_last = |(id, state)| {
         let mut entry = abstract_producer(id, state)?;
@@ -192,7 +192,7 @@ pub(super) fn abstract_parked(
     Ok(s::Parked {
         request: s::ParkedRequest::Produce(Produce {
             correlation,
-            // A parked batch is transactional, and each scenario's producer has its own id.
+            // A batch awaiting verification is transactional, and each producer of a scenario has its own ID.
             transactional_id: None,
             identity,
             partition: index,

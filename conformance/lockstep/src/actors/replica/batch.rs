@@ -1,4 +1,4 @@
-//! A batch of one record, and the model's record.
+//! Conversion between single-record batches and the model's records.
 
 use super::{LEADERSHIP, now};
 use crate::actors::Difference;
@@ -48,7 +48,7 @@ pub(in crate::actors) fn abstract_batch(batch: &RecordBatch) -> Result<s::Record
     })
 }
 
-/// The one record's payload: of data its only byte, of a staged offset the offset.
+/// The payload of the batch's only record: a data record's single byte, or an offset commit's offset.
 fn payload(batch: &RecordBatch) -> Option<Payload> {
     let mut records = batch.records().ok()?;
     let record = records.next()?.ok()?;

@@ -1,4 +1,4 @@
-//! A data partition at its leader: the partition core, with what is on its disk while it is stopped.
+//! A data partition at its leader: the partition state machine, or its disk contents while it is stopped.
 
 mod abstraction;
 mod batch;
@@ -19,7 +19,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 
-/// What a stopped replica has on its disk.
+/// The disk contents of a stopped replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Stopped {
     stored: Stored,
@@ -44,7 +44,7 @@ enum State {
 const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
 
 impl Replica {
-    /// An empty partition that leads.
+    /// Creates an empty partition as leader.
     pub fn new(index: PartitionIndex, verification: bool) -> Self {
         let config = PartitionConfig {
             verification,
@@ -58,7 +58,7 @@ impl Replica {
         }
     }
 
-    /// A partition that leads with these batches in its log, all replicated.
+    /// Creates a leader whose log holds these batches, all replicated.
     pub(super) fn seeded(
         index: PartitionIndex,
         verification: bool,
@@ -85,7 +85,7 @@ impl Replica {
         }
     }
 
-    /// The core, while it leads.
+    /// The state machine, if this replica is the leader.
     pub(super) fn core(&self) -> Result<&Partition, Difference> {
         match &self.state {
             State::Leading(core) => Ok(core),
@@ -95,12 +95,12 @@ impl Replica {
         }
     }
 
-    /// Whether the topic is gone.
+    /// Whether the topic has been deleted.
     pub(super) fn is_deleted(&self) -> bool {
         self.state == State::Deleted
     }
 
-    /// A batch arrives.
+    /// Handles Produce.
     pub(super) fn produce(
         &mut self,
         frame: &Frame<'_>,
@@ -128,7 +128,7 @@ impl Replica {
         self.step(frame, input, out)
     }
 
-    /// A marker arrives.
+    /// Handles a marker.
     pub(super) fn write_txn_marker(
         &mut self,
         frame: &Frame<'_>,
@@ -153,7 +153,7 @@ impl Replica {
         self.step(frame, Event::WriteTxnMarker(marker), out)
     }
 
-    /// The coordinator's verdict on a parked batch; one that is parked no more hears nothing.
+    /// Delivers the verification result for a batch. Ignored if the batch is no longer awaiting verification.
     pub(super) fn verified(
         &mut self,
         frame: &Frame<'_>,
@@ -178,7 +178,7 @@ impl Replica {
             .filter(|(parked, _)| {
                 parked.request.identity() == identity && parked.request.sequence() == sequence
             })
-            // Of equal ones the last copy, so that the first is left.
+            // Among identical requests, pick the last copy so that the first remains.
             .min_by_key(|(parked, request)| (*parked, std::cmp::Reverse(*request)));
         let Some((_, request)) = waiting else {
             return Ok(());
@@ -186,20 +186,20 @@ impl Replica {
         self.step(frame, Event::CoordinatorAnswered { request, answer }, out)
     }
 
-    /// One more record is on every replica.
+    /// Advances the high watermark by one record.
     pub(super) fn replicate(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let core = self.core()?;
         let up_to = ImplOffset::new(core.high_watermark().get() + 1);
         self.effects(|core| core.handle(Event::Replicated { up_to }, now()), out)
     }
 
-    /// Producers without an open transaction have been idle for too long.
+    /// Expires the producers that have no open transaction.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let later = now().plus_millis(Clock::PRODUCER_EXPIRATION_MS);
         self.effects(|core| core.handle(Event::Tick, later), out)
     }
 
-    /// The producer state is written to disk.
+    /// Writes a producer state snapshot.
     pub(super) fn take_snapshot(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         self.snapshot = Some(self.core()?.snapshot());
         out.write(Write::Snapshot {
@@ -213,7 +213,7 @@ impl Replica {
         self.snapshot.as_ref()
     }
 
-    /// The replica that comes up from this disk, and leads.
+    /// Recovers the replica from this disk, as leader.
     pub(super) fn recovered(&self, disk: &Disk) -> Result<Self, Difference> {
         let (core, snapshot) = disk.recover(self.config)?;
         Ok(Self {
@@ -223,7 +223,7 @@ impl Replica {
         })
     }
 
-    /// The leader is gone: whoever waits is told, and its disk, up to `end`, is what the next leader begins with.
+    /// Stops the leader and fails its pending requests. The next leader starts from its log up to `end`.
     pub(super) fn stop(&mut self, end: ImplOffset, out: &mut Outbox) -> Result<(), Difference> {
         self.resign(out)?;
         if self.snapshot.as_ref().is_some_and(|it| it.offset > end) {
@@ -245,7 +245,7 @@ impl Replica {
         Ok(())
     }
 
-    /// The replica reads what it has, and leads.
+    /// Recovers the stopped replica from its disk and makes it leader.
     pub(super) fn recover(&mut self) -> Result<(), Difference> {
         let State::Stopped(stopped) = &self.state else {
             return Err(Difference::Missing(format!("stopped p{}", self.index.0)));
@@ -256,7 +256,7 @@ impl Replica {
         Ok(())
     }
 
-    /// The topic is deleted. Whoever waits for its leader is told as when it stops.
+    /// Deletes the topic. Pending requests fail as they do when the leader stops.
     pub(super) fn delete(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         if let State::Leading(_) = self.state {
             self.resign(out)?;
@@ -300,7 +300,7 @@ impl Replica {
                     partition: self.index,
                     batch,
                 }),
-                // The log in memory is the one that is compared.
+                // Only the in-memory log is compared.
                 Effect::Truncate { .. } => {}
                 Effect::AskCoordinator {
                     request,
@@ -336,7 +336,7 @@ impl Replica {
         Ok(())
     }
 
-    /// The first offset that is not decided and replicated.
+    /// The last stable offset, if the partition has a leader.
     pub(super) fn last_stable_offset(&self) -> Result<Option<Offset>, Difference> {
         match &self.state {
             State::Leading(core) => Ok(Some(map::spec_offset(core.last_stable_offset())?)),
@@ -357,7 +357,7 @@ fn leading(mut core: Partition) -> Partition {
     core
 }
 
-/// The first copy of a request that is not outstanding.
+/// The lowest copy number of a request that is not outstanding.
 fn free_copy(core: &Partition, token: PartitionToken) -> Result<u8, Difference> {
     for copy in 0..2 {
         let request = token.copied(copy).pack()?;

@@ -1,4 +1,4 @@
-//! The offsets that a group commits with its transactions: each record is processed once.
+//! Checks the offsets that the group commits in transactions: each record is processed exactly once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ pub(super) fn judge(
         went_back(&later.txn.offsets, later.began, earlier, &who, found);
     }
     let mut asked: BTreeMap<Option<u32>, usize> = BTreeMap::new();
-    // How far the group was by then, as anybody was told.
+    // The committed offsets that clients have observed, by history index.
     let mut told: Vec<(usize, BTreeMap<Key, i64>)> = Vec::new();
     for (index, event) in history.iter().enumerate() {
         let What::Assign {
@@ -100,7 +100,7 @@ fn processed(committed: &[&Transaction<'_>], log: &Log, found: &mut Vec<Violatio
     }
 }
 
-/// Offsets are not below those that were committed before somebody asked for them, or began to commit them.
+/// Offsets must not be lower than those committed before their fetch or commit began.
 fn went_back(
     offsets: &BTreeMap<Key, i64>,
     began: usize,
@@ -121,7 +121,7 @@ fn went_back(
     }
 }
 
-/// A group goes on at an offset that a committed transaction has, or at the beginning.
+/// A group must resume from an offset of a committed transaction, or from the beginning.
 fn nobody_has(
     offsets: &BTreeMap<Key, i64>,
     committed: &[&Transaction<'_>],

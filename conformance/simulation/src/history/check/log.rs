@@ -1,20 +1,20 @@
-//! The partitions as readers saw them.
+//! The partitions' logs, reconstructed from what consumers read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{Event, Key, Kind, Polled, Property, Value, Violation, What};
 
-/// What readers saw, and what is committed.
+/// The records that consumers read, and the committed offsets.
 #[derive(Debug, Default)]
 pub(super) struct Log {
     seen: BTreeMap<Key, BTreeMap<i64, Value>>,
-    /// Where a value was seen first.
+    /// The partition and offset at which each value was first read.
     places: BTreeMap<Value, (Key, i64)>,
     /// The offsets of committed records.
     pub(super) committed: BTreeMap<Key, BTreeSet<i64>>,
 }
 
-/// What an event says that its process was given; a transaction says it twice.
+/// The records polled in an event. Both events of a transaction list them, so only the invocation counts.
 pub(super) fn polled(event: &Event) -> Option<&Polled> {
     match &event.what {
         What::Poll(polled) => Some(polled),
@@ -63,22 +63,22 @@ impl Log {
         }
     }
 
-    /// What readers saw at an offset.
+    /// The value that consumers read at an offset.
     pub(super) fn at(&self, key: &Key, offset: i64) -> Option<Value> {
         self.seen.get(key)?.get(&offset).copied()
     }
 
-    /// Whether somebody was given this value.
+    /// Whether any consumer read this value.
     pub(super) fn has(&self, value: Value) -> bool {
         self.places.contains_key(&value)
     }
 
-    /// Every value that somebody was given.
+    /// Every value that a consumer read.
     pub(super) fn values(&self) -> impl Iterator<Item = (Value, &(Key, i64))> {
         self.places.iter().map(|(value, place)| (*value, place))
     }
 
-    /// Whether somebody was given a record behind this offset.
+    /// Whether any consumer read a record past this offset.
     pub(super) fn goes_on_behind(&self, key: &Key, offset: i64) -> bool {
         let last = self.seen.get(key).and_then(BTreeMap::last_key_value);
         last.is_some_and(|(last, _)| *last > offset)

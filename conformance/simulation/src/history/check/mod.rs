@@ -1,4 +1,4 @@
-//! Judges a history: a pure function over its events.
+//! The history checker: a pure function of the events.
 
 mod group;
 mod log;
@@ -13,8 +13,8 @@ use super::{Event, Property, Violation, What};
 use log::Log;
 use transactions::Transactions;
 
-/// What a history shows that must not be; nothing, if all is well. Its last events must have read every partition to the end,
-/// or what was committed last counts as unseen.
+/// Returns the violations in a history. The history must end with a read of every partition to its end, or the last commits are
+/// reported as unseen.
 #[must_use]
 pub fn check(history: &[Event]) -> Vec<Violation> {
     let mut found = Vec::new();
@@ -47,7 +47,7 @@ fn identities(history: &[Event], found: &mut Vec<Violation>) {
     }
 }
 
-/// Leader epochs rise with each start.
+/// The leader epoch must increase with each start.
 fn leaderships(history: &[Event], found: &mut Vec<Violation>) {
     let mut last = None;
     for event in history {
@@ -63,7 +63,7 @@ fn leaderships(history: &[Event], found: &mut Vec<Violation>) {
     }
 }
 
-/// A process in a sentence.
+/// Names a process in a message.
 fn name(process: Option<u32>) -> String {
     process.map_or_else(
         || "an unknown process".to_owned(),

@@ -1,4 +1,4 @@
-//! What each reader was given, one after the other.
+//! Checks the sequence of records that each consumer received.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::log::{Log, polled};
 use super::name;
 use crate::history::{Event, Key, Kind, Property, Violation, What};
 
-/// A reader goes forward, and passes over nothing that is committed.
+/// A consumer must move forward and must not skip a committed record.
 pub(super) fn judge(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
     let mut positions: BTreeMap<(Option<u32>, &Key), i64> = BTreeMap::new();
     for event in history {

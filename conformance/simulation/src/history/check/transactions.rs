@@ -1,4 +1,4 @@
-//! Transactions: which of them are committed, and what must follow from that.
+//! Determines which transactions committed, and checks their guarantees.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::history::{Event, Key, Kind, Property, Txn, Value, Violation, What};
 #[derive(Debug)]
 pub(super) struct Transaction<'a> {
     pub(super) process: Option<u32>,
-    /// Where in the history it begins, and where it has surely ended.
+    /// The history index at which it begins, and the one by which it has definitely ended.
     pub(super) began: usize,
     pub(super) ended: Option<usize>,
     pub(super) txn: &'a Txn,
@@ -22,12 +22,12 @@ pub(super) struct Transaction<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Transactions<'a> {
     pub(super) all: Vec<Transaction<'a>>,
-    /// Who has sent a value.
+    /// The transaction that sent each value.
     senders: BTreeMap<Value, usize>,
 }
 
 impl<'a> Transactions<'a> {
-    /// Finds them. Where the client does not know how one has ended, it is committed if anybody saw a record of it.
+    /// Collects the transactions. One with an unknown outcome counts as committed if any consumer read one of its records.
     pub(super) fn new(history: &'a [Event], log: &mut Log, found: &mut Vec<Violation>) -> Self {
         let mut transactions = Self::default();
         let mut open: BTreeMap<Option<u32>, usize> = BTreeMap::new();
@@ -48,7 +48,7 @@ impl<'a> Transactions<'a> {
             } else if let Some(open) = open.remove(&event.process) {
                 let transaction = &mut transactions.all[open];
                 (transaction.kind, transaction.txn) = (event.kind, txn);
-                // Where nobody knows how it ends, nobody knows when.
+                // If the outcome is unknown, so is the time of completion.
                 transaction.ended = (event.kind != Kind::Info).then_some(index);
             }
         }
@@ -72,7 +72,7 @@ impl<'a> Transactions<'a> {
         transactions
     }
 
-    /// What brokers said of offsets must agree with itself and with what was read.
+    /// Acknowledged offsets must be consistent with each other and with what consumers read.
     fn acknowledged(&self, log: &Log, found: &mut Vec<Violation>) {
         let mut said: BTreeMap<(&Key, i64), Value> = BTreeMap::new();
         for transaction in &self.all {

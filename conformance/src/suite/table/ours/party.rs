@@ -200,7 +200,7 @@ pub(super) const CASES: &[Case] = &[
             s.pass_ms(1)?;
             s.joined(&mut a, "generation 2 by range, a leads [a (a range)]")?;
             s.join_at_once(&mut c, "UNKNOWN_MEMBER_ID")?;
-            // One that leaves is not waited for either.
+            // The rebalance does not wait for a member that leaves either.
             s.ask_for_id_again(&mut c)?;
             s.send_join(&mut a)?;
             s.joined(&mut a, "generation 2 by range, a leads [a (a range)]")?;

@@ -16,7 +16,7 @@ use crate::suite::wire::{Connection, Reader, malformed};
 /// Partitions by topic ID.
 pub type HeldTopics = BTreeMap<Uuid, Vec<i32>>;
 
-/// A heartbeat; what is `None` goes as null, which says that nothing has changed.
+/// A heartbeat. `None` is sent as null, which means unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerBeat {
     /// Group.
@@ -86,7 +86,7 @@ pub struct ConsumerMemberLine {
     pub assignment: HeldTopics,
     /// Its target assignment.
     pub target: HeldTopics,
-    /// 1 for a member of this protocol, 0 for one of the classic one, -1 where it is not said (version 0).
+    /// 1 for a consumer-protocol member, 0 for a classic member, -1 if unknown (version 0).
     pub kind: i8,
 }
 

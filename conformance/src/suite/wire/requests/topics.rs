@@ -128,7 +128,7 @@ impl Connection {
         Ok(ErrorCode(answer.error_code))
     }
 
-    /// Asks about a topic so that a broker with automatic creation creates it (Metadata v12).
+    /// Sends Metadata v12 for a topic, which creates it if the broker has auto-creation enabled.
     ///
     /// # Errors
     /// As [`Connection::call`].

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::suite::wire::Connection;
 
-/// Who commits, for KIP-447's check (v3 and later).
+/// The committing member, for KIP-447's check (v3 and later).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupMember {
     /// Generation of a classic group or member epoch, -1 for none.
