@@ -40,7 +40,7 @@ pub enum RoleState {
     Partition(Box<partition::Partition>, Option<group::Group>),
 }
 
-/// What an actor does unasked.
+/// An actor's spontaneous actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Tick {
     /// A producer starts.
@@ -53,7 +53,7 @@ pub enum Tick {
     SendMarker(TransactionalId, PartitionIndex),
     /// A coordinator sends a marker again.
     ResendMarker(TransactionalId, PartitionIndex),
-    /// A transaction's timeout passes.
+    /// A transaction times out.
     Timeout(TransactionalId),
     /// The log's oldest record is replicated.
     CommitRecord,
@@ -61,7 +61,7 @@ pub enum Tick {
     Materialise,
 }
 
-/// The faults that this host knows.
+/// The faults that this host supports.
 const FAULTS: [Fault; 3] = [Fault::ResendRequest, Fault::ResendMarker, Fault::Timer];
 
 /// The scenario of `world` as an [`ActorModel`]; `None` where the scenario needs more than this
@@ -144,7 +144,7 @@ impl Role {
         }
     }
 
-    /// The scenario and the rules, which also say where a message goes.
+    /// The scenario and rules, which also determine message routing.
     fn world(&self) -> &World {
         match self {
             Self::Producer(world, _)
@@ -298,7 +298,7 @@ impl Actor for Role {
         let mut sent = Out::default();
         if self.receive(&mut next, &message, &mut sent) == Step::Handled {
             self.finish(&next, sent, o);
-            // Even an unchanged state is taken over, so that the message counts as consumed.
+            // Write the state even if it is unchanged, so that the message counts as consumed.
             *state.to_mut() = next;
         }
     }

@@ -8,7 +8,7 @@ use crate::partition::Partition;
 use crate::step::{Context, Out, Step};
 
 impl Coordinator {
-    /// Takes a message addressed to the coordinator role.
+    /// Handles a message addressed to the coordinator role.
     pub fn handle(&mut self, ctx: &Context<'_>, message: &Message, out: &mut Out) -> Step {
         self.receive(&ctx.into(), message, out)
     }

@@ -1,4 +1,4 @@
-//! Which cells (request × state × answer) a run has taken.
+//! Decision-table coverage: the cells (request × state × response) that a run has taken.
 
 use crate::error_code::ErrorCode;
 use crate::transaction_metadata::TransactionState;
@@ -7,9 +7,9 @@ use std::fmt;
 /// The requests whose decisions are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CellRequest {
-    /// InitProducerId without an expected identity.
+    /// InitProducerId without an expected producer ID and epoch.
     InitProducerId,
-    /// InitProducerId with an expected identity (KIP-360).
+    /// InitProducerId with an expected producer ID and epoch (KIP-360).
     InitProducerIdExpected,
     /// InitProducerId that keeps a prepared transaction (KIP-939).
     InitProducerIdKeepPrepared,
@@ -41,7 +41,7 @@ pub enum CellRequest {
     OffsetFetch,
 }
 
-/// The state in which a request was met.
+/// The state in which a request was handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CellState {
     /// The broker does not lead.
@@ -54,11 +54,11 @@ pub enum CellState {
     Settled(TransactionState),
     /// A transaction state with a transition pending.
     Pending(TransactionState),
-    /// The partition knows nothing of the producer.
+    /// The partition has no state for the producer.
     NoProducerState,
     /// The partition has an open transaction of the producer.
     Open,
-    /// The partition knows the producer; nothing is open.
+    /// The partition has state for the producer, but no open transaction.
     Closed,
     /// The group is stable.
     GroupStable,
@@ -66,23 +66,23 @@ pub enum CellState {
     GroupRebalancing,
 }
 
-/// One cell: this request, met in this state, was answered so. NONE stands for "accepted": the
-/// answer itself may come after an append.
+/// One cell: a request, the state in which it was handled, and the resulting error code. NONE means accepted; the
+/// response itself may follow an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Cell {
     /// The request.
     pub request: CellRequest,
-    /// The state that it met.
+    /// The state in which it was handled.
     pub state: CellState,
-    /// The decision.
+    /// The error code.
     pub answer: ErrorCode,
 }
 
 impl Cell {
-    /// More than any [`number`](Self::number).
+    /// An exclusive upper bound on [`number`](Self::number).
     pub const NUMBERS: usize = 16 * 32 * 64;
 
-    /// A number of its own for each cell.
+    /// A unique index for the cell.
     pub fn number(&self) -> usize {
         let state = match self.state {
             CellState::NotLeading => 0,

@@ -15,7 +15,7 @@ pub struct Unreadable {
     pub expected: String,
 }
 
-/// The lines that say something, with their numbers (from 1): without comments, blank lines and the space around them.
+/// The non-empty lines, trimmed and without comments, with their numbers (from 1).
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let said = text
         .lines()
@@ -30,7 +30,7 @@ pub(crate) fn header_line(text: &str) -> Option<(&str, &str)> {
     (!key.contains(char::is_whitespace)).then(|| (key, value.trim()))
 }
 
-/// The word of a request in a trace.
+/// A request's keyword in a trace.
 pub fn request_word(kind: RequestKind) -> &'static str {
     match kind {
         RequestKind::InitProducerId => "init_producer_id",

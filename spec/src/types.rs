@@ -47,7 +47,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// The identity `(producer_id, producer_epoch)`.
+    /// Pairs a producer ID with an epoch.
     pub fn new(producer_id: ProducerId, producer_epoch: ProducerEpoch) -> Self {
         Self {
             producer_id,

@@ -1,12 +1,12 @@
-//! What a misspelt word may have meant.
+//! Suggestions for misspelt words.
 
 use std::collections::BTreeSet;
 
-/// So many words are offered.
+/// The maximum number of suggestions.
 const OFFERED: usize = 3;
-/// A word is near another from this likeness on, of 1.
+/// The minimum similarity, from 0 to 1, for a suggestion.
 const NEAR: f64 = 0.6;
-/// How like a word and a part of it are at least.
+/// The minimum similarity between a word and a substring of it.
 const PART: f64 = 0.7;
 
 /// The known words nearest to `word`, the nearest first; all of them where none is near.
@@ -14,7 +14,7 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Vec<&'a 
     let word = word.to_lowercase();
     let likeness = |other: &str| {
         let other = other.to_lowercase();
-        // Who knows a part of a long name has named it.
+        // A substring of a long name counts as a match.
         let long = word.len().min(other.len()) > 2;
         let part = long && (other.contains(&word) || word.contains(&other));
         let like = strsim::normalized_damerau_levenshtein(&word, &other);

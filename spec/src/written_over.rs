@@ -1,10 +1,10 @@
-//! Copies of an actor's state that are written over older ones: what lists have on the heap is used again, and lists of
-//! plain values are copied as a piece. A derived `Clone` does neither, and to copy states is much of a search's work.
+//! In-place cloning of an actor's state, which reuses the lists' heap allocations and copies lists of plain values in
+//! bulk. A derived `Clone` does neither, and copying states is much of a search's work.
 
 use crate::types::List;
 
-/// Implements `Clone` for a struct, of which every field is named: plain values, lists of plain values, and, where there are
-/// any, lists of what has a `Clone` of its own, and what else has one.
+/// Implements `Clone` for a struct. Every field must be listed: plain values, lists of plain values and, optionally,
+/// lists of items with their own `Clone` and other such fields.
 macro_rules! written_over {
     ($name:ident {
         values: [$($value:ident),* $(,)?],
@@ -34,7 +34,7 @@ macro_rules! written_over {
 
 pub(crate) use written_over;
 
-/// Copies a list over another, value by value: lists are short, and most are as long as the older one.
+/// Copies a list over another, element by element: lists are short, and their length rarely changes.
 #[inline]
 pub(crate) fn write_over<T: Clone, const N: usize>(list: &mut List<T, N>, source: &[T]) {
     let older = list.as_mut_slice();

@@ -89,12 +89,12 @@ fn is_fault(action: &Action, name: &str) -> bool {
     let fault = Fault::ALL.iter().find(|fault| fault.name() == name);
     fault.is_some_and(|fault| match fault_verb(*fault) {
         Some(verb) => action.verb_number() == verb,
-        // A stranger does many things.
+        // The arbitrary-client fault has no single verb.
         None => matches!(action, Action::Stranger { .. }),
     })
 }
 
-/// Who sent the request that a step delivers, or resumes after its verification.
+/// The sender of the request that a step delivers, or resumes after verification.
 fn asker(from: &State, action: &Action) -> Option<ProducerIndex> {
     use crate::message::Message;
     let (Action::Deliver { message, .. } | Action::FailVerification(message)) = action else {
@@ -134,7 +134,7 @@ fn asker(from: &State, action: &Action) -> Option<ProducerIndex> {
     }
 }
 
-/// The word of a request, as a trace has it.
+/// The request's keyword in a trace.
 fn request_of(request: CellRequest) -> &'static str {
     match request {
         CellRequest::InitProducerId
@@ -175,7 +175,7 @@ fn is(fact: Fact, world: &World, state: &State) -> bool {
     match fact {
         Fact::Compare(left, order, right) => match (number(left, state), number(right, state)) {
             (Some(left), Some(right)) => order.holds(left, right),
-            // What is not known is neither less nor more.
+            // A comparison with an undefined value is false.
             (_, _) => false,
         },
         Fact::Id(id, wanted) => {
@@ -231,12 +231,12 @@ fn is(fact: Fact, world: &World, state: &State) -> bool {
             let broken = properties::violated(world, state) & id.bit() != 0;
             broken || (properties::violated_terminally(world, state) & id.bit() != 0 && ends())
         }
-        // A transaction that the question leaves open was replaced, and steps are noted.
+        // `it` has already been substituted, and facts about steps are tracked by watches.
         Fact::Told(Txn::It, _) | Fact::Answered(..) | Fact::Happened(_) => false,
     }
 }
 
-/// What a read_committed reader made of a transaction's records.
+/// How a read_committed consumer handled a transaction's records.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Read {
     Nothing,
@@ -244,7 +244,7 @@ enum Read {
     PassedBy,
 }
 
-/// All that a reader may see, if it is fast.
+/// The furthest offset that a consumer can reach.
 fn stable(partition: &Partition) -> Offset {
     match partition.recovering {
         true => Offset(0),

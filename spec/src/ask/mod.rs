@@ -1,5 +1,5 @@
-//! Questions: a condition in the words that the stories print, and the model in which a search looks for the shortest way
-//! to where it holds.
+//! Queries: conditions in the vocabulary of printed traces, and the model that is searched for the shortest path to a
+//! state satisfying one.
 //!
 //! `p0 last stable offset < high watermark forever and id 0 CompleteCommit`
 

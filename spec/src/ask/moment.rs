@@ -1,16 +1,16 @@
-//! The model in which a question is searched: the world, with what the question has to remember beside each state.
+//! The model searched for a query: the underlying model, plus the history that the query needs in each state.
 
 use super::condition::{Condition, Fact, Txn};
 use super::observable::{Node, Observable, Watch};
 use crate::world::{State, World};
 use stateright::Model;
 
-/// A state, and what was seen on the way to it.
+/// A state with the history of the path to it.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub struct Moment<S = State> {
     /// The state.
     pub state: S,
-    /// A bit for each thing that the question asks about the way.
+    /// One bit for each event on the path that the query refers to.
     seen: u64,
 }
 
@@ -28,7 +28,7 @@ impl<S: Clone> Clone for Moment<S> {
     }
 }
 
-/// A world of which something is asked.
+/// A model combined with a query.
 #[derive(Clone, Debug)]
 pub struct Asked<M = World> {
     world: M,
@@ -38,8 +38,8 @@ pub struct Asked<M = World> {
 }
 
 impl<M: Observable> Asked<M> {
-    /// The question made ready for a world; `None` where it speaks of somebody who is not in it, or of more than can be
-    /// remembered.
+    /// Compiles the query for a model; `None` if it refers to something that the model lacks, or needs too many history
+    /// bits.
     pub fn of(world: M, condition: &Condition) -> Option<Self> {
         if !condition
             .facts()
@@ -64,7 +64,7 @@ impl<M: Observable> Asked<M> {
         &self.world
     }
 
-    /// Whether the condition holds in a state that something can follow.
+    /// Whether the condition holds in a non-terminal state.
     pub fn holds(&self, moment: &Moment<M::State>) -> bool {
         !self.end
             && self
@@ -72,13 +72,13 @@ impl<M: Observable> Asked<M> {
                 .holds(&self.world, &moment.state, moment.seen)
     }
 
-    /// Whether it holds in one that nothing can follow.
+    /// Whether the condition holds in a terminal state.
     pub fn holds_at_end(&self, moment: &Moment<M::State>) -> bool {
         self.condition
             .holds(&self.world, &moment.state, moment.seen)
     }
 
-    /// Takes a step, written over `to`; false where the action is not enabled.
+    /// Overwrites `to` with the successor. Returns false if the action is not enabled.
     pub fn step(
         &self,
         from: &Moment<M::State>,
@@ -96,7 +96,7 @@ impl<M: Observable> Asked<M> {
         taken
     }
 
-    /// What was seen, after a step to `state`. A watch reads what those before it have seen.
+    /// The history bits after a step to `state`. Each watch can read the bits of earlier watches.
     fn seen(&self, before: u64, notes: impl Fn(&Watch) -> bool, state: &M::State) -> u64 {
         let mut seen = before;
         for (bit, watch) in self.watches.iter().enumerate() {
@@ -142,7 +142,7 @@ impl Condition {
         }
     }
 
-    /// The same for one transaction after the other, where it speaks of `it`.
+    /// Instantiates `it`, if the condition uses it, with each transaction in turn.
     pub(super) fn about_one(&self, world: &impl Observable) -> Self {
         let speaks = |fact: &Fact| {
             matches!(

@@ -33,18 +33,18 @@ pub trait Observable: Model<State: Clone> + Clone {
     ) -> bool;
 }
 
-/// A condition made ready for a world: what needs a memory has a place in one.
+/// A compiled condition, in which each temporal subcondition has a history bit.
 #[derive(Clone, Debug)]
 pub(super) enum Node {
     All(Vec<Self>),
     Any(Vec<Self>),
     Not(Box<Self>),
-    /// What this watch waits for was seen.
+    /// The watch at this index has fired.
     Seen(u32),
     Is(Fact),
 }
 
-/// What is noted while a run goes on.
+/// An event to record during a run.
 #[derive(Clone, Debug)]
 pub(super) enum Watch {
     /// A state in which this holds.
@@ -54,7 +54,7 @@ pub(super) enum Watch {
 }
 
 impl Node {
-    /// Makes a condition ready. `end` becomes true where it speaks of the end.
+    /// Compiles a condition. Sets `end` if it refers to a terminal state.
     pub fn of(condition: &Condition, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
         match condition {
             Condition::Is(fact @ (Fact::Answered(..) | Fact::Happened(_))) => {
@@ -72,7 +72,7 @@ impl Node {
                 let part = Self::of(part, watches, end);
                 Self::seen(Watch::State(part), watches)
             }
-            // It was never otherwise.
+            // Always is compiled as "not ever not".
             Condition::Always(part) => {
                 let part = Self::of(part, watches, end);
                 let otherwise = Watch::State(Self::Not(Box::new(part)));
@@ -103,7 +103,7 @@ impl Node {
 }
 
 impl Watch {
-    /// Whether a state is what it waits for.
+    /// Whether the watch fires in this state.
     pub fn sees<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
         match self {
             Self::State(node) => node.holds(world, state, seen),
@@ -111,7 +111,7 @@ impl Watch {
         }
     }
 
-    /// Whether a step is what it waits for; `cell` is what it decided.
+    /// Whether the watch fires on this step, which took the decision-table cell `cell`.
     pub fn notes<M: Observable>(
         &self,
         from: &M::State,

@@ -1,4 +1,4 @@
-//! Reading a question.
+//! The query parser.
 
 use super::condition::*;
 use super::examples::EXAMPLES;
@@ -13,7 +13,7 @@ use crate::words::nearest;
 use std::str::FromStr;
 use thiserror::Error;
 
-/// The requests that are answered, as a trace writes them.
+/// The requests that have responses, by their trace keywords.
 pub(super) const REQUESTS: [&str; 9] = [
     "init_producer_id",
     "add_partitions_to_txn",
@@ -29,10 +29,10 @@ pub(super) const REQUESTS: [&str; 9] = [
 /// The longest condition, in bytes.
 const LONGEST: usize = 16_384;
 
-/// So deep may parentheses be.
+/// The maximum nesting depth of parentheses.
 const DEEPEST: usize = 32;
 
-/// A text that asks nothing.
+/// A query that could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{what}; expected {expected}")]
 pub struct NotUnderstood {
@@ -209,7 +209,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
         }
         [id, "broken"] => Fact::Broken(Id::parse(id)?),
         [what, "happened"] => {
-            // As a trace writes it, or as scenarios and bounds name the fault.
+            // Accept a trace verb, or a fault's name in scenarios and bounds.
             let verbs = VERBS.iter().map(|verb| verb.word);
             let mut known = verbs
                 .chain(Fault::ALL.iter().map(|fault| fault.name()))
@@ -230,7 +230,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
             error_code(error)?,
         ),
         ["application", told] => Fact::Told(Txn::It, fate(told)?),
-        // `P transaction P0: CommitTold`, as the stories print it.
+        // `P transaction P0: CommitTold`, as in printed traces.
         [who, which, told] if producer(who).is_some() => Fact::Told(txn(which)?, fate(told)?),
         [who, "open_transaction"] => Fact::Open(partition(who)?),
         [who, "passed", which] => Fact::PassedBy(reader(who)?, txn(which)?),
@@ -255,7 +255,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
     })
 }
 
-/// A number; on the right of a sign it may leave out whose it is.
+/// Parses a numeric term. On the right of a comparison its owner may be omitted.
 fn number(words: &[&str], left: Option<Number>) -> Option<Number> {
     let of = |p: PartitionIndex, what: &str| match what {
         "last_stable_offset" => Some(Number::LastStableOffset(p)),
@@ -301,7 +301,7 @@ fn error_code(word: &str) -> Option<ErrorCode> {
     ErrorCode::ALL.iter().find(is_it).copied()
 }
 
-/// As a trace writes it, or as Kafka does: `EndTxn`.
+/// Accepts a request's trace keyword or its Kafka name, such as `EndTxn`.
 fn request(word: &str) -> Option<&'static str> {
     let plain = |word: &str| word.replace('_', "").to_ascii_lowercase();
     REQUESTS
@@ -348,7 +348,7 @@ fn kind(word: &str) -> Option<Kind> {
     })
 }
 
-/// Which word is unknown, or what is like the question where none is.
+/// Reports the unknown word or, if every word is known, a similar valid query.
 fn unknown(words: &[&str]) -> NotUnderstood {
     let known = known();
     let is_known = |word: &str| {

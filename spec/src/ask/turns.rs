@@ -9,13 +9,13 @@ use stateright::Model;
 /// A part of a condition that holds from a step on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Turn {
-    /// The place of the step, from 0.
+    /// The index of the step, from 0.
     pub step: usize,
     /// The part.
     pub part: Condition,
 }
 
-/// The last step that makes each part of a condition true, in order; nothing of a part that held all along.
+/// The last step that makes each part of a condition true, in order. Parts that held throughout are omitted.
 pub fn turns(world: &World, condition: &Condition, actions: &[Action]) -> Vec<Turn> {
     turns_in(world, condition, actions)
 }
@@ -38,7 +38,7 @@ pub fn turns_in<M: Observable<Action: Copy>>(
     turns
 }
 
-/// What has to hold for the condition to hold at the end: of alternatives, the first that does.
+/// The parts that make the condition hold at the end. Of a disjunction, the first alternative that holds.
 fn parts<M: Observable<Action: Copy>>(
     world: &M,
     condition: &Condition,

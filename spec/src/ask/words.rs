@@ -1,4 +1,4 @@
-//! The words of a question: what several of them mean as one, and which say nothing.
+//! The query tokenizer: multi-word phrases and ignored words.
 
 use super::condition::{Fate, OTHER_FAULTS, Stage};
 use crate::coordinator::TransactionState;
@@ -7,7 +7,7 @@ use crate::fault::Fault;
 use crate::properties::NAMES;
 use crate::trace::vocabulary::VERBS;
 
-/// Several words that are one, as people write them and as the stories print them.
+/// Phrases that form one token, as users write them and as printed traces show them.
 const PHRASES: &[(&[&str], &str)] = &[
     (&["last", "stable", "offset"], "last_stable_offset"),
     (&["lso"], "last_stable_offset"),
@@ -47,7 +47,7 @@ const PHRASES: &[(&[&str], &str)] = &[
     (&["responds"], "answered"),
 ];
 
-/// Words that only make a sentence of it.
+/// Filler words, which are ignored.
 const SILENT: &[&str] = &[
     "a",
     "an",
@@ -70,7 +70,7 @@ const SILENT: &[&str] = &[
     "with",
 ];
 
-/// Words with a meaning of their own, beside those of the lists.
+/// The keywords that are in no other list.
 const OTHERS: &[&str] = &[
     "p0",
     "p1",
@@ -106,7 +106,7 @@ const OTHERS: &[&str] = &[
     "end",
 ];
 
-/// What people call something that has no word here, and a question that means it.
+/// Common words that are not keywords, each with a query that expresses it.
 const MEANT: &[(&[&str], &str)] = &[
     (
         &["lost", "lose"],
@@ -130,14 +130,14 @@ const MEANT: &[(&[&str], &str)] = &[
     (&["fenced"], "P answered PRODUCER_FENCED"),
 ];
 
-/// The question that a word stands for which no question may have.
+/// The query to suggest for a word that is not a keyword.
 pub(super) fn meant(word: &str) -> Option<&'static str> {
     let is_it = |words: &[&str]| words.iter().any(|it| it.eq_ignore_ascii_case(word));
     let found = MEANT.iter().find(|(words, _)| is_it(words));
     found.map(|(_, question)| *question)
 }
 
-/// Every word that a question may have.
+/// Every word that is valid in a query.
 pub(super) fn known() -> Vec<String> {
     let mut known: Vec<String> = OTHERS
         .iter()
@@ -172,8 +172,8 @@ pub(super) fn spelled(token: &str) -> String {
     phrase.map_or_else(|| token.to_owned(), |(words, _)| words.join(" "))
 }
 
-/// The words of a text, with signs apart, phrases as one word, and without those that say nothing. Names keep their letter
-/// case: `P0` is a transaction, `p0` a partition.
+/// Tokenizes a query: splits off operators, joins phrases and drops filler words. Names keep their case: `P0` is a
+/// transaction, `p0` a partition.
 pub(super) fn words(text: &str) -> Vec<String> {
     let mut spaced = String::new();
     let mut before = ' ';
@@ -209,7 +209,7 @@ pub(super) fn words(text: &str) -> Vec<String> {
     words
 }
 
-/// The fate that a word stands for, also as the stories print it: `CommitTold`.
+/// Parses a transaction outcome, also as printed traces spell it: `CommitTold`.
 pub(super) fn fate(word: &str) -> Option<Fate> {
     Some(match word.to_ascii_lowercase().as_str() {
         "commitasked" => Fate::CommitAsked,

@@ -1,4 +1,4 @@
-//! Building scenarios: a plain start and small changes of it.
+//! Scenario builders: a plain base scenario and its modifiers.
 
 use super::{Granularity, Scenario};
 use crate::client::{Item, Workload};
@@ -51,13 +51,13 @@ impl Workload {
         }
     }
 
-    /// The same with a staged offset at the end.
+    /// The same with a transactional offset commit at the end.
     pub fn with_offset(mut self) -> Self {
         self.items.push(Item::CommitOffset);
         self
     }
 
-    /// Consume-process-produce: fetch the offset, process the next input record, stage the offset.
+    /// Consume-process-produce: fetch the offset, process the next input record, commit the offset.
     pub fn processing(id: u8, inputs: u8) -> Self {
         Self {
             items: vec![
@@ -137,7 +137,7 @@ impl Scenario {
         }
     }
 
-    /// The same with answers delivered at once.
+    /// The same with responses delivered immediately.
     pub fn eager(self) -> Self {
         Self {
             granularity: Granularity::E2,
@@ -145,7 +145,7 @@ impl Scenario {
         }
     }
 
-    /// The same with retriable answers really sent.
+    /// The same with retriable errors actually sent.
     pub fn answering(self) -> Self {
         Self {
             blocking: false,
@@ -161,13 +161,13 @@ impl Scenario {
         }
     }
 
-    /// The same with a stepwise reader of partition 0.
+    /// The same with a stepwise consumer of partition 0.
     pub fn reader(mut self, level: IsolationLevel) -> Self {
         self.readers.push((PartitionIndex(0), level));
         self
     }
 
-    /// The same with the high watermark in steps of its own.
+    /// The same with the high watermark advancing in separate steps.
     pub fn replica_behind(self) -> Self {
         Self {
             pace: Pace {
@@ -178,7 +178,7 @@ impl Scenario {
         }
     }
 
-    /// The same with application in steps of its own.
+    /// The same with records applied in separate steps.
     pub fn apply_lag(self) -> Self {
         Self {
             pace: Pace {
@@ -189,7 +189,7 @@ impl Scenario {
         }
     }
 
-    /// The same from another start.
+    /// The same from another initial state.
     pub fn from(self, seed: Seed) -> Self {
         Self { seed, ..self }
     }

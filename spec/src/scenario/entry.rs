@@ -8,7 +8,7 @@ use crate::property_id::Id;
 use crate::rules::{Rules, Setting};
 use crate::types::*;
 
-/// Which rules a run is made under.
+/// The rule set of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RuleSet {
     /// `transaction.version` 0 and 1.
@@ -19,7 +19,7 @@ pub enum RuleSet {
     Upgrade,
 }
 
-/// In which set a scenario runs.
+/// The profile that searches a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Profile {
     /// `fencepost check`.
@@ -35,9 +35,9 @@ pub enum Profile {
 pub struct Entry {
     /// Its name.
     pub name: &'static str,
-    /// What it is about.
+    /// Its description.
     pub says: &'static str,
-    /// In which set it runs.
+    /// The profile that searches it.
     pub profile: Profile,
     /// Its rule sets, each with exactly the properties that it violates.
     pub runs: &'static [(RuleSet, &'static [Id])],

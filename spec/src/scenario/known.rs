@@ -1,14 +1,14 @@
-//! Why Kafka's own rules break a property in a scenario, in a sentence, with the upstream issue where there is one.
+//! Why Kafka's own rules violate a property in a scenario, in one sentence, with the upstream issue if there is one.
 //! `docs/DEVIATIONS.md` has the details.
 
 use super::RuleSet;
 
-/// Why a scenario's runs break what they are expected to.
+/// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownBreak {
     /// The scenario's name.
     pub scenario: &'static str,
-    /// Under which rules, where others break it otherwise.
+    /// The rule set, if the explanation differs between rule sets.
     pub rules: Option<RuleSet>,
     /// What goes wrong.
     pub says: &'static str,
@@ -34,7 +34,7 @@ const fn reported(scenario: &'static str, says: &'static str, issue: &'static st
     }
 }
 
-/// Every scenario that the right rules break, the gravest first.
+/// Every scenario with a violation under the unmutated rules, most severe first.
 pub const KNOWN_BREAKS: &[KnownBreak] = &[
     reported(
         "leaderless",
@@ -147,7 +147,7 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
 ];
 
 impl KnownBreak {
-    /// Of the scenario of this name under these rules.
+    /// The explanation for this scenario and rule set.
     pub fn of(scenario: &str, rules: RuleSet) -> Option<&'static Self> {
         let is_it = |known: &&Self| {
             known.scenario == scenario && known.rules.is_none_or(|only| only == rules)

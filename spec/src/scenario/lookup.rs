@@ -4,7 +4,7 @@ use super::catalogue::CATALOGUE;
 use super::entry::Entry;
 use super::pairs;
 
-/// The scenario of this name, in letters of either case: of the catalogue, or one made of [faults](pairs).
+/// The scenario with this name, ignoring case: a catalogue entry or a combination of [faults](pairs).
 pub fn find(name: &str) -> Option<&'static Entry> {
     let known = CATALOGUE.iter().find(|e| e.name.eq_ignore_ascii_case(name));
     known.or_else(|| match pairs::named(name).as_slice() {

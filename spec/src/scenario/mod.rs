@@ -26,7 +26,7 @@ use crate::partition::Pace;
 use crate::types::*;
 use seed::Seed;
 
-/// Which deliveries are steps of their own.
+/// Which deliveries are separate steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Granularity {
     /// Every one.
@@ -53,7 +53,7 @@ pub struct Scenario {
     pub partitions: u8,
     /// Whether there is an offsets partition with a group.
     pub offsets: bool,
-    /// Stepwise readers.
+    /// Stepwise consumers.
     pub readers: Vec<(PartitionIndex, IsolationLevel)>,
     /// The budget of each fault.
     pub budgets: Budgets,
@@ -75,12 +75,12 @@ pub struct Scenario {
     pub verification: bool,
     /// Whether clients and leaders may contact a deposed coordinator even after a peer has seen its successor.
     pub stale_routing: bool,
-    /// The ghost numbering: 0 but in the test that renames.
+    /// The ghost numbering: 0 except in the test that changes it.
     pub ghost_key: u8,
 }
 
 impl Scenario {
-    /// Whether a request of this kind may be sent again unasked.
+    /// Whether a request of this kind may be resent before any response.
     pub fn resends(&self, kind: RequestKind) -> bool {
         self.resend_only.is_none_or(|only| only == kind)
     }

@@ -8,21 +8,21 @@ pub enum Seed {
     /// Nothing: an empty log.
     #[default]
     Fresh,
-    /// Id 0 is logged as Empty with this identity; fresh producer ids start at `next`.
+    /// Transactional ID 0 is logged as Empty with this producer ID and epoch; new producer IDs start at `next`.
     Logged {
-        /// The stored identity.
+        /// The stored producer ID and epoch.
         identity: Identity,
         /// The first fresh producer id.
         next: ProducerId,
     },
     /// Partition 0 has seen producer 1 up to this sequence, and the producer goes on from there.
     SequenceAt(Sequence),
-    /// KIP-939: id 0 is logged as Ongoing on partition 0 with a taken-over client identity, and
-    /// the partition holds its data.
+    /// KIP-939: transactional ID 0 is logged as Ongoing on partition 0 and taken over by a new client. The partition
+    /// holds the transaction's data.
     TakenOver {
-        /// The identity of the transaction.
+        /// The transaction's producer ID and epoch.
         ongoing: Identity,
-        /// The identity that the client was last given.
+        /// The producer ID and epoch last returned to the client.
         client: Identity,
         /// The first fresh producer id.
         next: ProducerId,

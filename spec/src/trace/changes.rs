@@ -6,18 +6,17 @@ use std::fmt;
 /// A fact that is new, gone or different.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// Whose, as in [`Fact::actor`].
+    /// The actor, as in [`Fact::actor`].
     pub actor: String,
-    /// Which.
+    /// The field.
     pub field: String,
-    /// What it was; `None` for what is new.
+    /// The old value; `None` if the field is new.
     pub before: Option<String>,
-    /// What it is; `None` for what is gone.
+    /// The new value; `None` if the field was removed.
     pub after: Option<String>,
 }
 
-/// What differs between the facts of two states: first what is gone or different, in the order of
-/// the first, then what is new.
+/// The differences between two states: removed and changed fields in their original order, then new fields.
 pub fn changes(before: &[Fact], after: &[Fact]) -> Vec<Change> {
     let mut changes = Vec::new();
     for old in before {
@@ -48,7 +47,7 @@ fn find<'a>(facts: &'a [Fact], wanted: &Fact) -> Option<&'a Fact> {
 }
 
 impl Change {
-    /// Whether it is a message that was sent or taken.
+    /// Whether it is a message that was sent or consumed.
     pub fn is_message(&self) -> bool {
         self.actor == "network"
     }

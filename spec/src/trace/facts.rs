@@ -1,5 +1,5 @@
-//! A state in Kafka's terms, as a list of facts: actor, field, value. Two lists compared say what
-//! a step changed; one list is what a reader of a state is shown.
+//! A state in Kafka's terms, as a list of facts: actor, field, value. One list displays a state, and the difference
+//! between two shows what a step changed.
 
 use super::line::in_flight;
 use crate::client::{Outcome, Producer, Reader, ReaderStage};
@@ -10,15 +10,14 @@ use crate::properties::Id;
 use crate::world::State;
 use std::fmt::{self, Display};
 
-/// One thing that is so in a state.
+/// One field of a state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fact {
-    /// Whose: an actor's name as in a trace, `network` for messages in flight, `property` for
-    /// what a step has broken.
+    /// An actor's name as in a trace, `network` for messages in flight, or `property` for a step's violations.
     pub actor: String,
-    /// Which.
+    /// The field's name.
     pub field: String,
-    /// What it is.
+    /// Its value.
     pub value: String,
 }
 
@@ -28,7 +27,7 @@ impl Display for Fact {
     }
 }
 
-/// Everything that is so in `state`, in a fixed order.
+/// Every fact of `state`, in a fixed order.
 pub fn facts(state: &State) -> Vec<Fact> {
     let mut list = List(Vec::new());
     for producer in &state.producers {
@@ -63,7 +62,7 @@ pub fn facts(state: &State) -> Vec<Fact> {
 struct List(Vec<Fact>);
 
 impl List {
-    /// Adds a fact. What has the name of another one stands beside it: a step is told by the names of what it changed.
+    /// Adds a fact. Facts with the same name are merged, because a step's changes are matched by name.
     fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
         let fact = Fact {
             actor: actor.to_string(),
@@ -159,7 +158,7 @@ impl List {
                 self.metadata("log", &format!("id {id}"), record);
             }
         }
-        // By id: numbered, the next record would seem to change into the one behind it.
+        // Keyed by transactional ID: with indices, each record would appear to change into its successor.
         for record in &log.appended {
             let state = record.value.map(|m| format!("{:?}", m.state));
             let field = format!("id {} not replicated", record.transactional_id.0);
@@ -174,7 +173,7 @@ impl List {
             self.add(&name, format!("offset {}", record.offset.0), text(record));
         }
         self.add(&name, "high_watermark", p.high_watermark.0);
-        // Without its producer state a leader would take every transaction for decided, so it serves nobody.
+        // Without its producer state a leader would treat every transaction as decided, so it serves no requests.
         let stable = match p.recovering {
             true => "not known before it has recovered".to_owned(),
             false => p.last_stable_offset().0.to_string(),

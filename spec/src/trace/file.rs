@@ -34,11 +34,11 @@ fn written(word: &str, line: usize) -> Result<&'static Entry, Unreadable> {
 /// What a trace is expected to show.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expect {
-    /// No property is violated on the way.
+    /// No property is violated at any step.
     Holds,
     /// These properties are violated at the end.
     Violates(Vec<Id>),
-    /// The last state is a witness of this property: what it talks about is reached.
+    /// The last state is a witness of this property: its precondition is reached.
     Witness(Id),
     /// The steps after this one form a fair cycle that never satisfies the property. Retriable errors are sent.
     Lasso(Id, usize),
@@ -65,8 +65,8 @@ impl TraceFile {
     /// Reads a trace.
     ///
     /// # Errors
-    /// [`Unreadable`], with the line, for a header that is not complete or names something that
-    /// there is not, and for an action with an unknown word.
+    /// [`Unreadable`], with the line, if the header is incomplete or has an unknown name, or if an action has an
+    /// unknown word.
     pub fn read(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
         let scenarios = CATALOGUE.iter().map(|e| e.name);
@@ -153,7 +153,7 @@ impl<'a> Parts<'a> {
         })
     }
 
-    /// What stands behind a header, with the number of its line.
+    /// A header's value, with its line number.
     pub fn get(&self, key: &str) -> Result<(usize, &'a str), Unreadable> {
         let found = self.header.iter().rfind(|(_, known, _)| *known == key);
         let found = found.map(|(line, _, value)| (*line, *value));
@@ -165,7 +165,7 @@ impl<'a> Parts<'a> {
         })
     }
 
-    /// What a header names, among those that are known.
+    /// Looks up a header's value among the known names.
     pub fn named<T>(
         &self,
         key: &str,
@@ -180,7 +180,7 @@ impl<'a> Parts<'a> {
         })
     }
 
-    /// The mutant that is on, or none.
+    /// The active mutant, if any.
     pub fn mutant<T>(
         &self,
         find: impl FnOnce(&str) -> Option<T>,
@@ -193,7 +193,7 @@ impl<'a> Parts<'a> {
         self.named("mutant", find, iter::once("none").chain(known))
     }
 
-    /// What the trace shows.
+    /// The trace's expected result.
     pub fn expect(&self) -> Result<Expect, Unreadable> {
         let (line, value) = self.get("expect")?;
         expect(value, line)

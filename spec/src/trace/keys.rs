@@ -1,13 +1,13 @@
-//! The values that the verbs of a trace take, each with its name, and the lists of them that several verbs share.
+//! The named arguments of trace verbs, and the argument lists that several verbs share.
 
 use super::ValueKind::{self, *};
 
-/// A value that a verb takes.
+/// A named argument of a verb.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key {
     /// Its name.
     pub name: &'static str,
-    /// What it may be.
+    /// The type of its value.
     pub kind: ValueKind,
     /// Whether it may be left out.
     pub optional: bool,
@@ -44,9 +44,9 @@ pub(super) const EPOCH: Key = must("epoch", Number);
 pub(super) const ID: Key = must("id", Number);
 pub(super) const ROUND: Key = must("round", Number);
 
-/// Somebody who is no producer of the scenario sends it.
+/// The sender is an arbitrary client outside the scenario.
 pub(super) const STRANGER: Key = may("stranger", True);
-/// The transactional id that a stranger names, but for the first. Of a producer it is known.
+/// The transactional ID in an arbitrary client's request, unless it is the first. A producer's ID is implied.
 pub(super) const NAMES: Key = may("id", Number);
 
 pub(super) const ADD: &[Key] = &[

@@ -1,5 +1,5 @@
-//! Judging a lasso that was replayed: a fair run on which a liveness property is never satisfied again. It shares
-//! nothing with the search that found it.
+//! Checks a replayed lasso: a fair run on which a liveness property is never satisfied again. The check is independent
+//! of the search that found it.
 
 use super::Replayed;
 use crate::properties::Id;
@@ -8,7 +8,7 @@ use crate::world::{Action, State, World};
 use std::collections::BTreeSet;
 use thiserror::Error;
 
-/// Why a replayed trace is no lasso of a property.
+/// Why a replayed trace is not a lasso for a property.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum NoLasso {
     /// There is no such step to go back to.
@@ -25,17 +25,17 @@ pub enum NoLasso {
         /// The step.
         step: usize,
     },
-    /// A fair run would not stay.
+    /// The cycle is not fair.
     #[error("the cycle is not fair: it starves the step in which {0}")]
     NotFair(&'static str),
 }
 
 impl Replayed {
-    /// Checks that the run, going on from the state after step `from` to the last one over and over, is fair and
-    /// violates `id`. With `from` the last step, it stays in its last state.
+    /// Checks that repeating the steps after step `from` forever is fair and violates `id`. If `from` is the last step,
+    /// the run stutters in its last state.
     ///
     /// # Errors
-    /// [`NoLasso`] says why not.
+    /// [`NoLasso`] with the reason.
     pub fn lasso(&self, world: &World, id: Id, from: usize) -> Result<(), NoLasso> {
         let cycle = self.states.get(from..).ok_or(NoLasso::NoSuchStep(from))?;
         let first = cycle.first().ok_or(NoLasso::NoSuchStep(from))?;

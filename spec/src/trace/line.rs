@@ -83,7 +83,7 @@ fn coordinator(b: BrokerId) -> String {
     format!("coordinator/{}", b.0)
 }
 
-/// The transactional id of a request whose line does not have it: a producer has one, a stranger any.
+/// The transactional ID of a request whose line omits it. A producer has only one, but an arbitrary client may use any.
 fn named_id(message: &Message) -> Option<TransactionalId> {
     match message {
         Message::InitProducerId(m) => m.transactional_id,

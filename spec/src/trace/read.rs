@@ -1,4 +1,4 @@
-//! Reading a line: every word is looked up before anything is run.
+//! Parses a trace line. Every word is validated before the trace is replayed.
 
 use super::vocabulary::{ActorKind, Key, VERBS, Verb, find_verb};
 use super::{Line, Unreadable};
@@ -65,7 +65,7 @@ impl Line {
         self.told(|_| true)
     }
 
-    /// The same with the values alone that tell who acts for which transaction, and how it comes out.
+    /// The same with only the values that identify the sender, the transaction and the outcome.
     pub fn summary(&self) -> String {
         const TELLING: [&str; 6] = ["from", "identity", "result", "error", "state", "txn"];
         self.told(|key| TELLING.contains(&key))

@@ -12,12 +12,12 @@ pub struct Replayed {
     pub actions: Vec<Action>,
     /// The states: the initial one, then the one after each action.
     pub states: Vec<State>,
-    /// The properties that the last state violates, as a mask of bits; what only shows where
-    /// nothing can follow is in it when nothing can.
+    /// The properties that the last state violates, as a bit mask. Includes the terminal-state properties if that state
+    /// is terminal.
     pub violated: u32,
 }
 
-/// A known action that is not enabled where it stands.
+/// A known action that is not enabled at its step.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("line {line}: step {step} is not enabled: {action}")]
 pub struct NotEnabled {
@@ -25,9 +25,9 @@ pub struct NotEnabled {
     pub line: usize,
     /// The step, from 1.
     pub step: usize,
-    /// The action as it stands in the file.
+    /// The action as written in the file.
     pub action: Line,
-    /// What was enabled.
+    /// The enabled actions.
     pub enabled: Vec<Line>,
 }
 
@@ -59,7 +59,7 @@ pub fn replay(world: &World, lines: &[(usize, Line)]) -> Result<Replayed, NotEna
             let mut all = enabled.iter();
             all.find(|(action, _)| fits(&Line::from(action).to_string()))
         };
-        // Older traces leave out which id a stranger names.
+        // Older traces omit the transactional ID of an arbitrary client's request.
         let older = format!("{text} id=");
         let found = like(&|it| it == text).or_else(|| like(&|it| it.starts_with(&older)));
         let Some((action, next)) = found else {
@@ -81,7 +81,7 @@ pub fn replay(world: &World, lines: &[(usize, Line)]) -> Result<Replayed, NotEna
     Ok(run)
 }
 
-/// What a state violates, counting what shows only where nothing can follow.
+/// The properties that a state violates, including the terminal-state properties if it is terminal.
 pub fn violated_at_end(world: &World, state: &State) -> u32 {
     let mut violated = properties::violated(world, state);
     if world.enabled(state).is_empty() {
@@ -98,7 +98,7 @@ impl Replayed {
 
     /// The last state.
     pub fn last(&self) -> &State {
-        // `replay` puts the initial state in and takes nothing out.
+        // `replay` always stores the initial state.
         &self.states[self.states.len() - 1]
     }
 }

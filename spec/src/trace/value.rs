@@ -1,11 +1,11 @@
-//! What the values of a trace may be.
+//! The value types in a trace.
 
 use super::request_word;
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::message::RequestKind;
 
-/// What a value is.
+/// The type of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ValueKind {
     /// A whole number.
@@ -28,7 +28,7 @@ pub enum ValueKind {
     ErrorName,
     /// A transaction state, or `tombstone`.
     StateName,
-    /// The word of a request.
+    /// A request's keyword.
     RequestWord,
     /// Only `true`: a flag that is off is left out.
     True,
@@ -78,8 +78,7 @@ impl ValueKind {
         }
     }
 
-    /// The value that `text` means: itself, or the one that differs in nothing but the case of its letters. `None` for
-    /// what is no such value.
+    /// The canonical spelling of `text`, ignoring case; `None` if it is not a value of this type.
     pub fn meant(self, text: &str) -> Option<String> {
         let states = TransactionState::ALL.map(|state| format!("{state:?}"));
         let errors = ErrorCode::ALL.iter().map(|error| error.name().to_owned());
@@ -97,7 +96,7 @@ impl ValueKind {
             .find(|text| self.accepts(text))
     }
 
-    /// What such a value is, for a message.
+    /// A description of the type, for error messages.
     pub fn expected(self) -> String {
         match self {
             Self::Number => "a whole number".to_owned(),

@@ -1,4 +1,4 @@
-//! Which verb an action is: a number, so that a search can count millions of them.
+//! Maps each action to the index of its verb, so that a search can count millions of them cheaply.
 
 use super::vocabulary::ActorKind::{self, *};
 use super::vocabulary::{VERBS, Verb};
@@ -6,7 +6,7 @@ use crate::fault::Fault;
 use crate::message::Message;
 use crate::world::Action;
 
-/// The position of a verb in [`VERBS`], found when this is compiled.
+/// The position of a verb in [`VERBS`], computed at compile time.
 const fn at(actor: ActorKind, word: &str) -> usize {
     let mut i = 0;
     while i < VERBS.len() {
@@ -121,7 +121,7 @@ impl Verb {
     }
 }
 
-/// The position in [`VERBS`] of what a fault does; `None` for a stranger, who does many things.
+/// The position in [`VERBS`] of a fault's verb; `None` for the arbitrary client, which has many.
 pub fn fault_verb(fault: Fault) -> Option<usize> {
     Some(match fault {
         Fault::ResendRequest => const { at(Producer, "resend_request") },

@@ -1,7 +1,7 @@
-//! Every word that a trace may use: the actors, what each can do, and with which values.
+//! The vocabulary of traces: the actors, their verbs, and each verb's arguments.
 //!
-//! The list is closed. A word outside it makes a trace unreadable, so that a slip of the pen is
-//! told apart from a step that the protocol does not allow.
+//! The list is closed. Any other word is a syntax error, which distinguishes a typo from a step that the protocol does
+//! not allow.
 
 use super::ValueKind::*;
 use super::keys::*;
@@ -22,22 +22,22 @@ pub enum ActorKind {
     Partition,
     /// `group`: the group coordinator.
     Group,
-    /// `reader/N`: a stepwise reader.
+    /// `reader/N`: a stepwise consumer.
     Reader,
     /// `manager`: the external transaction manager (KIP-939).
     Manager,
     /// `cluster`: the controller.
     Cluster,
-    /// `network`: what is lost in flight.
+    /// `network`: message loss.
     Network,
 }
 
 /// What an actor can do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Verb {
-    /// The word.
+    /// The keyword.
     pub word: &'static str,
-    /// Who can do it.
+    /// The kind of actor that performs it.
     pub actor: ActorKind,
     /// The values, in their fixed order.
     pub keys: &'static [Key],

@@ -1,4 +1,4 @@
-//! The end of the epochs, and two-phase commit.
+//! Epoch exhaustion and two-phase commit.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

@@ -1,4 +1,4 @@
-//! Readers, and what partitions keep.
+//! Consumers and partition storage.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

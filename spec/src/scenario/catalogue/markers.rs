@@ -1,4 +1,4 @@
-//! Markers that are lost, late, refused or forged.
+//! Markers that are lost, late, rejected or forged.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

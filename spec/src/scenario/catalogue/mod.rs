@@ -1,4 +1,4 @@
-//! The named scenarios, with what each rule set is expected to break.
+//! The named scenarios, with the expected violations under each rule set.
 
 mod batches;
 mod elections;

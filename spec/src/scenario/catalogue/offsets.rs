@@ -1,4 +1,4 @@
-//! Staged offsets and the group that they belong to.
+//! Transactional offset commits and their group.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

@@ -1,4 +1,4 @@
-//! Requests that are sent again, answered late, or refused: one id, no fail-over.
+//! Resent requests, delayed responses and rejections, with one transactional ID and no failover.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

@@ -1,4 +1,4 @@
-//! Somebody who sends any request with any identity: for coverage and for random walks.
+//! An arbitrary client that sends any request with any producer ID and epoch, for coverage and random walks.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};
@@ -130,7 +130,7 @@ pub(super) const CROWD_WIDE: Entry = Entry {
     }),
 };
 
-/// The faults of a crowd. No budget is past what the small numbers of the model can count.
+/// The fault budgets of a crowded scenario. None overflows the model's narrow counters.
 fn crowded(scenario: Scenario) -> Scenario {
     [
         (Fault::Stranger, 255),

@@ -1,11 +1,11 @@
-//! Who takes part while two faults strike: four small casts, each of which shows what the others cannot.
+//! The clients that a fault combination runs against: four small sets, each exposing behaviour that the others cannot.
 
 use super::Faults;
 use crate::client::Workload;
 use crate::fault::Fault;
 use crate::scenario::Scenario;
 
-/// What only members of a group meet.
+/// The faults that affect only group members.
 const OF_GROUP: [Fault; 4] = [
     Fault::OffsetExpiry,
     Fault::Rebalance,
@@ -13,23 +13,23 @@ const OF_GROUP: [Fault; 4] = [
     Fault::StaticReplacement,
 ];
 
-/// What takes a second member.
+/// The faults that need a second member.
 const OF_MEMBERS: [Fault; 3] = [
     Fault::Rebalance,
     Fault::MemberExpiry,
     Fault::StaticReplacement,
 ];
 
-/// Who takes part.
+/// A set of clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Cast {
-    /// One producer that goes on.
+    /// One producer that keeps running.
     Alone,
-    /// One producer that never comes back: only the coordinator can end what it left open.
+    /// One producer that crashes and never restarts, so only the coordinator can end its open transaction.
     Gone,
     /// Two instances of one id, the older one still writing.
     Two,
-    /// A member of a group that processes its input; two of them where membership is at stake.
+    /// A group member that processes its input, or two members if a fault changes the membership.
     Group,
 }
 
@@ -37,7 +37,7 @@ impl Cast {
     /// Every cast.
     pub const ALL: [Self; 4] = [Self::Alone, Self::Gone, Self::Two, Self::Group];
 
-    /// Its word in the names of scenarios.
+    /// Its keyword in scenario names.
     pub fn name(self) -> &'static str {
         match self {
             Self::Alone => "alone",
@@ -47,7 +47,7 @@ impl Cast {
         }
     }
 
-    /// Who it is, as the beginning of a sentence.
+    /// Its description, as the beginning of a sentence.
     pub fn says(self) -> &'static str {
         match self {
             Self::Alone => "One producer with two transactions",
@@ -57,24 +57,24 @@ impl Cast {
         }
     }
 
-    /// Whether these faults can strike it.
+    /// Whether these faults apply to it.
     pub(crate) fn is_struck(self, faults: Faults) -> bool {
         let of_group = faults.iter().any(|fault| OF_GROUP.contains(&fault));
         let anybody = faults.contains(Fault::Stranger);
         match self {
             Self::Alone => !of_group,
             Self::Gone | Self::Two => !of_group && !anybody,
-            // A stranger's requests make each state many: they are tried where least else happens.
+            // An arbitrary client multiplies the state space, so it is added only to the smallest scenarios.
             Self::Group => of_group || !anybody,
         }
     }
 
-    /// The scenario before anything else goes wrong.
+    /// The scenario before the combination's faults are added.
     pub(super) fn scenario(self, faults: Faults) -> Scenario {
         let p = Workload::sending(&[0], 1);
         match self {
             Self::Alone => Scenario::plain(vec![Workload::sending(&[0], 2)], 1),
-            // The timer comes again where the first time came to nothing, as Kafka's does.
+            // As in Kafka, the timer fires again if its first attempt had no effect.
             Self::Gone => Scenario::plain(vec![p], 1)
                 .fault(Fault::ProducerCrash, 1)
                 .fault(Fault::Timer, 2),
@@ -98,17 +98,17 @@ impl Cast {
     }
 }
 
-/// The same with one of `fault`, and with what the fault needs to do any harm.
+/// Adds a budget for `fault`, and whatever the fault needs to have an effect.
 pub(super) fn with(scenario: Scenario, fault: Fault) -> Scenario {
     match fault {
-        // The cleaner takes the data first and the marker the next time, which waits for every replica.
+        // The cleaner removes the data in one pass and the marker in the next, once every replica has it.
         Fault::Compaction => scenario.fault(fault, 2).with_follower(),
         Fault::Promotion => scenario.fault(fault, 1).with_follower(),
-        // Where everything is replicated at once, a fail-over loses nothing.
+        // With immediate replication a failover would lose nothing.
         Fault::FailOver => scenario.fault(fault, 1).replica_behind(),
-        // The rules of the run bring it along.
+        // The rule set provides the upgrade.
         Fault::Upgrade => scenario,
-        // Some of it is there already where somebody never comes back.
+        // The scenario with a crashing producer may already have a budget for this fault.
         _ => {
             let n = scenario.budgets.left(fault).max(1);
             scenario.fault(fault, n)

@@ -1,4 +1,4 @@
-//! Faults that strike in one run: a pair, one alone, or more.
+//! The set of faults injected in one run: one, a pair, or more.
 
 use crate::fault::Fault;
 use std::cmp::Ordering;
@@ -18,12 +18,12 @@ impl Faults {
         )
     }
 
-    /// Every set of so many faults.
+    /// Every set of `size` faults.
     pub fn sets(size: usize) -> Vec<Self> {
         Self::of(Fault::ALL.iter().copied()).subsets(size)
     }
 
-    /// Every set of so many of these.
+    /// Every subset of `size` faults.
     pub fn subsets(self, size: usize) -> Vec<Self> {
         let mut sets = vec![Self(0)];
         for _ in 0..size {
@@ -45,7 +45,7 @@ impl Faults {
             .filter(move |fault| self.contains(*fault))
     }
 
-    /// How many they are.
+    /// The number of faults.
     pub fn count(self) -> usize {
         self.0.count_ones() as usize
     }
@@ -60,7 +60,7 @@ impl Faults {
         self.0 & others.0 == others.0
     }
 
-    /// From their names, with a dot or a space between them.
+    /// Parses fault names separated by dots or spaces.
     pub fn parse(text: &str) -> Option<Self> {
         let named = |name: &str| {
             let is_it = |fault: &&Fault| fault.name().eq_ignore_ascii_case(name);

@@ -10,21 +10,21 @@ use super::Scenario;
 use crate::fault::Fault;
 use std::fmt;
 
-/// Faults that strike a cast.
+/// A fault combination with the clients that it runs against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Strike {
-    /// Who takes part.
+    /// The clients.
     pub cast: Cast,
-    /// What goes wrong.
+    /// The faults.
     pub faults: Faults,
 }
 
 impl Strike {
-    /// The scenario; its rules bring the upgrade along.
+    /// The scenario. An upgrade comes from its rule set.
     pub(super) fn scenario(self) -> Scenario {
         let faults = self.faults.iter();
         let mut scenario = faults.fold(self.cast.scenario(self.faults), cast::with);
-        // What a member leaves open holds up the next one until it times out.
+        // A crashed member's open transaction blocks the next member until it times out.
         if self.cast == Cast::Group && self.faults.contains(Fault::ProducerCrash) {
             scenario = cast::with(scenario, Fault::Timer);
         }
@@ -34,8 +34,8 @@ impl Strike {
         }
     }
 
-    /// Whether every delivery is a step, so that something can come between an answer and who waits for it: wherever that
-    /// does not make too many states.
+    /// Whether every delivery is a step, so that other steps can interleave before a response arrives. True wherever
+    /// the state space stays small enough.
     fn has_late_answers(self) -> bool {
         let by_cast = match self.cast {
             Cast::Alone => !self.faults.contains(Fault::Stranger),
@@ -43,7 +43,7 @@ impl Strike {
             Cast::Two => self.faults.contains(Fault::Upgrade),
             Cast::Group => false,
         };
-        // Else a lost marker would be sent again at once.
+        // Otherwise a lost marker would be resent immediately.
         by_cast || self.faults.contains(Fault::LoseMarker)
     }
 }

@@ -1,18 +1,19 @@
-//! Faults that never meet, each with the reason. They are searched too, and a run in which they meet is a finding.
+//! Faults that never interact, each with the reason. They are still searched, and a run in which they interact is a
+//! finding.
 
 use super::Faults;
 use crate::fault::Fault;
 
-/// Faults of which no run has both.
+/// Faults that interact in no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Apart {
-    /// The one.
+    /// The first fault.
     pub one: Fault,
-    /// The others. Where there is none, nothing ever comes of the one: no run needs it to reach what it reaches.
+    /// The faults that it never interacts with. If empty, it has no effect at all: no state needs it to be reached.
     pub others: &'static [Fault],
-    /// Those with which it does.
+    /// The exceptions, with which it does have an effect.
     pub except: &'static [Fault],
-    /// Why.
+    /// The reason.
     pub why: &'static str,
 }
 
@@ -39,7 +40,7 @@ pub const APART: &[Apart] = &[
 ];
 
 impl Apart {
-    /// Whether these faults have two that never meet for this reason, or one that does nothing.
+    /// Whether this entry applies to these faults: two of them never interact, or one has no effect.
     pub fn separates(&self, faults: Faults) -> bool {
         let is_other = |fault| match self.others.is_empty() {
             true => !self.except.contains(&fault),
@@ -51,7 +52,7 @@ impl Apart {
     }
 }
 
-/// Why these faults never meet; `None` where they do.
+/// Why these faults never interact; `None` if they do.
 pub fn apart(faults: Faults) -> Option<&'static Apart> {
     APART.iter().find(|it| it.separates(faults))
 }

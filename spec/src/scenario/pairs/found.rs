@@ -1,12 +1,12 @@
-//! What a search of each pair finds, as `found.txt` has it: a line for each pair, with its runs by cast.
+//! The search results for each fault pair, as stored in `found.txt`: one line per pair, with its runs grouped by cast.
 //!
 //! ```text
 //! timer election | alone tv1 tv2 | two tv1:S7 tv2 | group (tv1) (tv2)
 //! ```
 //!
-//! Alone with one producer the two meet under both rules, and nothing breaks; with two instances S7 breaks under `tv1`; in
-//! a group they never meet. The searches write the file themselves (`cargo run --release -p fencepost-runs --example
-//! pairs`), and `check --profile pairs` holds each run to it.
+//! In this example, with one producer the faults interact under both rule sets without a violation; with two instances
+//! S7 is violated under `tv1`; in a group they never interact. The searches generate the file
+//! (`cargo run --release -p fencepost-runs --example pairs`), and `check --profile pairs` compares each run with it.
 
 use super::{Cast, Faults, Strike};
 use crate::property_id::Id;
@@ -20,7 +20,7 @@ use std::sync::LazyLock;
 pub struct Found {
     /// Whether a state was reached that neither fault leads to alone.
     pub meet: bool,
-    /// The properties that are broken.
+    /// The violated properties.
     pub breaks: Vec<Id>,
 }
 
@@ -30,18 +30,18 @@ pub type Table = BTreeMap<(Strike, RuleSet), Found>;
 static TABLE: LazyLock<Table> =
     LazyLock::new(|| read(include_str!("found.txt")).expect("a test reads the table"));
 
-/// What is known of a run; `None` for more than two faults.
+/// The recorded result of a run; `None` for more than two faults.
 pub fn of(strike: Strike, rules: RuleSet) -> Option<&'static Found> {
     TABLE.get(&(strike, rules))
 }
 
-/// What a run is known to break: of more than two faults, what any two of them break.
+/// A run's known violations. For more than two faults, the union of those of its pairs.
 pub fn breaks(strike: Strike, rules: RuleSet) -> Vec<Id> {
     if let Some(known) = of(strike, rules) {
         return known.breaks.clone();
     }
     let Strike { cast, faults } = strike;
-    // With an upgrade among them, two of the others strike before it or after.
+    // If one fault is an upgrade, a pair of the others may occur before or after it.
     let is_under = |set: RuleSet| set == rules || rules == RuleSet::Upgrade;
     let of_two = TABLE.iter().filter(|((pair, set), _)| {
         pair.cast == cast && is_under(*set) && faults.include(pair.faults)
@@ -53,7 +53,7 @@ pub fn breaks(strike: Strike, rules: RuleSet) -> Vec<Id> {
     ids.into_iter().collect()
 }
 
-/// Reads a table; `None` for a text that is none.
+/// Parses a table; `None` if the text is invalid.
 pub fn read(text: &str) -> Option<Table> {
     let mut table = Table::new();
     for line in text.lines().filter(|line| !line.is_empty()) {
@@ -96,7 +96,7 @@ pub fn write(table: &Table) -> String {
         if faults != Some(strike.faults) {
             let end = if faults.is_some() { "\n" } else { "" };
             let names = strike.faults.to_string().replace('.', " ");
-            // A string takes every write.
+            // Writing to a `String` cannot fail.
             let _ = write!(text, "{end}{names}");
             (faults, cast) = (Some(strike.faults), None);
         }

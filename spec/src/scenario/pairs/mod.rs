@@ -17,7 +17,7 @@ use crate::fault::Fault;
 use std::sync::LazyLock;
 
 impl Strike {
-    /// Under which rules it runs.
+    /// The rule sets that it runs under.
     fn rules(self) -> &'static [RuleSet] {
         match self.faults.contains(Fault::Upgrade) {
             true => &[RuleSet::Upgrade],
@@ -54,21 +54,21 @@ pub fn all() -> &'static [Entry] {
     &ENTRIES
 }
 
-/// The scenarios of every set of so many faults that can meet as far as their pairs tell.
+/// The scenarios for every set of `size` faults, except sets with a pair that never interacts.
 pub fn sets(size: usize) -> Vec<&'static Entry> {
     let apart = |faults: &Faults| APART.iter().any(|it| it.separates(*faults));
     let sets = Faults::sets(size).into_iter().filter(|it| !apart(it));
     sets.flat_map(strikes).map(Strike::entry).collect()
 }
 
-/// These faults in every cast that they can strike.
+/// These faults with every cast that they apply to.
 fn strikes(faults: Faults) -> impl Iterator<Item = Strike> {
     let struck = Cast::ALL.into_iter();
     let struck = struck.filter(move |cast| cast.is_struck(faults));
     struck.map(move |cast| Strike { cast, faults })
 }
 
-/// The scenarios of this name: `two.timer.election`, or with `timer.election` those of every cast. The faults may stand in
+/// The scenarios with this name: `two.timer.election` for one cast, or `timer.election` for all. The faults may be in
 /// any order.
 pub fn named(name: &str) -> Vec<&'static Entry> {
     let (first, rest) = name.split_once('.').unwrap_or((name, ""));

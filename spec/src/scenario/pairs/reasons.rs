@@ -1,5 +1,5 @@
-//! Why Kafka's own rules break a property where these faults strike, each once. A test holds that every broken property of
-//! [`found`](super::found) has its reason, and that every reason is needed.
+//! Why Kafka's own rules violate a property under these faults, with each reason listed once. A test checks that every
+//! violation in [`found`](super::found) has a reason, and that every reason is used.
 
 use super::{Cast, Faults, Strike};
 use crate::fault::Fault;
@@ -7,16 +7,16 @@ use crate::property_id::Id::{self, *};
 use crate::property_id::PROPERTIES;
 use crate::scenario::RuleSet::{self, *};
 
-/// Why something breaks.
+/// The explanation of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reason {
-    /// The faults that it takes: one or two.
+    /// The one or two faults that it requires.
     pub faults: &'static [Fault],
-    /// Who has to take part; anybody where there is none.
+    /// The casts that it applies to; all if empty.
     pub casts: &'static [Cast],
-    /// Under which rules.
+    /// The rule sets that it applies to.
     pub rules: &'static [RuleSet],
-    /// What breaks.
+    /// The violated properties.
     pub breaks: &'static [Id],
     /// Why, in a sentence.
     pub says: &'static str,
@@ -35,7 +35,7 @@ const RETRY_AFTER_FAIL_OVER: &str = "a retried InitProducerId is fenced after a 
 
 const DEPOSED_FENCES: &str = "a deposed coordinator fences the next transaction's EndTxn";
 
-/// Every reason. Where one fault breaks a property by itself, two with it may break it in the same way.
+/// Every reason. A reason for a single fault also covers the pairs that include it.
 pub const REASONS: &[Reason] = &[
     Reason {
         faults: &[Fault::Leaderless],
@@ -191,8 +191,8 @@ pub const REASONS: &[Reason] = &[
     },
 ];
 
-/// What takes more than a pair has: several transactions of two instances, or faults that come again. Random walks through
-/// a crowd find it.
+/// Violations that need more than a fault pair: several transactions of two instances, or repeated faults. Random walks
+/// through a crowded scenario find them.
 pub const CROWDED: &[Reason] = &[
     Reason {
         faults: &[Fault::GiveUp],
@@ -213,7 +213,7 @@ pub const CROWDED: &[Reason] = &[
 ];
 
 impl Reason {
-    /// Whether it explains that this run breaks this property.
+    /// Whether it explains this run's violation of this property.
     pub fn explains(&self, strike: Strike, rules: RuleSet, id: Id) -> bool {
         self.faults
             .iter()
@@ -224,14 +224,14 @@ impl Reason {
     }
 }
 
-/// Why this run breaks this property.
+/// Why this run violates this property.
 pub fn of(strike: Strike, rules: RuleSet, id: Id) -> Option<&'static Reason> {
     REASONS
         .iter()
         .find(|reason| reason.explains(strike, rules, id))
 }
 
-/// What faults are known to break under these rules, whoever takes part.
+/// The known violations of these faults under this rule set, over all casts.
 pub fn breaks(faults: Faults, rules: RuleSet) -> Vec<Id> {
     // An upgrade has the old rules before it and the new ones after.
     let sets = RuleSet::ALL.into_iter();

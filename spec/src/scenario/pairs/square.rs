@@ -1,4 +1,4 @@
-//! A square of the grid of pairs: where two faults meet, and what they break that neither breaks alone.
+//! A cell of the fault-pair matrix: where two faults interact, and the violations that neither causes alone.
 
 use super::found;
 use super::{Apart, Cast, Faults, Strike, apart};
@@ -6,23 +6,23 @@ use crate::fault::Fault;
 use crate::property_id::Id;
 use crate::scenario::RuleSet;
 
-/// What is known of two faults, or of one alone.
+/// The results for two faults, or for one alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Square {
     /// The faults.
     pub faults: Faults,
-    /// Where they meet.
+    /// The runs in which they interact.
     pub meets: Vec<(Cast, RuleSet)>,
-    /// What they break where they meet.
+    /// The new violations in those runs.
     pub news: Vec<News>,
 }
 
-/// What a run breaks that each of its faults alone does not break there.
+/// The violations in a run that none of its faults causes alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct News {
-    /// Who takes part.
+    /// The clients.
     pub cast: Cast,
-    /// Under which rules.
+    /// The rule set.
     pub rules: RuleSet,
     /// The properties.
     pub breaks: Vec<Id>,
@@ -75,13 +75,13 @@ impl Square {
         sets.into_iter().map(Self::of)
     }
 
-    /// Why the two never meet.
+    /// Why the two never interact.
     pub fn apart(&self) -> Option<&'static Apart> {
         apart(self.faults)
     }
 
-    /// Its sign in the grid: a dot where nothing breaks that neither breaks alone, the `transaction.version` where
-    /// something does.
+    /// Its symbol in the matrix: a dot if the pair causes no new violation, otherwise the `transaction.version` under
+    /// which it does.
     pub fn sign(&self) -> char {
         let breaks = |rules: RuleSet| self.news.iter().any(|news| news.rules == rules);
         match RuleSet::ALL.map(breaks) {
@@ -95,13 +95,14 @@ impl Square {
     }
 }
 
-/// What the faults of a pair break in the same run when each is alone.
+/// The violations that each fault of a pair causes alone in the same run.
 fn breaks_alone(strike: Strike, rules: RuleSet) -> Vec<Id> {
     if strike.faults.count() == 1 {
         return Vec::new();
     }
     let alone = strike.faults.iter().flat_map(|fault| {
-        // The upgrade is a fault and a set of rules: beside it stands what the other breaks before and after.
+        // The upgrade is both a fault and a rule set, so the other fault's baseline is its violations under TV1 and
+        // TV2.
         let sets = match (rules, fault) {
             (RuleSet::Upgrade, Fault::Upgrade) => vec![RuleSet::Upgrade],
             (RuleSet::Upgrade, _) => vec![RuleSet::Tv1, RuleSet::Tv2],

@@ -1,4 +1,4 @@
-//! What the small numbers of the model can count: a scenario past them is refused before it runs.
+//! The limits of the model's narrow counters. A scenario that exceeds them is rejected before it runs.
 
 use crate::client::Item;
 use crate::fault::Fault;
@@ -6,7 +6,7 @@ use crate::scenario::Scenario;
 use crate::scenario::seed::RESERVED;
 use crate::scenario::seed::Seed;
 
-/// The keys that say it, what is too much, and what is expected.
+/// The keys responsible, the limit exceeded, and what is expected.
 type Beyond = (&'static [&'static str], String, String);
 
 const PRODUCERS: &[&str] = &["P", "Q", "R", "S", "like"];
@@ -99,7 +99,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
             "a producer defined before it",
         )?;
     }
-    // A stranger is told apart from the producers by the last number.
+    // The last producer index is reserved for the arbitrary client.
     let most = if budgets.left(Fault::Stranger) > 0 {
         3
     } else {
@@ -151,7 +151,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     )
 }
 
-/// How often a fault may strike: epochs, copies and rounds are counted in small numbers.
+/// The maximum budget of a fault, since epochs, copies and rounds have narrow counters.
 fn most_of(fault: Fault) -> u8 {
     match fault {
         Fault::Stranger => 255,

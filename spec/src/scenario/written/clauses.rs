@@ -1,4 +1,4 @@
-//! What the lines of a scenario say: a producer's script, a start, which requests are sent again.
+//! Parses the values in a scenario file: a producer's script, the initial state, and the requests to resend.
 
 use crate::client::{Item, Workload};
 use crate::message::RequestKind;
@@ -10,7 +10,7 @@ use crate::words::nearest;
 /// What is invalid, and what was expected.
 pub(super) type Wrong = (String, String);
 
-/// What a line of a producer may say.
+/// The clauses allowed in a producer's line.
 const CLAUSES: [&str; 11] = [
     "id 0",
     "no id",
@@ -148,7 +148,7 @@ pub(super) fn script(workload: &Workload) -> String {
     clauses.join(", ")
 }
 
-/// What it starts from.
+/// Parses the initial state.
 pub(super) fn start(value: &str) -> Result<Seed, Wrong> {
     let plain = value.to_ascii_lowercase().replace(',', " ");
     let words: Vec<_> = plain.split_whitespace().collect();
@@ -198,7 +198,7 @@ pub(super) fn started(seed: Seed) -> Option<String> {
     }
 }
 
-/// Which requests are sent again unasked; `None` for all.
+/// Parses the kind of request that may be resent; `None` for all.
 pub(super) fn resend(value: &str) -> Result<Option<RequestKind>, Wrong> {
     if value.eq_ignore_ascii_case("all") {
         return Ok(None);

@@ -8,10 +8,10 @@ use crate::types::{IsolationLevel, ProducerIndex};
 use std::fmt::{self, Write};
 
 impl Entry {
-    /// The whole of it as a file, which reads back to the same scenario.
+    /// The whole scenario as a file, which parses back to the same scenario.
     pub fn file(&self) -> String {
         let mut text = String::new();
-        // A string takes every write.
+        // Writing to a `String` cannot fail.
         let _ = self.write(&mut text);
         text
     }

@@ -175,7 +175,7 @@ impl Definition {
         Ok(draft)
     }
 
-    /// Other producers, with the ids, the partitions and the group that they need.
+    /// Replaces the producers, and sets the transactional IDs, partitions and group that they need.
     fn workloads(&mut self, workloads: Vec<Workload>) {
         let sends = workloads
             .iter()
@@ -247,7 +247,7 @@ impl Definition {
                 let setting = Setting::read(value).map_err(|error| (error.what, error.expected))?;
                 self.set(setting);
             }
-            // The producers and the scenario that it is like were read first.
+            // The producers and `like` were read first.
             _ => {}
         }
         Ok(())
@@ -312,7 +312,7 @@ impl Definition {
 
 const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];
 
-/// The lines, with their keys as they are written here.
+/// Parses the lines, with their keys in canonical spelling.
 fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
     let keys = || KEYS.iter().map(|(key, _)| *key);
     let read = |(line, text): (usize, &'_ str)| -> Result<_, Unreadable> {
@@ -350,12 +350,12 @@ fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
             value: &text[text.len() - length..],
         });
     }
-    // A line that another one needs to be read comes before it, wherever it stands.
+    // Sort by key, so that each line comes after those that it depends on.
     fields.sort_by_key(|it| keys().position(|key| key == it.key));
     Ok(fields)
 }
 
-/// The value with this word, whatever the space and the letter case.
+/// The value for this keyword, ignoring spacing and case.
 fn one_of<T: Copy>(value: &str, known: &[(&'static str, T)]) -> Result<T, Wrong> {
     let value = value.split_whitespace().collect::<Vec<_>>().join(" ");
     let found = known
