@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub struct Bounds {
     /// The same in one sentence.
     pub text: String,
-    /// What each producer instance does.
+    /// The workload of each producer instance.
     pub producers: Vec<String>,
     /// How many transactional ids.
     pub transactional_ids: usize,
@@ -25,13 +25,13 @@ pub struct Bounds {
     pub partitions: u8,
     /// Whether there is an offsets partition with a group.
     pub group: bool,
-    /// What each stepwise reader reads.
+    /// The input of each stepwise consumer.
     pub readers: Vec<String>,
     /// The total of each fault.
     pub faults: BTreeMap<&'static str, u8>,
-    /// Which deliveries are steps of their own: E0 all, E2 all but answers.
+    /// Which deliveries are separate steps: all in E0, all except responses in E2.
     pub granularity: &'static str,
-    /// Whether retriable answers are really sent.
+    /// Whether retriable error responses are actually sent.
     pub retriable_answers: bool,
 }
 

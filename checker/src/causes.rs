@@ -1,4 +1,4 @@
-//! What may have led to something: a way for each thing that can go wrong, the likeliest first.
+//! Candidate causes of a condition: one trace per fault combination, the most likely first.
 
 use crate::args::Limits;
 use crate::exit::Failure;
@@ -9,51 +9,51 @@ use fencepost_spec::fault::Fault;
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec::world::Action;
 
-/// A way, and what goes wrong on it.
+/// A trace and the faults in it.
 pub struct Cause {
-    /// The search that has found it.
+    /// The search that found it.
     pub report: Report,
-    /// The way.
+    /// The trace.
     pub found: Found,
-    /// Each fault that strikes, once.
+    /// The distinct faults injected.
     pub faults: Vec<Fault>,
-    /// How often any strikes.
+    /// The total number of fault injections.
     strikes: u32,
-    /// Whether a second instance of a transactional id comes in.
+    /// Whether a second instance of a transactional ID starts.
     pub has_rival: bool,
 }
 
-/// What a search for causes has found.
+/// The result of a search for causes.
 #[derive(Default)]
 pub struct Causes {
-    /// The likeliest first: few faults, then few steps. No two go wrong alike.
+    /// The most likely first: fewest faults, then fewest steps. No two have the same fault set and `has_rival`.
     pub causes: Vec<Cause>,
-    /// How many runs were searched, and how many of their states.
+    /// The numbers of runs and of states searched.
     pub searched: usize,
     pub distinct: u64,
-    /// Runs that were not searched to the end, each with the reason.
+    /// Runs whose search was incomplete, each with the reason.
     pub incomplete: Vec<String>,
 }
 
-/// What a file says of the producers, and what it rules out.
+/// The evidence about the producers in a file, used to rule out runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Seen {
-    /// Some take part in two-phase commits.
+    /// Some producers use two-phase commit.
     pub two_phase: bool,
-    /// All have transactional ids.
+    /// All producers have transactional IDs.
     pub with_ids: bool,
-    /// None commits offsets of a group.
+    /// No producer commits group offsets.
     pub without_offsets: bool,
-    /// An id had several instances.
+    /// A transactional ID had several instances.
     pub shared: bool,
-    /// None lost its id to another instance.
+    /// No producer was fenced by another instance.
     pub alone: bool,
     /// Faults that did not happen.
     pub without: Vec<Fault>,
 }
 
 impl Seen {
-    /// The run without what is ruled out; none where nothing is left of it.
+    /// The run restricted to what the evidence allows; `None` if it is ruled out entirely.
     fn possible(&self, run: Run) -> Option<Run> {
         let ids = ids(run);
         let known: Vec<_> = ids.iter().copied().flatten().collect();
@@ -73,8 +73,8 @@ impl Seen {
     }
 }
 
-/// Looks in every run. Once there is a way on which nothing goes wrong, no other is needed; but where another instance comes in
-/// that nobody has seen, one without it is looked for.
+/// Searches every run, and stops at the first fault-free trace. If that trace needs a second instance for which there is no
+/// evidence, the search continues for a trace without one.
 pub fn causes(
     condition: &Condition,
     runs: impl Iterator<Item = Run>,
@@ -137,7 +137,7 @@ fn cause(report: Report, found: Found) -> Cause {
     }
 }
 
-/// The transactional ids of a run's producers.
+/// The transactional IDs of a run's producers.
 fn ids((entry, rules): Run) -> Vec<Option<TransactionalId>> {
     let workloads = entry.scenario(rules).workloads;
     workloads.iter().map(|it| it.transactional_id).collect()
@@ -148,7 +148,7 @@ fn is_twice(ids: &[TransactionalId]) -> bool {
     (0..ids.len()).any(before)
 }
 
-/// Whether several instances of an id start on a way.
+/// Whether several instances of one transactional ID start in the trace.
 fn has_rival(found: &Found) -> bool {
     let ids = ids(found.run);
     let started = found.way.actions.iter().filter_map(|action| match action {
@@ -158,8 +158,9 @@ fn has_rival(found: &Found) -> bool {
     is_twice(&started.collect::<Vec<_>>())
 }
 
-/// Runs with few faults first, so that a way without any is found soon. Nobody meets two-phase commits (KIP-939) or an
-/// intruder without knowing: what comes in the second list counts only if the first says nothing.
+/// Sorts runs by fault budget, so that a fault-free trace is found early. A user would know about two-phase commit (KIP-939) or
+/// an arbitrary client, so runs that assume them without evidence go in the second list, which is searched only if the first
+/// yields nothing.
 fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>; 2] {
     let (mut plain, mut odd) = (Vec::new(), Vec::new());
     for run in runs {

@@ -16,7 +16,7 @@ pub enum Exit {
     Finding,
     /// 2: usage, or unreadable input.
     Usage,
-    /// 3: no broker answers.
+    /// 3: no broker is reachable.
     Unreachable,
     /// 4: an internal error.
     Internal,
@@ -47,11 +47,11 @@ pub enum Failure {
     /// Something was named that there is not.
     #[error("no {what} `{name}`; {expected}")]
     Unknown {
-        /// What was to be named.
+        /// The kind of name that was expected.
         what: &'static str,
         /// The name given.
         name: String,
-        /// What was meant, or what there is.
+        /// A spelling suggestion, or the valid names.
         expected: String,
     },
     /// The arguments do not fit together.
@@ -62,7 +62,7 @@ pub enum Failure {
     Trace {
         /// The file.
         path: String,
-        /// What is wrong with it.
+        /// The underlying error.
         source: Unreadable,
     },
     /// A file that cannot be read or written.
@@ -80,16 +80,16 @@ pub enum Failure {
     Checkpoint {
         /// The run.
         run: String,
-        /// What is wrong with it.
+        /// The underlying error.
         source: StorageError,
     },
     /// The result could not be written.
     #[error("cannot write the result: {0}")]
     Output(io::Error),
-    /// No broker answers.
+    /// No broker is reachable.
     #[error("{0}")]
     Unreachable(String),
-    /// What should not happen.
+    /// An unexpected internal error.
     #[error("internal error: {0}")]
     Internal(String),
 }
@@ -131,7 +131,7 @@ impl Failure {
     /// Prints an error message on stderr.
     pub fn told(message: &str) {
         progress::clear();
-        // When stderr is gone, the exit code still tells.
+        // If stderr is closed, the exit code still reports the failure.
         let _ = writeln!(io::stderr(), "error: {message}");
     }
 }

@@ -1,5 +1,5 @@
-//! Told by its beginning: whether a file is a trace or a recording, so that one given for the other is named, and what has to
-//! be made a text first.
+//! Detects a file's type from its first bytes, to diagnose a trace passed as a recording or vice versa, and binary files that
+//! must first be converted to text.
 
 use fencepost_conformance::recording::Event;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::path::Path;
 /// The keys of a trace's header.
 const HEADER: [&str; 5] = ["story", "scenario", "rules", "mutant", "expect"];
 
-/// Whether this is how a trace begins: with a comment or a line of its header.
+/// Whether the text starts like a trace: with a comment or a header line.
 pub fn begins_trace(text: &str) -> bool {
     let first = text.lines().map(str::trim).find(|line| !line.is_empty());
     first.is_some_and(|line| {
@@ -17,14 +17,14 @@ pub fn begins_trace(text: &str) -> bool {
     })
 }
 
-/// Whether this is a scenario that somebody wrote down: it says who takes part, or which scenario it is like.
+/// Whether this is a user-defined scenario: one that lists its participants or names a base scenario.
 pub fn is_scenario(text: &str) -> bool {
     let keys = text.lines().filter_map(|line| line.split_once(':'));
     let mut keys = keys.map(|(key, _)| key.trim());
     keys.any(|key| key == "P" || key.eq_ignore_ascii_case("like"))
 }
 
-/// How a file of that kind is given.
+/// A hint on how to pass a scenario file.
 pub fn scenario_goes(path: &Path) -> String {
     let path = path.display();
     format!(
@@ -32,16 +32,16 @@ pub fn scenario_goes(path: &Path) -> String {
     )
 }
 
-/// Whether this is how a recording begins.
+/// Whether the text starts like a recording.
 pub fn begins_recording(text: &str) -> bool {
     let first = text.lines().find(|line| !line.trim().is_empty());
     first.is_some_and(|line| {
-        // The first line may be the one that was cut off.
+        // The first line may be truncated.
         serde_json::from_str::<Event>(line).is_ok() || line.trim_start().starts_with("{\"event\"")
     })
 }
 
-/// What compressed files begin with, and what prints their text.
+/// The magic bytes of compressed files, each with the command that decompresses them.
 const PACKED: [(&[u8], &str); 5] = [
     (b"\x1f\x8b", "gunzip -c"),
     (b"\x28\xb5\x2f\xfd", "unzstd -c"),
@@ -50,14 +50,14 @@ const PACKED: [(&[u8], &str); 5] = [
     (b"PK\x03\x04", "unzip -p"),
 ];
 
-/// Why this is the beginning of no text, and what makes one of it.
+/// If these bytes start a binary file, describes it and how to convert it to text.
 pub fn no_text(start: &[u8]) -> Option<String> {
     if let Some((_, tool)) = PACKED.iter().find(|(mark, _)| start.starts_with(mark)) {
         return Some(format!(
             "it is compressed; decompress it with `{tool} FILE`"
         ));
     }
-    // A batch: its first offset, which is far below 2^48, its length, an epoch, and the version of its format.
+    // A record batch header: base offset (far below 2^48), length, leader epoch and magic byte.
     let length = start.get(8..12).and_then(|it| it.try_into().ok());
     let is_batch = start.starts_with(&[0, 0])
         && length.is_some_and(|it| i32::from_be_bytes(it) > 0)

@@ -17,7 +17,7 @@ pub struct Row {
     meet: Vec<String>,
     /// Why they never do.
     apart: Option<&'static str>,
-    /// What they break that neither breaks alone.
+    /// The properties that the pair violates and neither fault violates alone.
     breaks: Vec<Broken>,
 }
 
@@ -124,7 +124,7 @@ fn apart() -> String {
     text
 }
 
-/// What pairs break, by the reason.
+/// The violations caused by fault pairs, grouped by reason.
 fn broken(squares: &[Square]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {

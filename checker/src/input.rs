@@ -1,5 +1,5 @@
-//! Reading the files that people name: traces, recordings, lists. An editor or a shell may have saved them anew, so what
-//! a file says of its own encoding is heeded here, for all of them. The name `-` stands for standard input.
+//! Reads user-supplied files: traces, recordings and lists. An editor or shell may have re-encoded them, so their encoding is
+//! detected here. The name `-` means standard input.
 
 use crate::exit::Failure;
 use crate::file_kind::no_text;
@@ -8,19 +8,19 @@ use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use std::path::Path;
 use std::sync::OnceLock;
 
-/// What came over standard input: a file may be read twice.
+/// Standard input, cached because a file may be read twice.
 static STDIN: OnceLock<Vec<u8>> = OnceLock::new();
 
-/// The mark that may stand before UTF-8.
+/// The UTF-8 byte order mark.
 const UTF_8_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// An old code page looks like any other, so that none is guessed.
+/// Legacy code pages are indistinguishable, so none is guessed.
 const NO_TEXT: &str = "it is neither UTF-8 nor UTF-16; expected it saved as UTF-8";
 
-/// The whole text of a file.
+/// Reads a whole file as text.
 ///
 /// # Errors
-/// A file that cannot be read, or that is no text.
+/// If the file cannot be read or is not text.
 pub fn text(path: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     let mut file = open(path).map_err(|source| failure(path, source))?;
@@ -54,10 +54,10 @@ pub fn small_text(path: &Path) -> Result<String, Failure> {
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// A file as UTF-8 without a mark, to be read piece by piece.
+/// Opens a file as a UTF-8 stream without a byte order mark.
 ///
 /// # Errors
-/// A file that cannot be read, or that begins as something else than text.
+/// If the file cannot be read or does not start as text.
 pub fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
     decoded(bytes(path)?)
 }
@@ -71,7 +71,7 @@ fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
         file.consume(UTF_8_MARK.len());
         return Ok(file);
     }
-    // Whatever is read here begins with a letter or a sign of ASCII, so a zero beside it says which half comes first.
+    // Every supported file starts with an ASCII character, so the adjacent zero byte reveals the UTF-16 byte order.
     let unit = match start {
         [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => u16::from_le_bytes,
         [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => u16::from_be_bytes,
@@ -79,7 +79,7 @@ fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
-    // A half unit at the end was cut off: what stands before it is whole.
+    // Ignore a truncated final code unit; the text before it is intact.
     let units = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
     let text: Result<String, _> = char::decode_utf16(units).collect();
     let text = text.map_err(|_| io::Error::new(ErrorKind::InvalidData, NO_TEXT))?;
@@ -102,7 +102,7 @@ fn bytes(path: &Path) -> io::Result<Box<dyn BufRead>> {
     Ok(Box::new(bytes.as_slice()))
 }
 
-/// A file that cannot be read.
+/// The error for an unreadable file.
 pub fn failure(path: &Path, source: io::Error) -> Failure {
     Failure::File {
         verb: "read",

@@ -1,11 +1,11 @@
-//! How many files and connections this process may have open.
+//! The process's file descriptor limit.
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-/// Asks for as many as the system allows: it may begin with a thousand, so that programs of old are not surprised.
+/// Raises the soft limit to the hard limit. It often defaults to 1,024, for compatibility with old programs.
 pub fn allow_many() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
-    // Where it is refused, what there is must do.
+    // On failure, continue with the current limit.
     let _ = setrlimit(Resource::Nofile, limit);
 }

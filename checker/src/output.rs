@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 /// The version of every JSON report.
 pub const SCHEMA_VERSION: u32 = 1;
 
-/// Writes text to stdout. A reader that has gone away is no error: the exit code still tells.
+/// Writes text to stdout. A broken pipe is not an error: the exit code still reports the result.
 pub fn say(text: &str) -> Result<(), Failure> {
     progress::clear();
     let mut stdout = io::stdout().lock();

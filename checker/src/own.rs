@@ -1,4 +1,4 @@
-//! What somebody brings along to ask about: scenarios from files, and rules changed by hand.
+//! User-supplied inputs: scenario files and rule overrides.
 
 use crate::exit::Failure;
 use crate::input;
@@ -19,10 +19,10 @@ pub struct Own {
 }
 
 impl Own {
-    /// The rules that are changed.
+    /// The rule overrides.
     ///
     /// # Errors
-    /// [`Failure::Usage`] for what is no rule, or no value of it, and for one that takes back another.
+    /// [`Failure::Usage`] for an unknown rule, an invalid value, or conflicting overrides.
     pub fn settings(&self) -> Result<Vec<Setting>, Failure> {
         let read = |text: &String| {
             let setting = Setting::read(text).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -38,15 +38,15 @@ impl Own {
         Ok(settings)
     }
 
-    /// The scenarios of the files.
+    /// The scenarios in the files.
     ///
     /// # Errors
-    /// A file that cannot be read, or that describes no scenario: with the line.
+    /// If a file cannot be read, or is not a valid scenario; the error then includes the line.
     pub fn entries(&self) -> Result<Vec<&'static Entry>, Failure> {
         self.files.iter().map(|path| entry(path)).collect()
     }
 
-    /// The same run under the rules as they are changed.
+    /// The same run with the rule overrides applied.
     pub fn changed(
         (entry, rules): (&'static Entry, RuleSet),
         settings: &[Setting],
@@ -54,27 +54,27 @@ impl Own {
         (entry.with_settings(settings), rules)
     }
 
-    /// The changes in a title; `None` where there are none.
+    /// The overrides, formatted for a title; `None` if there are none.
     pub fn title(&self) -> Option<String> {
         (!self.changes.is_empty()).then(|| self.changes.join(", "))
     }
 }
 
-/// Refuses rules of which one takes back another.
+/// Rejects conflicting rule overrides.
 pub fn agree(settings: &[Setting]) -> Result<(), Failure> {
     Setting::agree(settings).map_err(|error| Failure::Usage(error.to_string()))
 }
 
 fn entry(path: &Path) -> Result<&'static Entry, Failure> {
     let text = input::small_text(path)?;
-    // A file of one line is still a file: its lines end where the text does.
+    // The appended newline makes even a one-line file parse as a file.
     scenario::named(&format!("{text}\n")).map_err(|source| Failure::Trace {
         path: path.display().to_string(),
         source,
     })
 }
 
-/// What names a scenario on the command line: its name, its name with the rules that are changed, or all that it says.
+/// The command-line argument for a scenario: its name, its name with rule overrides, or its full definition.
 pub fn argument(entry: &Entry) -> String {
     if entry.is_built_in() {
         return entry.name.to_owned();

@@ -1,15 +1,15 @@
-//! Independent pieces of work on several threads, whose results are told in their order.
+//! Runs independent jobs on several threads, and reports their results in order.
 
 use crate::progress;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
-/// Does `count` pieces of work, at most `at_once` (one at least) at a time, and gives their results in order. `tell` sees
-/// each result as soon as those before it are there.
+/// Runs `count` jobs, at most `at_once` (at least one) at a time, and returns their results in order. `tell` is called with each
+/// result as soon as all earlier ones are available.
 ///
 /// # Errors
-/// The first failure of a piece, in order, or of `tell`. Only pieces that are under way by then are finished.
+/// The first error, in order, from a job or from `tell`. Running jobs finish, but no new ones start.
 pub fn in_order<T: Send, E: Send>(
     at_once: usize,
     count: usize,
@@ -25,7 +25,7 @@ pub fn in_order<T: Send, E: Send>(
             scope.spawn(move || {
                 loop {
                     let at = next.fetch_add(1, Ordering::Relaxed);
-                    // Nobody listens any more after a failure.
+                    // The receiver is dropped after a failure.
                     if at >= count || sender.send((at, work(at))).is_err() {
                         return;
                     }
@@ -64,7 +64,7 @@ mod tests {
             if at < 2 {
                 both.wait();
             }
-            // The first is done after all others.
+            // The first job finishes last.
             while at == 0 && !last_is_done.load(Ordering::Acquire) {
                 std::thread::yield_now();
             }

@@ -1,5 +1,4 @@
-//! Progress on stderr: on a terminal one line that is written over, elsewhere a line now and then, so that nobody takes a
-//! long search for a dead one.
+//! Progress on stderr: one updating line on a terminal, otherwise periodic lines, so that a long search does not appear hung.
 
 use crate::numbers::count;
 use fencepost_search::ProgressFn;
@@ -7,14 +6,14 @@ use std::io::{self, IsTerminal, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How often the line of a terminal changes.
+/// The update interval on a terminal.
 const TERMINAL: Duration = Duration::from_millis(200);
-/// How often a line is written where `--progress` asks for it.
+/// The interval between lines with `--progress`.
 const ASKED: Duration = Duration::from_millis(500);
-/// And where nobody asks, as in the log of a build.
+/// The interval otherwise, as in a CI log.
 const ELSEWHERE: Duration = Duration::from_secs(30);
 
-/// What the program is at. There is one stderr, and so one of these.
+/// The progress state. It is global because there is only one stderr.
 static BOARD: Mutex<Board> = Mutex::new(Board {
     done: 0,
     of: 0,
@@ -23,11 +22,11 @@ static BOARD: Mutex<Board> = Mutex::new(Board {
 });
 
 struct Board {
-    /// How many pieces of work are done, of how many; none where there is one only.
+    /// The numbers of completed and total jobs; zero if there is only one job.
     done: usize,
     of: usize,
     told: Option<Instant>,
-    /// Whether a line stands on the terminal that is to be written over.
+    /// Whether the terminal shows a progress line that must be overwritten.
     shown: bool,
 }
 
@@ -35,18 +34,18 @@ fn board() -> MutexGuard<'static, Board> {
     BOARD.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// So many pieces of work are ahead.
+/// Sets the total number of jobs.
 pub fn begin(pieces: usize) {
     let mut board = board();
     (board.done, board.of) = (0, pieces);
 }
 
-/// One of them is done.
+/// Records a completed job.
 pub fn done() {
     board().done += 1;
 }
 
-/// Takes the line off the terminal, so that a result can stand there.
+/// Clears the progress line, so that a result can be printed.
 pub fn clear() {
     let mut board = board();
     if std::mem::take(&mut board.shown) {
@@ -54,13 +53,13 @@ pub fn clear() {
     }
 }
 
-/// Says something once, whether somebody watches or not.
+/// Prints a one-off message, whether or not stderr is a terminal.
 pub fn note(text: &str) {
     clear();
     write(&format!("{text}\n"));
 }
 
-/// Tells how a search goes; often where somebody watches or it is `asked` for.
+/// A callback that reports search progress, more often on a terminal or if `asked` is set.
 pub fn progress(name: &str, asked: bool) -> ProgressFn {
     let name = name.to_owned();
     let pace = Pace::of(asked);
@@ -76,7 +75,7 @@ pub fn progress(name: &str, asked: bool) -> ProgressFn {
     })
 }
 
-/// How often a line comes, and where to.
+/// The interval and destination of progress lines.
 #[derive(Clone, Copy)]
 pub struct Pace {
     terminal: bool,
@@ -84,7 +83,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Often where somebody watches or it is `asked` for.
+    /// Uses a short interval on a terminal or if `asked` is set.
     pub fn of(asked: bool) -> Self {
         let terminal = io::stderr().is_terminal();
         let every = match (terminal, asked) {
@@ -95,10 +94,10 @@ impl Pace {
         Self { terminal, every }
     }
 
-    /// Says how many pieces are done, and this, if it is time.
+    /// Prints the job count and this message, if the interval has elapsed.
     pub fn tell(self, what: impl FnOnce() -> String) {
         let mut board = board();
-        // The first line, too, waits: most searches are over before it.
+        // The first line is also delayed, so most searches finish without printing one.
         if board.told.get_or_insert_with(Instant::now).elapsed() < self.every {
             return;
         }
@@ -119,7 +118,7 @@ impl Pace {
 
 fn write(text: &str) {
     let mut stderr = io::stderr();
-    // A line that nobody can read is no reason to stop.
+    // Failing to write progress is not fatal.
     let _ = stderr
         .write_all(text.as_bytes())
         .and_then(|()| stderr.flush());

@@ -69,7 +69,7 @@ impl Recording {
         }
     }
 
-    /// The number of the last line, if it was cut off: whoever wrote it was stopped.
+    /// The number of the last line, if it is truncated because the writer was interrupted.
     pub fn cut_off(&self) -> Option<u64> {
         self.cut_off.then_some(self.line)
     }

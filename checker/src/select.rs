@@ -14,7 +14,7 @@ use std::path::Path;
 /// One run: a scenario under rules.
 pub type Run = (&'static Entry, RuleSet);
 
-/// The scenario of this name, or the one that it describes: `like: late;faults: timer 2`.
+/// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
 pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     if name.contains(':') {
         return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
@@ -30,7 +30,7 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     scenario::find(name).ok_or_else(|| no_scenario(name, CATALOGUE.iter().map(|e| e.name)))
 }
 
-/// Why a name is refused: there is no such scenario, or it is a file, which is given otherwise.
+/// The error for an invalid scenario name: either it is unknown, or it is a file, which must be passed differently.
 pub fn no_scenario<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Failure {
     let path = Path::new(name);
     let text = path
@@ -52,18 +52,18 @@ pub fn not_under_these(name: &str, sets: impl Iterator<Item = RuleSet>) -> Failu
     ))
 }
 
-/// The property of this id.
+/// The property with this ID.
 pub fn property(name: &str) -> Result<Id, Failure> {
     Id::parse(name)
         .ok_or_else(|| Failure::unknown("property", name, PROPERTIES.iter().map(|r| r.id.name())))
 }
 
-/// The runs of the named scenarios under the asked rules. A scenario that is named alone must run
-/// under each rule set that is named.
+/// The runs of the named scenarios under the selected rule sets. A scenario that is named alone must support every rule set that
+/// is named.
 pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
     let mut runs = Vec::new();
     for name in names {
-        // Some scenarios are called as a fault is.
+        // Some scenarios have the same name as a fault.
         let struck = match scenario::find(name) {
             Some(_) => Vec::new(),
             None => pairs::named(name),
@@ -78,12 +78,12 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
     Ok(runs)
 }
 
-/// Whether a scenario has this name, or several: faults have one for each cast that they strike.
+/// Whether the name matches a scenario or several: a fault has one scenario for each cast that it applies to.
 pub fn is_known(name: &str) -> bool {
     scenario::find(name).is_some() || !pairs::named(name).is_empty()
 }
 
-/// The runs of one scenario under the asked rules, of which there must be one.
+/// The runs of one scenario under the selected rule sets. Fails if there are none.
 pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
     let runs: Vec<_> = runs_of(entry, rules).collect();
     if runs.is_empty() {
@@ -95,7 +95,7 @@ pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, 
     Ok(runs)
 }
 
-/// The runs of one scenario under the asked rules.
+/// The runs of one scenario under the selected rule sets.
 pub fn runs_of(entry: &'static Entry, rules: RulesArg) -> impl Iterator<Item = Run> {
     let sets = rules.sets();
     entry
@@ -105,7 +105,7 @@ pub fn runs_of(entry: &'static Entry, rules: RulesArg) -> impl Iterator<Item = R
         .map(move |(set, _)| (rules.applied_to(entry), *set))
 }
 
-/// What the right rules are expected to break in a run.
+/// The properties that a run is expected to violate under unmodified rules.
 pub fn known_broken((entry, rules): Run) -> &'static [Id] {
     entry
         .runs

@@ -14,12 +14,12 @@ use fencepost_spec::trace::{Expect, Replayed};
 use fencepost_spec::world::Seed;
 use serde::Serialize;
 
-/// What the search says.
+/// The result of the search.
 #[derive(Serialize)]
 pub struct Report {
     /// The condition, as it was understood.
     pub condition: String,
-    /// Where the shortest way was found.
+    /// The scenario in which the shortest path was found.
     pub scenario: Option<&'static str>,
     pub rules: Option<&'static str>,
     /// The rules that were changed by hand: KEY=VALUE.

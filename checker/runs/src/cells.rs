@@ -1,4 +1,4 @@
-//! Which cells of the decision tables a world reaches.
+//! Decision-table cell coverage of a world.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,12 @@ use fencepost_spec::world::{Action, State, World};
 
 use crate::Found;
 
-/// Counts the cells that deliveries take, those included that leave their request waiting.
+/// Counts the cells that deliveries hit, including those that leave their request pending.
 #[derive(Default)]
 struct Cells {
     counts: BTreeMap<Cell, u64>,
     candidates: Vec<Action>,
-    /// Room for the state that a decision leads to.
+    /// A scratch buffer for the successor state.
     scratch: Option<State>,
 }
 
@@ -40,7 +40,7 @@ impl Observer<World> for Cells {
     }
 }
 
-/// Searches a world, judging nothing, and counts in how many states each cell decides.
+/// Searches a world without checking properties, and counts the states in which each cell applies.
 #[inline(never)]
 pub fn cells(world: &World, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
     let (found, cells) = run_bfs_observed(world, &Checks::none(), options, Cells::default());

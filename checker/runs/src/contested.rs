@@ -1,4 +1,4 @@
-//! Which orders of the guards a world can tell apart.
+//! Finds the guard orders that are observable in a world.
 
 use crate::Found;
 use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
@@ -6,7 +6,7 @@ use fencepost_spec::precedence::Precedence;
 use fencepost_spec::world::{Action, State, World};
 use std::collections::HashSet;
 
-/// Orders of the guards in which some request gets another answer than in Kafka's.
+/// Guard orders under which some request gets a different response than under Kafka's order.
 struct Contested<'a> {
     orders: &'a [Precedence],
     seen: HashSet<Precedence>,
@@ -47,7 +47,7 @@ impl Observer<World> for Contested<'_> {
     }
 }
 
-/// Searches a world, judging nothing, for the orders of the guards that answer some request otherwise than Kafka's.
+/// Searches a world, without checking properties, for guard orders that change some response relative to Kafka's order.
 #[inline(never)]
 pub fn contested(
     world: &World,

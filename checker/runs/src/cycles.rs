@@ -1,4 +1,4 @@
-//! Liveness, judged on fair cycles.
+//! Liveness checking by fair-cycle detection.
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::properties::fair::{FAIR_CLASSES, ON_CYCLES, fair_class, settled};

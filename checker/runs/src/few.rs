@@ -1,7 +1,7 @@
-//! Walks at random in which few faults strike: each time those that have not struck together yet.
+//! Random walks with fault sampling: each walk enables a few faults, preferring combinations not yet covered.
 //!
-//! Where every fault may strike, nearly every one does in a long walk. What breaks there is what one of them breaks by itself,
-//! and nothing is said of the others. So each walk has a budget for at most [`AT_ONCE`] of them.
+//! If all faults are enabled, a long walk injects nearly all of them. It then finds violations that a single fault causes, which
+//! mask the effects of the others. Each walk therefore has a budget for at most [`AT_ONCE`] faults.
 
 use fencepost_search::{
     Hit, HitPlace, Options, Random, Simulation, TooManyProperties, Trace, run_simulation,
@@ -20,20 +20,20 @@ use crate::Found;
 use crate::sum::Sum;
 use crate::watched::{self, Watched};
 
-/// So many faults strike in a walk, at most.
+/// The maximum number of distinct faults in a walk.
 pub const AT_ONCE: usize = 5;
 
-/// So often each of them strikes: more makes walks longer, and a counterexample hard to shorten.
+/// The budget of each fault. A larger one makes walks longer and counterexamples hard to minimise.
 const TIMES: u8 = 3;
 
-/// So many sets are drawn for a walk. It takes the one with the most news, as the covering arrays of Cohen et al. (1997) are
-/// made.
+/// The number of candidate fault sets per walk. The one that adds the most coverage is chosen, as in the covering array
+/// construction of Cohen et al. (1997).
 const DRAWS: usize = 32;
 
-/// What a set counts that has not struck together yet; the more walks have tried it in vain, the less.
+/// The score of an uncovered fault combination. It decreases with each walk that enabled the combination without injecting it.
 const NEWS: u64 = 1_000;
 
-/// Which faults have struck in one walk.
+/// The fault combinations that have been injected within a single walk.
 #[derive(Clone, Debug)]
 pub struct Together {
     faults: Faults,
@@ -50,13 +50,13 @@ impl Together {
         }
     }
 
-    /// How many sets of so many faults have struck together, and how many there are.
+    /// The number of covered fault combinations of this size, and the total number.
     pub fn count(&self, size: usize) -> (usize, usize) {
         let struck = self.struck.iter().filter(|set| set.count() == size);
         (struck.count(), self.faults.subsets(size).len())
     }
 
-    /// The faults of the next walk.
+    /// Chooses the faults of the next walk.
     fn choose(&self, random: &mut Random) -> Faults {
         let drawn = (0..DRAWS).map(|_| self.draw(random));
         let chosen = drawn.max_by_key(|set| self.news(*set));
@@ -64,7 +64,7 @@ impl Together {
     }
 
     fn draw(&self, random: &mut Random) -> Faults {
-        // An upgrade comes with the rules of the run.
+        // The run's rules determine the upgrade, so it is always included.
         let (mut drawn, mut left): (Vec<_>, Vec<_>) =
             self.faults.iter().partition(|it| *it == Fault::Upgrade);
         while drawn.len() < AT_ONCE
@@ -81,7 +81,7 @@ impl Together {
             .sum()
     }
 
-    /// A walk is over in which the `chosen` faults might strike, and these have.
+    /// Records a finished walk, in which the `chosen` faults were enabled and the `struck` ones were injected.
     fn note(&mut self, chosen: Faults, struck: Faults) {
         for set in several(chosen) {
             if struck.include(set) {
@@ -93,31 +93,31 @@ impl Together {
     }
 }
 
-/// Every two of these faults, and more.
+/// All subsets of at least two of these faults.
 fn several(faults: Faults) -> impl Iterator<Item = Faults> {
     (2..=faults.count()).flat_map(move |size| faults.subsets(size))
 }
 
 /// A counterexample, and the world of its walk.
 struct Kept {
-    /// Whether the faults of the walk are known to break it.
+    /// Whether the walk's faults are known to violate the property.
     known: bool,
     world: World,
     hit: Hit<State, Action>,
 }
 
 impl Watched {
-    /// Whether more faults can strike than a walk should have.
+    /// Whether the scenario enables more faults than one walk should have.
     pub fn has_many_faults(&self) -> bool {
         self.world.scenario.budgets.iter().count() > AT_ONCE
     }
 
-    /// At random, with few faults in each walk. `known` says which properties, as a mask of bits, faults are known to break:
-    /// of several counterexamples one that nobody expects comes first, then the shortest. Each is shortened, and its first
-    /// state has a budget for the faults that it needs and for no others.
+    /// Runs random walks with fault sampling. `known` returns the bitmask of properties that a fault set is known to violate.
+    /// Unexpected counterexamples are preferred, then shorter ones. Each is minimised, and its initial state has budgets only for
+    /// the faults that it needs.
     ///
     /// # Errors
-    /// [`TooManyProperties`] never: the model has few.
+    /// Never returns [`TooManyProperties`]: the model is within the limit.
     #[inline(never)]
     pub fn walk_with_few_faults(
         &self,
@@ -162,7 +162,7 @@ impl Watched {
         Ok((found, together))
     }
 
-    /// One walk through another world, and the faults that struck in it. What is done there is noted here.
+    /// Runs one walk in another world, and returns its result and the injected faults. Its coverage is merged into `self`.
     fn walk_once(
         &self,
         world: &World,
@@ -186,7 +186,7 @@ impl Watched {
     }
 }
 
-/// The faults that have struck, as bits in the order of the budgets.
+/// The injected faults, as a bitmask in budget order.
 fn struck(budgets: Budgets, state: &State) -> u32 {
     let faults = (0..).zip(budgets.iter());
     let struck = faults.filter(|(_, (fault, n))| state.budgets.left(*fault) < *n);
@@ -194,13 +194,13 @@ fn struck(budgets: Budgets, state: &State) -> u32 {
 }
 
 impl Kept {
-    /// With fewer steps, and a budget for the faults that it takes.
+    /// Minimises the counterexample's steps and fault budgets.
     fn shortened(mut self) -> Result<Hit<State, Action>, TooManyProperties> {
         let checks = watched::checks()?;
         self.hit = self
             .hit
             .minimised(&Watched::new(self.world.clone()), &checks);
-        // Steps that belong together, as a restart and the recovery after it, can only be left out at once.
+        // Dependent steps, such as a restart and the subsequent recovery, can only be removed together.
         let budgets = self.world.scenario.budgets;
         for (fault, _) in budgets.iter() {
             if let Some(without) = self.without(fault) {
@@ -212,9 +212,9 @@ impl Kept {
         Ok(self.hit)
     }
 
-    /// The same steps but for those that this fault takes, if they break the property all the same.
+    /// The counterexample without this fault's steps, if it still violates the property.
     fn without(&self, fault: Fault) -> Option<Self> {
-        // An upgrade comes with the rules of the run.
+        // The run's rules determine the upgrade, so it cannot be removed.
         if fault == Fault::Upgrade {
             return None;
         }
@@ -256,7 +256,7 @@ impl Kept {
     }
 }
 
-/// Small budgets for these faults alone.
+/// Small budgets for these faults only.
 fn only(faults: Faults, budgets: Budgets) -> Budgets {
     let chosen = budgets.iter().filter(|(fault, _)| faults.contains(*fault));
     chosen.fold(Budgets::default(), |chosen, (fault, n)| {
@@ -279,7 +279,7 @@ mod tests {
 
     const WALKS: u64 = 60;
 
-    /// The scenario of this name, or as it is written down.
+    /// The scenario with this name or inline definition.
     fn watched(scenario: &str, rules: RuleSet) -> Watched {
         let entry = named(scenario).expect("a scenario");
         Watched::new(World::new(entry.scenario(rules), entry.rules(rules)))
@@ -293,7 +293,7 @@ mod tests {
         }
     }
 
-    /// How many threes have struck where so many walks choose their faults like this.
+    /// The number of fault triples covered when walks select their faults with `choose`.
     fn threes(choose: impl Fn(&Together, &mut Random) -> Faults) -> usize {
         let crowd = watched("crowd", RuleSet::Tv2);
         let budgets = crowd.world.scenario.budgets;

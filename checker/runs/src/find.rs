@@ -1,31 +1,31 @@
-//! Searching the answer to a question.
+//! Reachability queries.
 
 use fencepost_search::{Checks, Options, Reason, SearchModel, TooManyProperties, run_bfs};
 use fencepost_spec::ask::{Asked, Observable};
 use fencepost_spec::world::{Action, State};
 
-/// What a search for a condition says.
+/// The result of a search for a condition.
 pub struct Answer<S = State, A = Action> {
-    /// The shortest way to where it holds, if there is one.
+    /// The shortest path to a state that satisfies the condition, if any.
     pub way: Option<Way<S, A>>,
-    /// States visited, each counted once for all that was seen on the way to it.
+    /// The number of states visited. A state counts once for each distinct observation history that reaches it.
     pub distinct: u64,
-    /// Why not everything was seen; `None` where it was, or the way was found.
+    /// Why the search was incomplete; `None` if it was exhaustive or found a path.
     pub incomplete: Option<Reason>,
 }
 
-/// Steps, and the states before, between and after them.
+/// A path: its actions, and the states before, between and after them.
 pub struct Way<S = State, A = Action> {
     /// The steps.
     pub actions: Vec<A>,
-    /// The states: one more.
+    /// The states, one more than there are steps.
     pub states: Vec<S>,
 }
 
-/// Looks for the shortest way to where the condition holds.
+/// Finds the shortest path to a state that satisfies the condition.
 ///
 /// # Errors
-/// [`TooManyProperties`] never: there is one condition.
+/// Never returns [`TooManyProperties`]: there is only one condition.
 #[inline(never)]
 pub fn find(asked: &Asked, options: &Options) -> Result<Answer, TooManyProperties> {
     find_in(asked, options)

@@ -1,4 +1,4 @@
-//! The world with all of safety as one property, so that stateright judges a state once, as this engine does.
+//! The world with all safety properties combined into one, so that stateright evaluates each state once, as this engine does.
 
 use crate::property_checks;
 use fencepost_search::{
@@ -37,10 +37,10 @@ impl Model for Judged {
     }
 }
 
-/// What this engine judges in `check`: each property by itself, and terminal states too.
+/// The checks that this engine runs in `check`: each property separately, including those of terminal states.
 ///
 /// # Errors
-/// [`TooManyProperties`] never: the model has few.
+/// Never returns [`TooManyProperties`]: the model is within the limit.
 pub fn checks() -> Result<Checks<Judged>, TooManyProperties> {
     let checks = property_checks(|it: &Judged| &it.0, 0)?;
     Ok(checks.stepping(|judged, from, action, to| judged.0.take_into(from, &action, to, |_| ())))
@@ -53,7 +53,7 @@ impl Judged {
         bench_bfs(name, self, checks, 1)
     }
 
-    /// Measures stateright's.
+    /// Measures stateright's engine.
     #[inline(never)]
     pub fn bench_spawn(&self, name: &str) -> BenchRow {
         bench_spawn_bfs(name, self.clone(), 1)

@@ -1,4 +1,4 @@
-//! Whether two faults met: not only that both struck in one run, but that it mattered.
+//! Fault interaction: whether two faults were injected in one run, and together led to a state that needs both.
 
 use fencepost_search::{
     Checks, Observer, Options, Simulation, TooManyProperties, run_bfs, run_bfs_observed,
@@ -12,17 +12,17 @@ use crate::sum::Sum;
 use crate::watched::{self, Watched};
 use crate::{Found, Way};
 
-/// What came of two faults in one search.
+/// The interaction of two faults in one search.
 pub struct Met {
-    /// States in which all of the faults have struck.
+    /// The number of states in which all of the faults have been injected.
     pub struck: u64,
-    /// Those of them that no run reaches without one of the faults, whatever else is left to go wrong.
+    /// The number of those states that are unreachable without all of the faults, ignoring remaining budgets.
     pub mattered: u64,
-    /// The shortest way to one of those, where it was asked for.
+    /// The shortest path to such a state, if requested.
     pub way: Option<Way>,
 }
 
-/// The states of a run, budgets aside, by whether all of the faults have struck.
+/// The states of a run, ignoring budgets, partitioned by whether all of the faults have been injected.
 struct Meeting {
     faults: Faults,
     budgets: Budgets,
@@ -70,10 +70,10 @@ impl Observer<Watched> for Meeting {
 }
 
 impl Watched {
-    /// Level by level, and whether these faults met; with the way to it where it is to be `told`.
+    /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `told` is set.
     ///
     /// # Errors
-    /// [`TooManyProperties`] never: there is one.
+    /// Never returns [`TooManyProperties`]: there is only one property.
     #[inline(never)]
     pub fn search_meeting(
         &self,
@@ -100,7 +100,7 @@ impl Watched {
     }
 }
 
-/// The shortest way to one of these states, whatever is left to go wrong in it.
+/// The shortest path to one of these states, ignoring remaining budgets.
 fn way(
     world: &World,
     states: HashSet<u128>,
@@ -124,14 +124,14 @@ fn way(
     }))
 }
 
-/// So many times the asked walks are taken where the faults have not met.
+/// The maximum multiple of the requested walks to run while no walk has injected all of the faults.
 const PATIENCE: u64 = 8;
 
 impl Watched {
-    /// At random until all of these faults have struck in one walk, or patience is over. What it finds is shortened.
+    /// Runs random walks until one injects all of these faults, or the limit is reached. Counterexamples are minimised.
     ///
     /// # Errors
-    /// [`TooManyProperties`] never: the model has few.
+    /// Never returns [`TooManyProperties`]: the model is within the limit.
     #[inline(never)]
     pub fn walk_until_met(
         &self,

@@ -1,14 +1,14 @@
-//! Several simulations, told as one.
+//! Aggregates several simulations into one result.
 
 use fencepost_search::{Options, Progress, Reason};
 use std::time::{Duration, Instant};
 
 use crate::Found;
 
-/// Between two reports of how far it is.
+/// The interval between progress reports.
 const TOLD_EVERY: Duration = Duration::from_millis(500);
 
-/// What several simulations came to, within the bounds of one. A state counts for each simulation that has seen it.
+/// The combined result of simulations that share one set of limits. A state counts once per simulation that visits it.
 pub(crate) struct Sum<'a> {
     options: &'a Options,
     started: Instant,
@@ -17,7 +17,7 @@ pub(crate) struct Sum<'a> {
 }
 
 impl<'a> Sum<'a> {
-    /// Nothing yet: a simulation without a walk.
+    /// Starts from `nothing`, the result of a simulation with no walks.
     pub(crate) fn new(options: &'a Options, nothing: Found) -> Self {
         let now = Instant::now();
         Self {
@@ -28,7 +28,7 @@ impl<'a> Sum<'a> {
         }
     }
 
-    /// The bounds that the next simulation has.
+    /// The limits that remain for the next simulation.
     pub(crate) fn left(&self) -> Options {
         let (states, time) = (self.options.max_states, self.options.time_limit);
         Options {
@@ -39,7 +39,7 @@ impl<'a> Sum<'a> {
         }
     }
 
-    /// Adds a simulation. False where a bound was met: no other one may follow.
+    /// Adds a simulation. Returns false if a limit was reached, in which case no more may follow.
     pub(crate) fn add(&mut self, more: Found) -> bool {
         let goes_on = more.incomplete == Some(Reason::Sampled);
         join(&mut self.found, more);
@@ -66,7 +66,7 @@ impl<'a> Sum<'a> {
         });
     }
 
-    /// All of it.
+    /// The combined result.
     pub(crate) fn found(self) -> Found {
         let seconds = self.started.elapsed().as_secs_f64();
         Found {
@@ -76,7 +76,7 @@ impl<'a> Sum<'a> {
     }
 }
 
-/// Of two counterexamples of one property the shorter one is kept, with the ways in which its simulation broke it.
+/// Keeps each property's shorter counterexample, along with its simulation's violations by kind of last action.
 fn join(all: &mut Found, more: Found) {
     all.distinct += more.distinct;
     all.generated += more.generated;

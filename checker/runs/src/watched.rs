@@ -1,5 +1,4 @@
-//! The model while it is searched: it notes which actions were tried and taken, and which cells of the decision
-//! tables decided.
+//! The model instrumented for coverage: it records which actions were tried and taken, and which decision-table cells were hit.
 
 use fencepost_search::{
     Checks, Hit, Options, Simulation, Storage, StorageError, TooManyProperties, run_bfs,
@@ -16,17 +15,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::{Found, property_checks};
 
-/// Words of 64 bits for so many numbers.
+/// The number of 64-bit words in a bitset of this size.
 const fn words(numbers: usize) -> usize {
     numbers.div_ceil(64)
 }
 
-/// A world that notes what is done in it. The notes cost a read of memory that the threads share, unless there is
-/// something new.
+/// A world that records coverage. Recording costs only a read of shared memory, unless the coverage is new.
 pub struct Watched {
     /// The world.
     pub world: World,
-    /// Another order of the guards than Kafka's.
+    /// A guard order that overrides Kafka's.
     order: Option<Precedence>,
     tried: [AtomicU64; words(VERBS.len())],
     taken: [AtomicU64; words(VERBS.len())],
@@ -34,19 +32,19 @@ pub struct Watched {
     cells: Mutex<BTreeSet<Cell>>,
 }
 
-/// What was done in a world.
+/// The coverage recorded in a world.
 #[derive(Clone, Debug, Default)]
 pub struct Seen {
     /// The verbs that were tried, as positions in [`VERBS`].
     pub tried: BTreeSet<usize>,
-    /// Those that were taken.
+    /// The verbs that were taken.
     pub taken: BTreeSet<usize>,
-    /// The cells that decided.
+    /// The cells that were hit.
     pub cells: BTreeSet<Cell>,
 }
 
 impl Seen {
-    /// Adds what another run has seen.
+    /// Merges another run's coverage.
     pub fn join(&mut self, other: &Self) {
         self.tried.extend(&other.tried);
         self.taken.extend(&other.taken);
@@ -55,7 +53,7 @@ impl Seen {
 }
 
 impl Watched {
-    /// A world in which nothing was done yet.
+    /// Wraps a world, with empty coverage.
     pub fn new(world: World) -> Self {
         Self {
             world,
@@ -69,7 +67,7 @@ impl Watched {
         }
     }
 
-    /// A world in which the guards refuse in this order.
+    /// Wraps a world whose guards are evaluated in this order.
     pub fn in_order(world: World, order: Precedence) -> Self {
         Self {
             order: Some(order),
@@ -77,7 +75,7 @@ impl Watched {
         }
     }
 
-    /// What was done so far.
+    /// The coverage so far.
     pub fn seen(&self) -> Seen {
         let cells = self
             .cells
@@ -90,7 +88,7 @@ impl Watched {
         }
     }
 
-    /// Takes a step like [`World::take_into`], and notes it.
+    /// Takes a step like [`World::take_into`], and records it.
     pub fn step(&self, state: &State, action: &Action, next: &mut State) -> bool {
         let verb = action.verb_number();
         set(&self.tried, verb);
@@ -105,7 +103,7 @@ impl Watched {
         taken
     }
 
-    /// Adds what was done in another one.
+    /// Merges another instance's coverage.
     pub(crate) fn join(&self, other: &Self) {
         let add = |all: &[AtomicU64], more: &[AtomicU64]| {
             for (word, more) in all.iter().zip(more) {
@@ -162,23 +160,22 @@ impl Model for Watched {
     }
 }
 
-/// Every property, in every state and in terminal ones, with the ways in which each is broken told apart by the verb
-/// of the last action.
+/// Checks every property, in all states and in terminal ones. Violations are classified by the verb of the last action.
 ///
 /// # Errors
-/// [`TooManyProperties`] never: the model has few.
+/// Never returns [`TooManyProperties`]: the model is within the limit.
 pub fn checks() -> Result<Checks<Watched>, TooManyProperties> {
     let checks = property_checks(|it: &Watched| &it.world, 0)?;
-    // There are fewer verbs than a way has numbers.
+    // The number of verbs fits in a `u16`.
     let checks = checks.ways(|_, action: &Action| action.verb_number() as u16);
     Ok(checks.stepping(|watched, from, action, to| watched.step(from, &action, to)))
 }
 
 impl Watched {
-    /// Level by level until a property is broken beside the `known` ones, as a mask of bits.
+    /// Searches breadth first until a property outside the bitmask `known` is violated.
     ///
     /// # Errors
-    /// [`TooManyProperties`] never: the model has few.
+    /// Never returns [`TooManyProperties`]: the model is within the limit.
     pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
         let checks = property_checks(|it: &Watched| &it.world, known)?;
         let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
@@ -189,16 +186,16 @@ impl Watched {
         Ok(self.search(&checks, &options))
     }
 
-    /// Level by level.
+    /// Searches breadth first.
     #[inline(never)]
     pub fn search(&self, checks: &Checks<Self>, options: &Options) -> Found {
         run_bfs(self, checks, options)
     }
 
-    /// Level by level, with checkpoints.
+    /// Searches breadth first, with checkpoints.
     ///
     /// # Errors
-    /// [`StorageError`] for a checkpoint that cannot be written or used.
+    /// [`StorageError`] if a checkpoint cannot be written or used.
     #[inline(never)]
     pub fn search_stored(
         &self,
@@ -224,25 +221,25 @@ impl Watched {
         run_bfs_within(self, checks, options, storage, visited_memory)
     }
 
-    /// One path at a time; what it finds is shortened.
+    /// Searches depth first, and minimises counterexamples.
     #[inline(never)]
     pub fn search_depth_first(&self, checks: &Checks<Self>, options: &Options) -> Found {
         self.minimised(run_dfs(self, checks, options), checks)
     }
 
-    /// At random; what it finds is shortened.
+    /// Runs random walks, and minimises counterexamples.
     #[inline(never)]
     pub fn simulate(&self, checks: &Checks<Self>, options: &Options, walks: Simulation) -> Found {
         self.minimised(run_simulation(self, checks, options, walks), checks)
     }
 
-    /// What a simulation without a walk finds.
+    /// The result of a simulation with no walks.
     pub(crate) fn walked_nowhere(&self, walks: Simulation) -> Result<Found, TooManyProperties> {
         let none = Simulation { walks: 0, ..walks };
         Ok(self.simulate(&checks()?, &Options::default(), none))
     }
 
-    /// The same with shorter counterexamples, of which each property keeps the shortest for each last action.
+    /// Minimises the counterexamples, keeping the shortest per property and last action.
     fn minimised(&self, mut found: Found, checks: &Checks<Self>) -> Found {
         let shorter = |hit: &Hit<State, Action>| hit.minimised(self, checks);
         let mut ways: BTreeMap<_, Hit<State, Action>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! What a run checks.
+//! The properties that a run checks.
 
 use stateright::{Expectation, Model, Property};
 use thiserror::Error;

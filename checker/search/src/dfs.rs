@@ -76,14 +76,14 @@ struct Frame<M: SearchModel> {
     counts: bool,
 }
 
-/// What was visited.
+/// The visited set.
 enum Seen {
     Set(Visited),
     /// The least depth of each state, and the depth at which states are no longer expanded.
     Depths(u32, FingerprintMap<u32>),
 }
 
-/// What to do with a state just generated.
+/// How to handle a newly generated state.
 struct Arrival {
     is_new: bool,
     expand: bool,

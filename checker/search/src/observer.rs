@@ -2,26 +2,26 @@
 
 use stateright::Model;
 
-/// Sees every state and edge of a run, for coverage or conformance. `()` sees nothing and costs nothing.
+/// Observes every state and edge of a run, for coverage or conformance. `()` is a zero-cost no-op observer.
 ///
-/// Each thread has an observer of its own, made with [`fork`](Observer::fork) and given back with
-/// [`join`](Observer::join), so nothing is shared. With one thread the calls come in search order; with several, which
-/// observer sees what, and when, differs from run to run, so what they have seen together should not depend on it.
+/// Each thread has its own observer, created with [`fork`](Observer::fork) and merged with [`join`](Observer::join), so nothing
+/// is shared. With one thread, calls are made in search order. With several, the distribution and order of calls are
+/// nondeterministic, so the merged result should not depend on them.
 pub trait Observer<M: Model>: Send + Sized {
-    /// False tells the search to skip all bookkeeping for the observer.
+    /// If false, the search skips all bookkeeping for the observer.
     const ACTIVE: bool = true;
 
-    /// An observer for another thread, that has seen nothing yet.
+    /// Creates an empty observer for another thread.
     fn fork(&self) -> Self;
 
     /// Merges another thread's observer.
     fn join(&mut self, other: Self);
 
-    /// A state was visited for the first time. It comes after the edge that led to it.
+    /// Called when a state is first visited, after the edge that led to it.
     fn state(&mut self, _model: &M, _state: &M::State) {}
 
-    /// A step was taken: once for each enabled action of each visited state, self-loops and duplicates included.
-    /// `is_new` says whether the step was the first to reach `to`.
+    /// Called once for each enabled action of each visited state, including self-loops and duplicates. `is_new` is true if the
+    /// step was the first to reach `to`.
     fn edge(
         &mut self,
         _model: &M,
@@ -32,7 +32,7 @@ pub trait Observer<M: Model>: Send + Sized {
     ) {
     }
 
-    /// A visited state turned out to have no successor.
+    /// Called for a visited state that has no successor.
     fn terminal(&mut self, _model: &M, _state: &M::State) {}
 }
 

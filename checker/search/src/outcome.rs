@@ -1,4 +1,4 @@
-//! What a run found.
+//! The result of a run.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use crate::fingerprint::Digest;
 use crate::trace::Trace;
 use crate::visited::KEPT_BITS;
 
-/// What a run found: `S` is the model's state, `A` its action.
+/// The result of a run. `S` is the model's state type, `A` its action type.
 #[derive(Clone, Debug)]
 pub struct Outcome<S, A> {
     /// States visited.
@@ -21,8 +21,8 @@ pub struct Outcome<S, A> {
     pub digest: Digest,
     /// Visited states without a successor.
     pub terminal: u64,
-    /// How many of them violate a property for having no successor: deadlocks, where the properties of terminal
-    /// states say which ends are expected.
+    /// The number of terminal states that violate a property. These are deadlocks, if the terminal-state properties define the
+    /// expected final states.
     pub deadlocks: u64,
     /// Successors outside the model's boundary: generated, but neither visited nor checked.
     pub outside_boundary: u64,
@@ -94,7 +94,7 @@ pub enum HitPlace {
     Terminal,
 }
 
-/// What a run concludes.
+/// The verdict of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Every reachable state was visited and no property is violated.

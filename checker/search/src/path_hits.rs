@@ -11,7 +11,7 @@ use crate::trace::Trace;
 pub(crate) struct PathHits {
     violated: Vec<Option<PathHit>>,
     reached: Vec<Option<PathHit>>,
-    /// The shortest hit of each bit and way.
+    /// The shortest hit per bit and kind of last action.
     ways: BTreeMap<(u32, u16), PathHit>,
 }
 
@@ -100,7 +100,7 @@ impl PathHits {
         violated != 0
     }
 
-    /// The last action of `path`, from `before`, breaks these bits.
+    /// Records that the last action of `path`, taken from `before`, violates these bits.
     fn tell_way<M: SearchModel>(
         &mut self,
         model: &M,

@@ -18,7 +18,7 @@ pub enum ReplayError {
     /// The model has no such initial state.
     #[error("the model has no initial state number {position}")]
     NoSuchInitialState {
-        /// The position asked for.
+        /// The requested position.
         position: usize,
     },
     /// The action is not enabled.

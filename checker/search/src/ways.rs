@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::outcome::HitPlace;
 
-/// States without a successor whose ways are looked for.
+/// The maximum number of terminal violations to classify.
 const MOST_TERMINAL: usize = 4096;
 
 /// One worker's hits.
@@ -18,7 +18,7 @@ pub(crate) struct Ways {
 }
 
 impl Ways {
-    /// State number `state` breaks these bits in this way.
+    /// Records that state number `state` violates these bits, with `way` as the kind of its last action.
     pub(crate) fn record(&mut self, bits: u64, way: u16, state: u64) {
         for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
             let first = self.first.entry((bit, way)).or_insert(state);
@@ -26,9 +26,9 @@ impl Ways {
         }
     }
 
-    /// State number `state` violates these bits for having no successor.
+    /// Records that terminal state number `state` violates these bits.
     pub(crate) fn record_terminal(&mut self, bits: u64, state: u64) {
-        // Nearly always at the end: a thread mostly goes through the states in order.
+        // The insertion point is nearly always the end, because a thread visits states mostly in order.
         let at = self.terminal.partition_point(|(before, _)| *before < state);
         if at < MOST_TERMINAL {
             self.terminal.truncate(MOST_TERMINAL - 1);
@@ -52,12 +52,12 @@ impl Ways {
             .map(|((bit, way), state)| (*bit, *way, *state))
     }
 
-    /// Number and bits of the states without a successor.
+    /// The state number and violated bits of each terminal violation.
     pub(crate) fn terminal(&self) -> &[(u64, u64)] {
         &self.terminal
     }
 
-    /// The first hits of all ways, with those into terminal states, where `way_of` says how each of those ends.
+    /// The first hit per bit and way, including terminal violations, which `way_of` classifies.
     pub(crate) fn all(
         &self,
         mut way_of: impl FnMut(u64) -> Option<u16>,

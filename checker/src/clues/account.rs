@@ -1,4 +1,4 @@
-//! What the file itself holds, in words: who has which partition open, since when, and what to do about it.
+//! Summarises the file's own evidence: which producer has an open transaction on which partition, since when, and the remedy.
 
 use super::incident::{Fate, Held, Incident, Transaction, is_named};
 use super::question::TWO_PHASE_TIMEOUT_MS;
@@ -6,44 +6,44 @@ use crate::numbers::{several, utc};
 use serde::Serialize;
 use std::fmt::Write;
 
-/// Something that is open.
+/// An open transaction.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Open {
-    /// Whether no coordinator will end it; none where the file does not say.
+    /// Whether it is hanging, so that no coordinator will end it; `None` if the file does not show this.
     pub hangs: Option<bool>,
     pub partitions: Vec<Place>,
     pub producer_id: Option<i64>,
     pub producer_epoch: Option<i64>,
     pub transactional_id: Option<String>,
-    /// What the coordinator says of that id.
+    /// The coordinator's state for that transactional ID.
     pub state: Option<String>,
-    /// In milliseconds since 1970, as all times here.
+    /// In milliseconds since the Unix epoch, like all timestamps here.
     pub started_ms: Option<i64>,
     pub last_written_ms: Option<i64>,
     /// How long it had been open when the file was printed.
     pub open_for_ms: Option<i64>,
     pub times_out_ms: Option<i64>,
-    /// All of this in words.
+    /// A human-readable description.
     pub says: String,
-    /// What the commands do.
+    /// An explanation of the commands.
     pub advice: &'static str,
-    /// Commands that help, the best first.
+    /// Suggested commands, the best first.
     pub commands: Vec<String>,
 }
 
-/// Where it is open.
+/// A partition on which the transaction is open.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Place {
-    /// `TOPIC-N`, or words where the file does not name it.
+    /// `TOPIC-N`, or a description if the file does not name the partition.
     pub partition: String,
     /// The offset of its first record there.
     pub start_offset: Option<i64>,
 }
 
-/// So many are told; `--json` has all.
+/// The maximum number printed; `--json` includes all.
 const SHOWN: usize = 5;
 
-/// All that is open: what hangs first, then what should have ended, then the oldest.
+/// All open transactions: hanging ones first, then overdue ones, then the oldest.
 pub(super) fn open(incident: &Incident) -> Vec<Open> {
     let fates = incident.held.iter().map(|it| (it, incident.fate(it)));
     let fates: Vec<_> = fates.collect();
@@ -63,11 +63,11 @@ pub(super) fn open(incident: &Incident) -> Vec<Open> {
     all
 }
 
-/// The same as text, and what was refused.
+/// Formats the open transactions and the rejected requests as text.
 pub(super) fn told(open: &[Open], refused: &[String]) -> String {
     let mut text = String::new();
     for it in open.iter().take(SHOWN) {
-        // A string takes every write.
+        // Writing to a string does not fail.
         let _ = writeln!(text, "{} {}", it.says, it.advice);
         for command in &it.commands {
             let _ = writeln!(text, "    {command}");
@@ -91,7 +91,7 @@ fn more(all: usize) -> String {
     }
 }
 
-/// What a partition holds open without a coordinator that is known to end it.
+/// Describes a transaction that is open on a partition, and that no coordinator is known to end.
 fn held(held: &Held, fate: Fate<'_>) -> Open {
     let (hangs, of) = match fate {
         Fate::Hangs(of) => (true, of),
@@ -157,7 +157,7 @@ fn held(held: &Held, fate: Fate<'_>) -> Open {
     }
 }
 
-/// What a coordinator has open, with the offsets where partitions tell them.
+/// Describes a transaction that is open on its coordinator, with start offsets where partition data provides them.
 fn transaction(it: &Transaction, held: &[&Held]) -> Open {
     let listed = it.partitions.iter().flatten();
     // An unnamed partition can only be the transaction's sole one.
@@ -177,7 +177,7 @@ fn transaction(it: &Transaction, held: &[&Held]) -> Open {
     let mut says = format!("{} is {}", printable(&it.id), it.state);
     let (began, lasts) = match it.state.as_str() {
         "Ongoing" => (" since", ", for"),
-        // No tool says when it was decided.
+        // No tool reports when the transaction was prepared.
         _ => (", begun", ", open for"),
     };
     if let Some(time) = it.started_ms.and_then(utc) {
@@ -234,8 +234,8 @@ fn kafkas_abort(held: &Held) -> String {
     )
 }
 
-/// What helps with a transaction that its coordinator has. One that is decided cannot be aborted any more, and one of an
-/// external manager must not be.
+/// The suggested commands for a transaction known to its coordinator. A prepared transaction can no longer be aborted, and one
+/// that belongs to an external transaction manager must not be.
 fn commands(it: &Transaction) -> Vec<String> {
     let id = quoted(&it.id);
     let all = ["describe", "abort"]
@@ -244,7 +244,7 @@ fn commands(it: &Transaction) -> Vec<String> {
     all.into_iter().take(many).collect()
 }
 
-/// Whether its producer or a timeout may still end it either way.
+/// Whether its producer or a timeout can still decide its outcome.
 fn is_free(it: &Transaction) -> bool {
     it.state == "Ongoing" && it.timeout_ms != Some(TWO_PHASE_TIMEOUT_MS)
 }
@@ -254,7 +254,7 @@ fn end(it: &Transaction) -> Option<i64> {
     is_free(it).then_some(end)
 }
 
-/// When it ends by itself.
+/// Describes when it will end without intervention.
 fn times_out(it: &Transaction) -> String {
     if it.state != "Ongoing" {
         return "It is prepared, and completes when its coordinator has written a marker to each partition.".to_owned();
@@ -299,7 +299,7 @@ pub fn printable(text: &str) -> String {
     text.chars().map(escape).collect()
 }
 
-/// A name as a word of a shell.
+/// Quotes a name as a shell word.
 fn quoted(name: &str) -> String {
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "._-/:@+,=".contains(it);
     match !name.is_empty() && name.chars().all(is_plain) {
@@ -308,7 +308,7 @@ fn quoted(name: &str) -> String {
     }
 }
 
-/// A stretch of time.
+/// Formats a duration.
 fn span(ms: i64) -> String {
     match ms / 1000 {
         0 => format!("{ms} ms"),

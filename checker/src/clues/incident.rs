@@ -1,4 +1,4 @@
-//! What the outputs of a file say together: the transactional ids, and what partitions hold open.
+//! The combined evidence of a file's outputs: transactional IDs, and the open transactions on each partition.
 
 use std::collections::BTreeMap;
 
@@ -20,14 +20,14 @@ pub(super) struct Transaction {
     pub partitions: Option<Vec<String>>,
 }
 
-/// A transaction is only looked at this often, so that one whose time is up may go on for as long (Kafka's
+/// The interval of the timeout check, by which a transaction can outlive its timeout (Kafka's
 /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`).
 const TIMER_MS: i64 = 10_000;
-/// A decision comes at the latest when the time is up, and its markers take milliseconds. They wait while a partition elects a
-/// leader or the coordinator moves, which is done within this time where nothing is wrong.
+/// The time allowed for writing markers. A transaction is prepared by its timeout at the latest, and markers normally take
+/// milliseconds. Leader election or coordinator failover delays them, but finishes within this time in a healthy cluster.
 const MARKERS_MS: i64 = 300_000;
 
-/// Whether anything is undecided or still to be written in a state of this name.
+/// Whether a transaction in this state is ongoing or still has markers to write.
 pub fn is_open(state: &str) -> bool {
     state == "Ongoing" || state.starts_with("Prepare")
 }
@@ -37,8 +37,8 @@ impl Transaction {
         is_open(&self.state)
     }
 
-    /// Whether it should have been decided by then, or its decision carried out. When it was decided no tool says: the time
-    /// that they print runs from where the transaction began.
+    /// Whether it should already have been prepared or completed. No tool reports when it was prepared: the duration that they
+    /// print is measured from the start of the transaction.
     pub fn is_overdue(&self) -> bool {
         let normal = match self.state.as_str() {
             "Ongoing" => TIMER_MS,
@@ -78,14 +78,14 @@ pub(super) enum Source {
     Snapshot,
 }
 
-/// What becomes of a transaction that a partition has open.
+/// The expected outcome of a transaction that is open on a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate<'a> {
     /// No coordinator will end it. The id is the producer's, where it has one.
     Hangs(Option<&'a Transaction>),
     /// This transaction has it.
     Known(&'a Transaction),
-    /// The file does not say.
+    /// The file has too little evidence.
     Unknown,
 }
 
@@ -97,7 +97,7 @@ pub(super) struct Incident {
     pub held: Vec<Held>,
     /// Partitions with a marker, and whether it commits.
     pub markers: Vec<(String, bool)>,
-    /// Requests that were refused for good, in words.
+    /// Descriptions of the requests that failed with a non-retriable error.
     pub refused: Vec<String>,
 }
 
@@ -107,7 +107,7 @@ pub(super) fn is_named(partition: &str) -> bool {
 }
 
 impl Incident {
-    /// The newest that is said of an id. What an earlier output says of the same state completes it.
+    /// Records the latest state of a transactional ID. Missing fields are filled in from an earlier output for the same state.
     pub fn is(&mut self, mut new: Transaction) {
         let old = self.transactions.remove(&new.id);
         if new.state == "Ongoing" && old.as_ref().is_none_or(|it| it.state != "Ongoing") {
@@ -132,7 +132,7 @@ impl Incident {
         self.transactions.remove(id);
     }
 
-    /// A partition has a transaction open. Another output may have told of the same one.
+    /// Records an open transaction on a partition. Another output may already have reported the same one.
     pub fn holds(&mut self, new: Held) {
         let is_same = |old: &&mut Held| {
             let is_unnamed = !is_named(&old.partition) || !is_named(&new.partition);
@@ -161,7 +161,7 @@ impl Incident {
         }
     }
 
-    /// What becomes of it, as far as the file says.
+    /// Its expected outcome, according to the file.
     pub fn fate(&self, held: &Held) -> Fate<'_> {
         let mut all = self.transactions.values();
         let of_producer = all.find(|it| it.producer.is_some() && it.producer == held.producer);

@@ -21,7 +21,7 @@ pub(super) fn plain(line: &str) -> String {
     plain
 }
 
-/// What stands before each line of an output: the time and the source that a log collector writes, or a mail's `> `.
+/// The prefix of each line of an output: a log collector's timestamp and source, or an email's `> `.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Prefix {
     /// Whole words. Times differ in length, so that words are counted.

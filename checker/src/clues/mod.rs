@@ -37,7 +37,7 @@ const WRAPPED: &str = "a table's lines are wrapped and cannot all be rejoined; r
 const MISMATCH: &str =
     "a table's rows do not match its header; expected both as `kafka-transactions.sh` prints them";
 
-/// What a file shows.
+/// The evidence in a file.
 pub struct Evidence {
     /// The open transactions.
     pub open: Vec<Open>,
@@ -124,7 +124,7 @@ struct Parsed {
     incident: Incident,
     /// Line indexes, ascending.
     skipped: Vec<usize>,
-    /// What to report if nothing is open; `None` if no output could have shown an open transaction.
+    /// The message to print if nothing is open; `None` if no output could have shown an open transaction.
     all_clear: Option<String>,
 }
 

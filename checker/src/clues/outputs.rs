@@ -1,5 +1,5 @@
-//! The outputs in a file, each told by its own beginning: tables of `kafka-transactions.sh` by their heads, and what
-//! `kafka-dump-log.sh` prints by its lines.
+//! Splits a file into tool outputs. Tables of `kafka-transactions.sh` are recognised by their headers, and the output of
+//! `kafka-dump-log.sh` by its line format.
 
 use super::entries::{self, Entry, entries};
 use super::lines::{Prefix, is_noise, joined, plain};
@@ -16,7 +16,7 @@ pub(super) enum Output {
         asked: Option<String>,
         /// Whether its lines are wrapped.
         is_wrapped: bool,
-        /// How many lines with numbers fit the head in no way.
+        /// The number of lines that contain numbers but do not match the header.
         unread: usize,
     },
     /// Dumped files, or formatted records.
@@ -77,7 +77,7 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
     outputs
 }
 
-/// The partition that a command line with `describe-producers` asks about.
+/// The partition named in a `describe-producers` command line.
 fn partition_of(line: &str) -> Option<String> {
     let mut words = line.split([' ', '\t', '=']).filter(|word| !word.is_empty());
     let value = |flag: &str| {

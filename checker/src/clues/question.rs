@@ -1,25 +1,25 @@
-//! What is asked of the model: clues in the words of a condition.
+//! Translates incident evidence into a query condition for the model.
 
 use super::incident::{Fate, Incident};
 use crate::causes::Seen;
 use crate::exit::Failure;
 use fencepost_spec::ask::Condition;
 
-/// The model's scenarios have two ids and two partitions: of more, the first are asked about.
+/// The model's scenarios have two transactional IDs and two partitions, so a query covers at most the first two of each.
 const MOST: usize = 2;
 
-/// What is asked about.
+/// The evidence from which a query is built.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Clues {
     ids: Vec<Subject>,
     partitions: Vec<Subject>,
-    /// What requests were answered, in the words of a question.
+    /// Error responses, in query syntax.
     answers: Vec<String>,
-    /// What is known of the producers.
+    /// The evidence about the producers.
     pub(super) seen: Seen,
-    /// Whether a partition has a transaction that no coordinator has.
+    /// Whether a partition has an open transaction that no coordinator knows.
     hangs: bool,
-    /// Whether a transaction is open though its time has passed.
+    /// Whether a transaction is still open after its timeout.
     is_overdue: bool,
 }
 
@@ -27,27 +27,27 @@ pub struct Clues {
 #[derive(Debug, PartialEq, Eq)]
 struct Subject {
     name: String,
-    /// What is said of it, as a question goes on behind its name.
+    /// Its facts, each as the query text that follows its name.
     facts: Vec<String>,
     worst: Weight,
 }
 
-/// How much a fact asks for an explanation.
+/// The severity of a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Weight {
-    /// All is decided.
+    /// No transaction is undecided.
     Settled,
-    /// Something goes on.
+    /// A transaction is in progress.
     Open,
-    /// Something stays as it must not, or comes to an end.
+    /// An abnormal state or failure.
     Wrong,
 }
 
-/// The time-out of a transaction that an external manager decides, as Kafka's tools print it.
+/// The timeout that Kafka's tools print for a transaction with an external transaction manager.
 pub(super) const TWO_PHASE_TIMEOUT_MS: i64 = i32::MAX as i64;
 
 impl Clues {
-    /// What the outputs of a file say together.
+    /// Combines the evidence from all outputs in a file.
     pub(super) fn of(incident: &Incident) -> Self {
         let mut clues = Self::default();
         for it in incident.transactions.values() {
@@ -92,22 +92,22 @@ impl Clues {
         all.iter().map(|facts| parse(facts.join(" and "))).collect()
     }
 
-    /// What the file says of the producers.
+    /// The file's evidence about the producers.
     pub fn seen(&self) -> &Seen {
         &self.seen
     }
 
-    /// Whether there is nothing to ask.
+    /// Whether there are no facts to query.
     pub(super) fn is_empty(&self) -> bool {
         self.facts().is_empty()
     }
 
-    /// Whether something stays as it is.
+    /// Whether some fact must hold forever.
     pub fn lasts(&self) -> bool {
         self.facts().iter().any(|it| it.ends_with(FOREVER))
     }
 
-    /// Which name of the file stands for which of the model.
+    /// The mapping from the model's names to those in the file.
     pub fn names(&self) -> Vec<String> {
         let ids = self.chosen(&self.ids).into_iter().enumerate();
         let ids = ids.map(|(i, it)| format!("id {i} is {}", it.name));
@@ -119,12 +119,12 @@ impl Clues {
         ids.chain(partitions).chain(hangs).collect()
     }
 
-    /// Whether a transaction is open though its time has passed. No scenario stays so.
+    /// Whether a transaction is still open after its timeout. No scenario remains in that state.
     pub fn is_overdue(&self) -> bool {
         self.is_overdue
     }
 
-    /// How many ids and partitions of the file are not asked about.
+    /// The number of the file's IDs and partitions that the query omits.
     pub fn left_out(&self) -> usize {
         let among = [&self.ids, &self.partitions];
         among
@@ -133,8 +133,8 @@ impl Clues {
             .sum()
     }
 
-    /// What a question is about. One id or partition alone belongs to it; of several only those that are worst off, since a
-    /// list has whatever goes on in a cluster.
+    /// Selects the subjects of the query. A sole ID or partition is always included. Of several, only the most severe are,
+    /// because a listing also includes a cluster's unrelated activity.
     fn chosen<'a>(&self, among: &'a [Subject]) -> Vec<&'a Subject> {
         let all = self.ids.iter().chain(&self.partitions);
         let worst = all.map(|it| it.worst).max();
@@ -146,7 +146,7 @@ impl Clues {
         among.iter().filter(is_chosen).take(most).collect()
     }
 
-    /// Each in the words of a question.
+    /// The facts in query syntax.
     pub(super) fn facts(&self) -> Vec<String> {
         self.facts_of(MOST, MOST)
     }
@@ -163,36 +163,36 @@ impl Clues {
         facts
     }
 
-    /// A request was refused.
+    /// Records a rejected request.
     pub(super) fn answered(&mut self, fact: String) {
         if !self.answers.contains(&fact) {
             self.answers.push(fact);
         }
     }
 
-    /// Something is so with a partition.
+    /// Records a fact about a partition.
     pub(super) fn partition(&mut self, name: &str, weight: Weight, fact: &str) {
         add(&mut self.partitions, name, weight, fact);
     }
 
-    /// Something is so with a transactional id.
+    /// Records a fact about a transactional ID.
     fn id(&mut self, name: &str, weight: Weight, fact: &str) {
         add(&mut self.ids, name, weight, fact);
     }
 
-    /// A partition has a transaction that no coordinator has.
+    /// Records a hanging transaction: one that is open on a partition but unknown to any coordinator.
     pub(super) fn hanging(&mut self, partition: &str, fact: &str) {
         self.hangs = true;
         self.partition(partition, Weight::Wrong, &format!("{fact}{FOREVER}"));
     }
 
-    /// An id is in a state, under Kafka's name for it.
+    /// Records the state of a transactional ID, given by its Kafka name.
     fn state(&mut self, id: &str, state: &str, forever: bool) {
         let state = match state {
             "PrepareEpochFence" => "PrepareAbort",
             "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit"
             | "CompleteAbort" => state,
-            // It is forgotten, or a newer broker knows a state that the model does not.
+            // The ID has expired, or a newer broker has a state that the model lacks.
             _ => return,
         };
         let is_settled = state == "Empty" || state.starts_with("Complete");
@@ -208,11 +208,11 @@ impl Clues {
     }
 }
 
-/// Ends a fact that does not change any more.
+/// The suffix of a fact that holds forever.
 const FOREVER: &str = " forever";
-/// What `find-hanging` looks for, as a property of the model.
+/// The model property violation that corresponds to a `find-hanging` result.
 const HANGS: &str = "L1 broken";
-/// Said of a partition.
+/// A fact about a partition.
 const OPEN: &str = "has an open transaction";
 
 fn add(known: &mut Vec<Subject>, name: &str, weight: Weight, fact: &str) {

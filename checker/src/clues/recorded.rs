@@ -1,4 +1,4 @@
-//! A recording: which requests were refused for good, what was left open, and how far readers came in the end.
+//! Extracts evidence from a recording: non-retriable errors, transactions left open, and how far consumers could finally read.
 
 use super::account::printable;
 use super::incident::{Held, Incident, Transaction};
@@ -12,42 +12,42 @@ use fencepost_spec::fault::Fault;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Said of a partition in which something is undecided.
+/// The fact for a partition with an undecided transaction.
 const BEHIND: &str = "last stable offset < high watermark";
 
-/// What the requests so far have come to.
+/// The state accumulated from the requests so far.
 #[derive(Default)]
 struct Run {
-    /// Exchanges without an answer yet.
+    /// Requests that have no response yet.
     asked: BTreeMap<u64, Asked>,
-    /// The last stable offset of a partition when it was read last, if it was behind.
+    /// Each partition's last stable offset at its latest fetch, if that was below the high watermark.
     behind: BTreeMap<Place, Option<i64>>,
-    /// Who is inside of a transaction.
+    /// The transactional IDs with an open transaction.
     begun: BTreeMap<String, Begun>,
-    /// Ids whose requests were refused because of their epoch.
+    /// IDs whose requests were rejected because of their epoch.
     refused: BTreeSet<String>,
-    /// How often each id was initialised by somebody who had no epoch yet.
+    /// The number of InitProducerId requests without a current epoch, per ID.
     instances: BTreeMap<String, u32>,
-    /// Ids that were refused and had an answer to the same epoch afterwards: nobody else had taken the id.
+    /// IDs that were rejected but later succeeded with the same epoch, so no other instance had fenced them.
     kept: BTreeSet<String>,
     /// Faults that cannot be ruled out.
     struck: BTreeSet<Fault>,
-    /// Batches and requests that were sent, so that copies are seen.
+    /// The batches and requests sent so far, to detect duplicates.
     sent: BTreeSet<String>,
-    /// Whether some producer has no id.
+    /// Whether some producer has no transactional ID.
     without_id: bool,
     /// Whether offsets were committed or read.
     with_offsets: bool,
 }
 
-/// Faults that a recording shows.
+/// The faults that are observable in a recording.
 const SHOWN: [Fault; 3] = [Fault::ResendRequest, Fault::ResendBatch, Fault::GiveUp];
 
 /// A transaction that has not been ended.
 #[derive(Default)]
 struct Begun {
     producer: Option<Pair>,
-    /// Where it has written, and from which offset.
+    /// The partitions written to, each with its first offset.
     partitions: BTreeMap<Place, Option<i64>>,
 }
 
@@ -96,7 +96,7 @@ pub(super) fn read(
             Event::Shows { .. } | Event::Logged { .. } | Event::Appended { .. } => {}
         }
     }
-    // Whoever was refused an answer may have given up, and asked again elsewhere.
+    // A client that got no response may have given up, or retried on another broker.
     if run.asked.values().any(|it| word(it).is_some()) {
         run.struck.extend(SHOWN);
     }
@@ -120,7 +120,7 @@ pub(super) fn read(
             continue;
         }
         clues.hanging(&named(at), BEHIND);
-        // A reader stands where the first open transaction begins.
+        // The last stable offset is the start of the first open transaction.
         incident.holds(Held {
             partition: named(at),
             from: Some(from),
@@ -175,7 +175,7 @@ impl Run {
         }
     }
 
-    /// Looks whether something was sent before.
+    /// Detects duplicate requests and batches.
     fn copies(&mut self, request: &Asked) {
         if let Asked::Produce { id, batches, .. } = request {
             self.without_id |= id.is_none();
@@ -207,7 +207,7 @@ impl Run {
                     return;
                 };
                 for it in written {
-                    // What was refused has opened nothing.
+                    // A rejected batch does not open a transaction.
                     match begun.partitions.get_mut(&it.at) {
                         Some(None) if it.error != 0 => drop(begun.partitions.remove(&it.at)),
                         Some(from @ None) => *from = Some(it.offset),
@@ -224,7 +224,7 @@ impl Run {
         }
     }
 
-    /// What is open in the end.
+    /// Adds the transactions that are still open to the incident.
     fn tell(self, incident: &mut Incident) {
         for (id, begun) in self.begun {
             let (producer, epoch) = begun.producer.unzip();
@@ -249,7 +249,7 @@ impl Run {
     }
 }
 
-/// What a question calls a request.
+/// The name of a request in query syntax.
 fn word(request: &Asked) -> Option<&'static str> {
     match request {
         Asked::InitProducerId { .. } => Some("init_producer_id"),
@@ -270,7 +270,7 @@ fn errors(answer: &Answered) -> Vec<i16> {
     }
 }
 
-/// Each refusal in words.
+/// Describes each error in a response.
 fn refusals(request: &Asked, word: &str, answer: &Answered) -> Vec<String> {
     let id = match request {
         Asked::InitProducerId { id, .. } | Asked::Produce { id, .. } => id.as_deref(),
@@ -300,7 +300,7 @@ fn refusals(request: &Asked, word: &str, answer: &Answered) -> Vec<String> {
     }
 }
 
-/// The coordinator tells older clients of a fence by another error (KIP-588); the model speaks the newest versions.
+/// The coordinator reports fencing to older clients with a different error code (KIP-588); the model uses the newest versions.
 fn newest(word: &str, error: ErrorCode) -> ErrorCode {
     match (word, error) {
         ("produce" | "txn_offset_commit", _) => error,
@@ -309,7 +309,7 @@ fn newest(word: &str, error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// An error that no client asks again after.
+/// The error code, if it is not retriable.
 fn refusal(number: i16) -> Option<ErrorCode> {
     let known = ErrorCode::ALL
         .iter()

@@ -1,5 +1,5 @@
-//! The tables of `kafka-transactions.sh`: list, describe, describe-producers and find-hanging. Their columns are told by their
-//! names, with tabs between them, blanks, or what a spreadsheet writes.
+//! Parses the tables of `kafka-transactions.sh`: list, describe, describe-producers and find-hanging. Columns are identified by
+//! name, and separated by tabs, spaces or a spreadsheet's delimiter.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ fn names() -> impl Iterator<Item = &'static str> {
 pub(super) struct Row(BTreeMap<String, String>);
 
 impl Row {
-    /// What stands in a column; `None` where it is empty, and where there is no such column.
+    /// The value in a column; `None` if it is empty or there is no such column.
     pub(super) fn text(&self, column: &str) -> Option<&str> {
         self.0.get(column).map(String::as_str)
     }
@@ -92,7 +92,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// What it means that nothing in it is open or decided.
+    /// The message for a table with no open or decided transaction.
     pub(super) fn without_any(self) -> &'static str {
         match self {
             Self::Ids => "The table has no open transaction.",
@@ -104,7 +104,7 @@ impl Kind {
     }
 }
 
-/// What parts the cells of a row.
+/// The separator between the cells of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Between {
     Blanks,

@@ -1,12 +1,12 @@
-//! Files that say nothing of a transaction: what they seem to be, and what to bring in their place.
+//! Files without transaction evidence: guesses what they are, and suggests what to provide instead.
 
 use crate::file_kind::begins_trace;
 
 const EXPECTED: &str = "expected a recording, a table of `kafka-transactions.sh` with its header, `kafka-dump-log.sh` output \
                         for a .log or .snapshot file, or TransactionLogMessageFormatter output";
 
-/// Marks of a log that a program writes about itself, with what such a program is. A broker's come first: it has
-/// clients inside.
+/// Strings that identify an application log, each with the kind of application. The broker's come first, because a broker embeds
+/// clients.
 const LOGS: [(&str, &str); 6] = [
     ("kafka.coordinator.", "a Kafka broker"),
     ("kafka.server.", "a Kafka broker"),
@@ -17,7 +17,7 @@ const LOGS: [(&str, &str); 6] = [
 ];
 const LEVELS: [&str; 5] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR"];
 
-/// Why a text is of no use here.
+/// Explains why the text cannot be used.
 pub(super) fn named(text: &str) -> String {
     if text.trim().is_empty() {
         return format!("the file is empty; {EXPECTED}");
@@ -43,7 +43,7 @@ pub(super) fn named(text: &str) -> String {
     format!("no line with transaction state could be parsed; {EXPECTED}")
 }
 
-/// The transactional id that a client's log is about; none where there are several.
+/// The transactional ID in a client's log; `None` if there are several.
 fn id(text: &str) -> Option<&str> {
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "._-".contains(it);
     let ids = text.split("transactionalId=").skip(1).map(|rest| {

@@ -1,4 +1,4 @@
-//! What the tables of `kafka-transactions.sh` say.
+//! Extracts evidence from the tables of `kafka-transactions.sh`.
 
 use super::incident::{Held, Incident, Transaction};
 use super::rows::Row;
@@ -10,7 +10,7 @@ pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
         let number = |name| row.number(name);
         if let (Some(id), Some(state)) = (row.text("TransactionalId"), row.text("TransactionState"))
         {
-            // What was wrapped may have something else behind it.
+            // In wrapped output, unrelated text may follow the partitions.
             let is_partition = |it: &&str| {
                 let number = it.rsplit_once('-').map(|(_, number)| number);
                 number.is_some_and(|it| it.parse::<u32>().is_ok())

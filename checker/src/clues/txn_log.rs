@@ -66,7 +66,7 @@ fn json_id(key: &Value) -> Option<String> {
     Some(key["data"]["transactionalId"].as_str()?.to_owned())
 }
 
-/// What was wrapped may have a blank where a line ended; between names and values there is none.
+/// Wrapped JSON may have a space at each former line break. Its names and values contain none, so spaces can be removed.
 fn parsed(text: &str) -> Option<Value> {
     let whole = serde_json::from_str(text.trim()).ok();
     whole.or_else(|| serde_json::from_str(&text.replace(' ', "")).ok())

@@ -1,4 +1,4 @@
-//! `fencepost answers`: what Apache Kafka 4.4.0 answered, story by story.
+//! `fencepost answers`: the recorded responses of Apache Kafka 4.4.0, by test session.
 
 use crate::args::Answers;
 use crate::exit::{Exit, Failure, meant};
@@ -26,7 +26,7 @@ struct Line {
     after: String,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
     let asked_for = |cluster: &&Cluster| cluster.transaction_version == args.transaction_version;
     let clusters: Vec<&Cluster> = CLUSTERS.iter().filter(asked_for).collect();
@@ -58,7 +58,7 @@ pub fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// Why nothing was found: a word that no answer has, with what it may be a slip of, or words that none has together.
+/// Explains an empty result: either a word matches no response (with a spelling suggestion), or no response matches all words.
 fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
     let answers = clusters.iter().flat_map(|it| it.stories().concat());
     let texts: Vec<_> = answers
@@ -84,14 +84,15 @@ fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
     }
 }
 
-/// What the signs in the states are.
+/// The legend for the state notation.
 const LEGEND: &str = "(P,1) is a producer ID and epoch; [d1 C1] a log with data and a commit marker at epoch 1 (A: abort marker, n: \
  non-transactional); hw the high watermark, lso the last stable offset.\n";
 
-/// A word that a line must have, in small letters.
+/// A lowercase search term that a line must contain.
 struct Word {
     text: String,
-    /// Whether it stands alone: some line has it so. `Produce` is then no part of PRODUCER_FENCED.
+    /// Whether to match whole words only, as is done if some line has such a match. `Produce` then does not match
+    /// PRODUCER_FENCED.
     alone: bool,
 }
 
@@ -118,7 +119,7 @@ impl Word {
     }
 }
 
-/// Whether a word is in a line with neither letter nor digit beside it.
+/// Whether the line contains the word with no adjacent letter or digit.
 fn stands_alone(line: &str, word: &str) -> bool {
     line.match_indices(word).any(|(at, _)| {
         let (before, after) = (&line[..at], &line[at + word.len()..]);
@@ -126,9 +127,9 @@ fn stands_alone(line: &str, word: &str) -> bool {
     })
 }
 
-/// The lines of a story, in small letters: area, state, request and answer.
+/// The lowercase lines of a test session: area, state, request and response.
 fn lines(story: &[Answer]) -> impl Iterator<Item = String> {
-    // Not the request that led to the state: `EndTxn CompleteAbort` asks for an EndTxn in that state.
+    // Omit the request that led to the state: `EndTxn CompleteAbort` searches for an EndTxn sent in that state.
     let first = story[0].before.split(" by ").next().unwrap_or_default();
     let states = iter::once(first).chain(story.iter().map(|it| it.after.as_str()));
     story.iter().zip(states).map(|(answer, before)| {
@@ -142,7 +143,7 @@ fn lines(story: &[Answer]) -> impl Iterator<Item = String> {
     })
 }
 
-/// Whether a line of the story has every word, in whatever letter case, and differs where that is asked for.
+/// Whether some line of the session contains every word, ignoring case, and is a difference if `differing` is set.
 fn is_meant(words: &[Word], differing: bool, story: &[Answer]) -> bool {
     story.iter().zip(lines(story)).any(|(answer, line)| {
         let has_words = words.iter().all(|word| word.is_in(&line));
@@ -150,7 +151,7 @@ fn is_meant(words: &[Word], differing: bool, story: &[Answer]) -> bool {
     })
 }
 
-/// The areas, with how many answers each has.
+/// The areas, each with its number of responses.
 fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
     let mut areas: BTreeMap<String, usize> = BTreeMap::new();
     for answer in clusters.iter().flat_map(|it| it.stories().concat()) {
@@ -173,7 +174,7 @@ fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
     text
 }
 
-/// A story as a person reads it: the state, the requests, what was answered, and the state after each.
+/// Formats a test session: the initial state, then each request, its response and the resulting state.
 fn told(cluster: &Cluster, story: &[Answer]) -> String {
     let brokers = if cluster.brokers > 1 {
         ", two brokers"
@@ -237,7 +238,7 @@ mod tests {
             let has = |it: &Answer| it.request.contains("Produce") || it.area == "produce";
             assert!(story.iter().any(has), "{}", told(&CLUSTERS[0], story));
         }
-        // Part of a word is enough where no line has it alone.
+        // A substring matches if no line contains it as a whole word.
         assert!(!asked(&["INVALID_PROD"], false).is_empty());
         assert!(asked(&["nosuch"], false).is_empty());
     }

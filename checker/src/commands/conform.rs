@@ -1,4 +1,4 @@
-//! `fencepost conform`: the production cores in lockstep with the model.
+//! `fencepost conform`: runs the production state machines in lockstep with the model.
 
 use super::{conform_broker, conform_journal};
 use crate::args::{Conform, ConformProfile, Shard};
@@ -38,10 +38,10 @@ struct Walks {
     divergence: Option<lockstep::Divergence>,
 }
 
-/// How often each crowd is walked through, and the seed of the first walk.
+/// The number of walks per crowd scenario, and the seed of the first walk.
 const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     if args.list {
         return conform_broker::list(args, json);
@@ -155,7 +155,7 @@ pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::of_report(ok))
 }
 
-/// The mutation profile goes beyond scenarios that can be searched.
+/// The mutation profile also covers scenarios that are too large to search.
 fn asks_for_more(args: &Conform) -> bool {
     args.names.is_empty() && args.profile == ConformProfile::Mutation
 }
@@ -189,7 +189,7 @@ fn walks(args: &Conform) -> Option<Walks> {
     })
 }
 
-/// Saves the trace of a run's divergence, where a place is named.
+/// Saves the trace of a run's divergence, if a directory is given.
 fn save(directory: Option<&Path>, run: &Run) -> Result<(), Failure> {
     let (Some(directory), Some(divergence)) = (directory, &run.divergence) else {
         return Ok(());
@@ -260,7 +260,7 @@ fn selected_offsets(args: &Conform) -> Result<Vec<(&'static offsets::Entry, Rule
     Ok(named.flat_map(runs_of).collect())
 }
 
-/// A name that is no scenario may be that of cases, which are asked of a broker.
+/// A name that is not a scenario may name test cases, which run against a broker.
 fn of_a_broker(failure: Failure) -> Failure {
     match failure {
         Failure::Unknown {
@@ -278,8 +278,8 @@ fn names_cases(name: &str) -> bool {
     !cases::list(&[name.to_owned()]).cases.is_empty()
 }
 
-/// A stranger's requests make too many states for a comparison of each. Where a topic is gone, the model's client gives its
-/// batch up at once; production's, as Kafka's, asks until the batch expires.
+/// An arbitrary client's requests produce too many states to compare exhaustively. After a topic deletion, the model's client
+/// fails its batch at once, while the production client, like Kafka's, retries until the batch expires.
 fn of_one_producer(strike: Strike) -> bool {
     let alone = matches!(strike.cast, Cast::Alone | Cast::Gone);
     let left_out = [Fault::Stranger, Fault::TopicDeletion];
@@ -343,7 +343,7 @@ fn text(run: &Run) -> String {
     text
 }
 
-/// The crash points by what was being written; each was taken before, torn and after.
+/// The crash points by kind of write. Each was tested before, during (torn) and after the write.
 fn of_kinds(run: &Run) -> String {
     let mut by_kind: Vec<(&str, u64)> = Vec::new();
     for row in &run.crash_points {

@@ -1,4 +1,4 @@
-//! `fencepost conform --bootstrap`, `--probe` and `--list`: any broker's transactions, rule by rule.
+//! `fencepost conform --bootstrap`, `--probe` and `--list`: tests any broker's transactions, rule by rule.
 
 use crate::args::{ClientArgs, Conform, RulesArg};
 use crate::bootstrap::{CONNECT_TIMEOUT, check_sasl_is_not_required, first_reachable};
@@ -54,7 +54,7 @@ pub fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// Says which levels a broker can run.
+/// Reports which levels a broker supports.
 pub fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<Exit, Failure> {
     let bootstrap = endpoint(bootstrap, client)?;
     let probed = cases::probe_on(&bootstrap, Options::default().timeout).map_err(failure)?;
@@ -87,7 +87,7 @@ pub fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<Exit, F
     Ok(Exit::AsExpected)
 }
 
-/// Starts Apache Kafka and judges it.
+/// Starts Apache Kafka and runs the suite against it.
 pub fn judge_kafka(
     args: &Conform,
     configuration: Configuration,
@@ -100,7 +100,7 @@ pub fn judge_kafka(
     judge_with(args, &bootstrap, Some(judge), json)
 }
 
-/// Judges a broker.
+/// Runs the suite against a broker.
 pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
     let bootstrap = &endpoint(bootstrap, &args.client)?;
     if let Some(required) = args.transaction_version {
@@ -114,7 +114,7 @@ pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failur
     judge_with(args, bootstrap, None, json)
 }
 
-/// Starts this very program's `serve` and judges it.
+/// Starts this executable's `serve` and runs the suite against it.
 pub fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
     let options = options(args, None)?;
@@ -133,7 +133,7 @@ fn judge_with(
     let options = options(args, judge)?;
     let report = cases::run_on(bootstrap, &options, at_once(args), told(json));
     let report = report.map_err(failure)?;
-    // Whoever has gone away meanwhile is in the report.
+    // If the broker has become unreachable, the report already shows that.
     let lacks = api_versions(bootstrap).map(|it| cases::no_transactions(&it));
     let notes = cases::other_levels(&options).into_iter();
     say_report(args, report, notes.chain(lacks.ok().flatten()), json)
@@ -172,17 +172,17 @@ fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
     Ok(options)
 }
 
-/// Says each case's line as it comes, where people read.
+/// Prints each case's result as it completes, unless the output is JSON.
 fn told(json: bool) -> impl FnMut(&CaseResult) {
     move |result| {
         if !json {
-            // A reader that has gone away is told by the exit code.
+            // If stdout is closed, the exit code still reports the result.
             let _ = say(&format!("{}\n", result.line()));
         }
     }
 }
 
-/// The report, and for people what its sums do not say.
+/// Prints the report. Text output also gets notes that the totals do not convey.
 fn say_report(
     args: &Conform,
     mut report: Report,
@@ -245,7 +245,7 @@ pub fn replay(
     let mut report =
         cases::replay_on(&address, file, commands, &options, |_| {}).map_err(failure)?;
     for case in &mut report.cases {
-        // A trace is no case of the suite: it is run again from its file.
+        // A trace is not a case of the suite, so it is reproduced from its file.
         case.reproduce = format!("fencepost replay {} --bootstrap {address}", path.display());
     }
     add_command_config(&mut report, client);

@@ -84,7 +84,7 @@ pub fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, Failure>
         say_json(ok, &report)?;
     } else {
         say(&text(&report))?;
-        // Where somebody chose the scenarios, the grid is not asked for.
+        // Omit the grid if the user selected scenarios.
         if args.is_of_all() {
             say(&format!("\n{}", grid::text()))?;
         }

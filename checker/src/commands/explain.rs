@@ -21,21 +21,21 @@ const OTHERS: usize = 4;
 #[derive(Default, Serialize)]
 struct Explained {
     file: String,
-    /// What the file itself holds.
+    /// The open transactions that the file shows.
     open: Vec<Open>,
-    /// Which requests were refused for good.
+    /// The requests that failed with a non-retriable error.
     refused: Vec<String>,
     /// The numbers of the lines that could not be parsed.
     skipped_lines: Vec<usize>,
-    /// Which name of the file stands for which of the model.
+    /// The mapping from the model's names to those in the file.
     names: Vec<String>,
-    /// How many ids and partitions are not asked about: others are worse off.
+    /// The number of IDs and partitions omitted from the query in favour of more severe ones.
     left_out: usize,
-    /// For each set of rules the likeliest way, or none.
+    /// The most likely trace for each rule set, if any.
     ways: Vec<Way>,
-    /// What the model does not know.
+    /// Notes on the model's limitations.
     notes: Vec<String>,
-    /// At how many states each run was stopped.
+    /// The state limit of each run.
     max_states: Option<u64>,
 }
 
@@ -43,16 +43,16 @@ struct Explained {
 struct Way {
     #[serde(flatten)]
     report: Report,
-    /// What goes wrong on it.
+    /// The faults in the trace.
     faults: Vec<&'static str>,
-    /// What else may have led there.
+    /// Alternative causes.
     others: Vec<Other>,
 }
 
 #[derive(Serialize)]
 struct Other {
     faults: Vec<&'static str>,
-    /// The same in words.
+    /// A human-readable description of the faults.
     #[serde(skip)]
     wrong: String,
     scenario: &'static str,
@@ -68,7 +68,7 @@ const NOT_FOUND: &str =
 const INCONCLUSIVE: &str =
     "Inconclusive: no trace was found, but a search stopped at its limit or no scenario applies.";
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> {
     let evidence = Evidence::read(&args.file)?;
     let mut text = evidence.text();
@@ -179,7 +179,7 @@ fn conclude(clues: &Clues, report: &mut Explained, text: &mut String) -> Exit {
     exit
 }
 
-/// The likeliest way, which is told, and the others beside it.
+/// Appends the most likely trace to `text`, and returns it with the alternative causes.
 fn way(condition: &Condition, all: Causes, verbose: bool, text: &mut String) -> Way {
     let mut causes = all.causes.into_iter();
     let first = causes.next();
@@ -221,7 +221,7 @@ fn names(faults: &[Fault]) -> Vec<&'static str> {
     faults.iter().map(|it| it.name()).collect()
 }
 
-/// What goes wrong on a way, in words.
+/// Describes the faults in a trace.
 fn wrong(cause: &Cause) -> String {
     const RIVAL: &str = "another instance takes over the transactional ID";
     let faults = names(&cause.faults).join(", ");

@@ -1,4 +1,4 @@
-//! `fencepost export`: a trace for people or for other tools.
+//! `fencepost export`: converts a trace to a human-readable format or another tool's.
 
 use crate::args::{Export, Format};
 use crate::exit::{Exit, Failure};
@@ -6,7 +6,7 @@ use crate::export::{Chart, dot, html, itf, json, mermaid, svg};
 use crate::output::say;
 use crate::traces::{Trace, replay};
 
-/// Runs it. A step that is not enabled is a finding, told on stderr.
+/// Runs the command. A step that is not enabled is a finding, reported on stderr.
 pub fn run(args: &Export) -> Result<Exit, Failure> {
     let trace = Trace::read(&args.trace)?;
     let replay = match replay(&trace) {

@@ -167,7 +167,7 @@ struct Asks {
     found: bool,
 }
 
-/// What can be asked.
+/// Lists the supported queries.
 fn list(json: bool) -> Result<Exit, Failure> {
     if json {
         let ask = |it: &fencepost_spec::ask::Example| Asks {

@@ -14,7 +14,7 @@ use serde::Serialize;
 struct Report {
     seconds: f64,
     mutants: Vec<Row>,
-    /// Empty where only some mutants were asked for.
+    /// Empty if only some mutants were selected.
     guards: Vec<GuardRow>,
 }
 
@@ -31,7 +31,7 @@ struct Listed {
     property: Option<&'static str>,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Failure> {
     if args.values {
         return values::run(args, json);
@@ -73,7 +73,7 @@ pub fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Failure> 
     print_report(json, ok, &report, summary)
 }
 
-/// Searches for what the guards' rows say there is not.
+/// Verifies by search the guard rows that claim no violation is possible.
 fn show_guards(args: &Mutants, progress: bool) -> Result<Vec<(&'static str, Shown)>, Failure> {
     let searches = guards::searches();
     let show = |at: usize| {
@@ -151,7 +151,7 @@ fn summary(report: &Report) -> String {
     format!("{}{}\n", guards_text(&report.guards), bold(&total))
 }
 
-/// The guards without a mutant on one side, with what was searched to show it.
+/// Lists the guards that lack a safety or liveness mutant, with the searches that justify this.
 fn guards_text(guards: &[GuardRow]) -> String {
     let mut text = String::new();
     for guard in guards {

@@ -1,4 +1,4 @@
-//! `fencepost properties`: each with its source, its witness and the mutants that break it.
+//! `fencepost properties`: lists each property with its source, its witness and the mutants that violate it.
 
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
@@ -14,7 +14,7 @@ use fencepost_spec::world::{State, World};
 use serde::Serialize;
 use std::path::Path;
 
-/// No witness is further away than this many states.
+/// Every witness is found within this many states.
 const WITHIN: u64 = 500_000;
 
 #[derive(Serialize)]
@@ -38,13 +38,13 @@ struct Reached {
     scenario: &'static str,
     rules: &'static str,
     says: &'static str,
-    /// The length of a shortest way there; `None` where the search did not find it.
+    /// The length of the shortest witness trace; `None` if the search found none.
     steps: Option<usize>,
     /// Where its trace was saved.
     saved: Option<String>,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
     let asked = args.ids.iter().map(|word| meant(word));
     let asked = asked.collect::<Result<Vec<_>, _>>()?.concat();
@@ -67,7 +67,7 @@ pub fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::of_report(ok))
 }
 
-/// The property of this id, or those whose name, text or source has the word.
+/// The property with this ID, or those whose name, text or source contains the word.
 fn meant(word: &str) -> Result<Vec<Id>, Failure> {
     let id = select::property(word);
     let has = |row: &&Row| {
@@ -136,7 +136,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     })
 }
 
-/// The mutants that a plan expects to break a property.
+/// The mutants that a plan expects to violate a property.
 fn mutants(id: Id) -> Vec<&'static str> {
     let breaks = |expect: &Expect| match expect {
         Expect::Killed(broken) => *broken == id,

@@ -62,7 +62,7 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// Tells once when the standard input has ended.
+/// Returns a channel that signals once, when standard input reaches EOF.
 fn end_of_input() -> mpsc::Receiver<()> {
     let (ends, ended) = mpsc::channel();
     thread::spawn(move || {

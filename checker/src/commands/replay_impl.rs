@@ -1,4 +1,4 @@
-//! `fencepost replay --on impl`: steps the production cores through a trace, beside the model.
+//! `fencepost replay --on impl`: replays a trace on the production state machines, in lockstep with the model.
 
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, say, say_json};
@@ -16,25 +16,25 @@ struct Report {
     rules: &'static str,
     mutant: Option<&'static str>,
     steps: usize,
-    /// How many steps both sides took alike.
+    /// The number of steps on which both sides agreed.
     agreed: usize,
     happened: String,
     divergence: Option<Divergence>,
 }
 
-/// What became of a trace.
+/// The outcome of a replay.
 enum Happened {
-    /// Both sides took every step alike.
+    /// Both sides agreed on every step.
     Agreed,
-    /// They differ.
+    /// The sides diverged.
     Diverged(Box<Divergence>),
-    /// A step is one that is left out.
+    /// A step is excluded from lockstep testing.
     LeftOut { step: usize, why: String },
-    /// The model does not take a step.
+    /// A step is not enabled in the model.
     NotEnabled { step: usize, why: String },
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Failure> {
     let happened = match lockstep::replay(file) {
         Ok(_) => Happened::Agreed,
@@ -57,8 +57,8 @@ pub fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Failure> 
     Ok(Exit::of_report(ok))
 }
 
-/// A trace of the right rules is followed. One of a mutant must part from production where the mutant's rule matters,
-/// unless that is a rule of what is the model's on both sides.
+/// A trace under unmodified rules must agree. A mutant's trace must diverge from production where the mutated rule applies,
+/// unless that rule belongs to a component for which both sides use the model.
 fn is_expected(file: &TraceFile, happened: &Happened) -> bool {
     match happened {
         Happened::Agreed => file.mutant.is_none() || lockstep::out_of_sight(file).is_some(),

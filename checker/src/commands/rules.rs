@@ -1,4 +1,4 @@
-//! `fencepost rules`: every rule of the protocol, with what else it may be.
+//! `fencepost rules`: lists every protocol rule with its alternative values.
 
 use crate::args::RulesShown;
 use crate::exit::{Exit, Failure};
@@ -18,13 +18,13 @@ struct Row {
     key: &'static str,
     /// In Kafka 4.4.0, under `transaction.version` 2.
     value: String,
-    /// What else it may be.
+    /// The alternative values.
     choices: Vec<String>,
     source: &'static str,
     says: &'static str,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &RulesShown, json: bool) -> Result<Exit, Failure> {
     let kafkas = Rules::kafka(TransactionVersion::Tv2);
     let row = |rule: &Rule| {
@@ -58,7 +58,7 @@ pub fn run(args: &RulesShown, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// Whether its key, its source or what it says has the word.
+/// Whether the rule's key, source or description contains the word.
 fn speaks_of(rule: &Rule, word: &str) -> bool {
     let word = word.to_lowercase();
     let texts = [rule.key, rule.source, rule.says()];
@@ -74,7 +74,7 @@ fn text(rules: &[Row]) -> String {
     for rows in rules.chunk_by(|a, b| group(a) == group(b)) {
         text.push('\n');
         for row in rows {
-            // A string takes every write.
+            // Writing to a string does not fail.
             let _ = writeln!(
                 text,
                 "{}={}  (or {})\n    {} {}",

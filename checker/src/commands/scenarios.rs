@@ -1,4 +1,4 @@
-//! `fencepost scenarios`: what there is, with bounds and what each rule set is expected to break.
+//! `fencepost scenarios`: lists the scenarios, with their bounds and the expected violations under each rule set.
 
 use crate::args::Scenarios;
 use crate::bounds::Bounds;
@@ -29,7 +29,7 @@ struct Run {
     bounds: Bounds,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
     if !args.names.is_empty() {
         return files(&args.names, json);
@@ -47,13 +47,13 @@ pub fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// A scenario that was asked for by name.
+/// A scenario selected by name.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Named {
     /// As a file.
     File { name: &'static str, file: String },
-    /// One of a node with a disk or of a group's offsets: no file describes those.
+    /// A scenario of a node with a disk or of group offsets, neither of which has a file format.
     Listed(Scenario),
 }
 

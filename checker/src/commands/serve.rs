@@ -103,7 +103,7 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
         }
     });
     let file = file.transpose()?;
-    // The settings name the data directory, which decides whether they may ask for replication.
+    // The settings name the data directory, which determines whether they may enable replication.
     let (mut settings, mut errors) = apply(args, file.as_ref(), Settings::for_cluster());
     if args.nodes == 1
         && !settings

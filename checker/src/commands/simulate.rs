@@ -25,13 +25,13 @@ use crate::parallel::in_order;
 use crate::progress::Pace;
 use by_model::{ByModel, Judged};
 
-/// Seeds of the profiles. The second takes about an hour on two cores.
+/// The number of seeds per profile. The nightly profile takes about an hour on two CPU cores.
 const DEFAULT: u64 = 1000;
 const NIGHTLY: u64 = 600_000;
 const CLUSTER_DEFAULT: u64 = 100;
 const CLUSTER_NIGHTLY: u64 = 30_000;
 
-/// Of so many seeds one is put to the model, too: that takes longer than the simulation itself.
+/// One seed in this many is also validated against the model, which takes longer than the simulation itself.
 const JUDGED: u64 = 10;
 
 #[derive(Serialize)]
@@ -42,7 +42,7 @@ struct Report {
     nodes: u8,
     #[serde(flatten)]
     replication: ReplicationCounts,
-    /// What the model was asked about.
+    /// Statistics of the validation against the model.
     model: Judged,
     violations: Vec<Violation>,
 }
@@ -51,11 +51,11 @@ struct Report {
 struct Violation {
     seed: u64,
     property: &'static str,
-    /// The shortened story where it is the first of its property, and else what was seen.
+    /// The minimised trace for a property's first violation; otherwise the observation alone.
     steps: Vec<String>,
 }
 
-/// What a seed has shown.
+/// The result of one seed.
 struct Seed {
     seed: u64,
     counts: Counts,
@@ -64,7 +64,7 @@ struct Seed {
     violations: Vec<cluster::Violation>,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure> {
     if let Some(path) = &args.judge {
         return judge::run(path, json);
@@ -159,7 +159,7 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
     })
 }
 
-/// Runs a plan, for some seeds before the eyes of the model.
+/// Runs a plan. Some seeds are also validated against the model.
 fn run_plan(plan: &Plan) -> (Outcome, Judged) {
     if !plan.seed.is_multiple_of(JUDGED) {
         return (simulate(plan), Judged::default());

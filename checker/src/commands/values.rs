@@ -1,4 +1,4 @@
-//! `fencepost mutants --values`: every other value of every rule, and what it breaks.
+//! `fencepost mutants --values`: tries every alternative value of every rule, and reports the violations.
 
 use crate::args::Mutants;
 use crate::exit::{Exit, Failure};
@@ -16,7 +16,7 @@ struct Report {
     values: Vec<Tried>,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
     let started = std::time::Instant::now();
     let settings = values::all(&args.ids)?;

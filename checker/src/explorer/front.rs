@@ -1,4 +1,4 @@
-//! The front: our pages on one loopback address, and behind them a server for each opened model.
+//! The front-end server: serves the explorer's pages on a loopback address, and proxies to one server per open model.
 
 use super::counterexample::counterexample;
 use super::guard::guard;
@@ -26,13 +26,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// What the front is told.
+/// The front-end server's configuration.
 pub struct Settings {
-    /// Where the saved traces are.
+    /// The directory of saved traces.
     pub traces: PathBuf,
-    /// How many models are open at a time.
+    /// The maximum number of open models.
     pub models: usize,
-    /// How long a model stays open after it was last asked.
+    /// How long a model stays open after its last request.
     pub idle: Duration,
 }
 
@@ -69,10 +69,10 @@ pub fn listen(address: &str) -> Result<TcpListener, Failure> {
     TcpListener::bind(candidates.as_slice()).map_err(|error| wrong(&error.to_string()))
 }
 
-/// Serves until the process is interrupted; the processes of the opened models end with it.
+/// Serves until the process is interrupted. The model processes exit with it.
 ///
 /// # Errors
-/// [`Failure::Internal`] where the machine refuses threads or sockets.
+/// [`Failure::Internal`] if threads or sockets cannot be created.
 pub fn serve(listener: TcpListener, settings: Settings) -> Result<(), Failure> {
     let internal = |error: std::io::Error| Failure::Internal(error.to_string());
     let front = Arc::new(Front {
@@ -96,7 +96,7 @@ pub fn serve(listener: TcpListener, settings: Settings) -> Result<(), Failure> {
             interrupted = tokio::signal::ctrl_c() => interrupted.map_err(internal),
         }
     });
-    // A search that still runs is not waited for.
+    // Do not wait for a running search.
     runtime.shutdown_background();
     served
 }
@@ -132,12 +132,12 @@ async fn asset(Path(name): Path<String>) -> Result<Response, Problem> {
     assets::find(&name).ok_or_else(|| Problem::nothing("There is no such file."))
 }
 
-/// The page of a model is a folder: what stateright's script asks lies below it.
+/// A model's page needs a trailing slash, because stateright's script requests relative URLs.
 async fn to_folder(Path(words): Path<Words>) -> Result<Redirect, Problem> {
     Ok(Redirect::permanent(&address::page(named(&words)?)))
 }
 
-/// What a page of a model says of where it was opened.
+/// The query parameters that a model's page was opened with.
 #[derive(Deserialize)]
 struct Opened {
     at: Option<String>,
@@ -189,7 +189,7 @@ async fn behind(
         steps if is_steps(steps) => "application/json",
         _ => return Err(Problem::nothing("stateright's Explorer has no such page.")),
     };
-    // Not in this task, which ends with its client: stateright's server would end, too.
+    // Use a separate task: this one is cancelled if its client disconnects, which would terminate stateright's server.
     let answer = tokio::spawn(async move { front.models.ask(model, &format!("/{asked}")).await });
     let answer = answer.await.map_err(Problem::internal)??;
     if !answer.status.is_success() {
@@ -216,7 +216,7 @@ fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
     })
 }
 
-/// Whether it asks for what follows a run, which is a list of numbers.
+/// Whether the path requests the successors of a run, given as a list of numbers.
 fn is_steps(asked: &str) -> bool {
     let Some(places) = asked.strip_prefix(".states") else {
         return false;
@@ -257,7 +257,7 @@ async fn tour_stop(Path(number): Path<String>) -> Result<Redirect, Problem> {
     Ok(Redirect::to(&location.await?))
 }
 
-/// Which step of a trace.
+/// The query parameter that selects a step of a trace.
 #[derive(Deserialize)]
 struct Step {
     step: Option<usize>,

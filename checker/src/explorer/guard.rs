@@ -1,4 +1,4 @@
-//! Who may ask: a browser that was sent to this machine by name.
+//! Access control: accepts only browser requests addressed to this machine.
 
 use super::pages::Problem;
 use axum::extract::Request;
@@ -7,14 +7,13 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use std::net::IpAddr;
 
-/// Nothing but our own scripts and styles; knockout makes functions of the bindings of a page.
+/// The Content Security Policy: same-origin scripts and styles only. Knockout needs `unsafe-eval` to compile its bindings.
 const CONTENT: &str = "default-src 'none'; script-src 'self' 'unsafe-eval'; style-src 'self'; \
                        img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
                        frame-ancestors 'none'";
 
-/// Refuses a request that names another host, as a page elsewhere may have had its name resolved
-/// to this machine, and one that a page elsewhere makes without going here. The rest is answered
-/// with headers that let no other page in.
+/// Rejects requests with a foreign `Host` header (DNS rebinding), and cross-site requests other than navigations. Other responses
+/// get headers that prevent embedding by other sites.
 pub async fn guard(request: Request, next: Next) -> Response {
     let hosts = request.headers().get_all(header::HOST);
     let mut hosts = hosts.iter();
@@ -49,7 +48,7 @@ pub async fn guard(request: Request, next: Next) -> Response {
     response
 }
 
-/// Whether a page of another site asks for something that is no page: a search takes time.
+/// Whether this is a cross-site request other than a navigation. Such requests could trigger expensive searches.
 fn is_from_elsewhere(headers: &HeaderMap) -> bool {
     let says = |name, value| headers.get(name).is_some_and(|given| given == value);
     says("sec-fetch-site", "cross-site") && !says("sec-fetch-mode", "navigate")

@@ -1,5 +1,5 @@
-//! One model behind stateright's own server, in a process of its own: the server is one model for
-//! ever, it unwraps its bind, and one client that goes away at the wrong time ends it.
+//! Runs stateright's server for one model in a separate process, because that server cannot switch models, panics if its bind
+//! fails, and can be terminated by an ill-timed client disconnect.
 
 use super::shown::Shown;
 use crate::exit::{Exit, Failure};
@@ -12,18 +12,18 @@ use std::panic;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-/// How many ports are tried: each can be taken by another between the choice and the bind.
+/// The number of ports to try. Another process can take a port between its selection and the bind.
 const TRIES: usize = 8;
-/// How often, and with what pause, a new server is asked whether it listens.
+/// The number of readiness probes for a new server, and the pause between them.
 const ASKED: usize = 500;
 const PAUSE: Duration = Duration::from_millis(10);
-/// An answer takes no longer than this.
+/// The response timeout.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Serves a model, says on stdout where, and ends when stdin ends: its other end is held by the
-/// front, so this process does not outlive it, however it ended.
+/// Serves a model, prints its address on stdout, and exits at EOF on stdin. The front-end server holds the other end of the pipe,
+/// so this process never outlives it.
 pub fn run(target: Target) -> Result<Exit, Failure> {
-    // The server tells of a taken port by a panic, which is no news.
+    // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
     let started = with_model!(target, |model| start(
         &Shown::new(model, target.title()),
@@ -46,8 +46,7 @@ fn free_address() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
-/// Starts stateright's server on an address that `pick` gives, on the next one where it is taken,
-/// and returns when it listens.
+/// Starts stateright's server on an address from `pick`, retrying if it is in use. Returns once the server is listening.
 fn start(
     shown: &Shown<impl Model>,
     mut pick: impl FnMut() -> io::Result<SocketAddr>,
@@ -65,14 +64,14 @@ fn start(
     )))
 }
 
-/// Whether it comes to answer, and not somebody else on its port: a chart is drawn for the answer.
+/// Whether this server, and not another process, serves the port. It draws a chart for its response, which identifies it.
 fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown<impl Model>) -> bool {
     for _ in 0..ASKED {
         thread::sleep(PAUSE);
         if server.is_finished() {
             return false;
         }
-        // Nobody listens yet, or nobody who knows what to answer.
+        // This fails if nothing is listening yet, or if an unrelated process is.
         let _ = ask(address);
         if shown.has_drawn() {
             return true;
@@ -81,7 +80,7 @@ fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown<impl Mode
     false
 }
 
-/// Asks for the initial states, and waits for the answer.
+/// Requests the initial states, and waits for the response.
 fn ask(address: SocketAddr) -> io::Result<()> {
     let mut server = TcpStream::connect(address)?;
     server.set_read_timeout(Some(TIMEOUT))?;

@@ -1,4 +1,4 @@
-//! The opened models: a process for each, few at a time, ended when nobody asks.
+//! A bounded pool of model server processes, one per open model. Idle ones are terminated.
 
 use super::address::segments;
 use crate::exit::Failure;
@@ -17,14 +17,14 @@ use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-/// A new process says within this time where it listens.
+/// The time limit for a new process to report its address.
 const STARTED_WITHIN: Duration = Duration::from_secs(20);
-/// No answer takes longer than this.
+/// The response timeout.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(30);
-/// No answer is longer than this many bytes.
+/// The maximum response size, in bytes.
 const LONGEST_ANSWER: usize = 256 << 20;
 
-/// The opened models, the one asked last at the end.
+/// The open models, the most recently used last.
 pub struct Models {
     program: PathBuf,
     most: usize,
@@ -45,7 +45,7 @@ struct Process {
     _lifeline: ChildStdin,
 }
 
-/// What a model's server answers.
+/// A response from a model's server.
 pub struct Answer {
     /// Its status.
     pub status: StatusCode,
@@ -54,11 +54,10 @@ pub struct Answer {
 }
 
 impl Models {
-    /// None is open yet. At most `most` are at a time, and each for `idle` after it was last
-    /// asked.
+    /// Creates an empty pool of at most `most` models. Each stays open for `idle` after its last request.
     ///
     /// # Errors
-    /// [`Failure::Internal`] where the program cannot say where it lies.
+    /// [`Failure::Internal`] if the path of the current executable is unavailable.
     pub fn new(most: usize, idle: Duration) -> Result<Self, Failure> {
         let program = std::env::current_exe()
             .map_err(|error| internal("cannot locate the fencepost executable", &error))?;
@@ -70,11 +69,11 @@ impl Models {
         })
     }
 
-    /// Asks a model's server for `path`, in a process that is started if there is none. A process
-    /// that has ended since it was last asked is replaced once.
+    /// Requests `path` from a model's server, starting its process if necessary. A process that has exited since its last request
+    /// is restarted once.
     ///
     /// # Errors
-    /// [`Failure::Internal`] where a server does not start or does not answer.
+    /// [`Failure::Internal`] if the server does not start or does not respond.
     pub async fn ask(&self, model: Target, path: &str) -> Result<Answer, Failure> {
         match self.ask_opened(model, path).await {
             Err(_) => self.ask_opened(model, path).await,
@@ -96,8 +95,8 @@ impl Models {
         answer
     }
 
-    /// The place of a model's process, which is the last asked now; the one that was not asked
-    /// for the longest time is ended where there are too many.
+    /// Returns the slot of a model's process, and marks it most recently used. Evicts the least recently used if the pool is
+    /// full.
     fn cell(&self, model: Target) -> Arc<OnceCell<Process>> {
         let name = segments(model);
         let mut opened = self.lock();
@@ -113,7 +112,7 @@ impl Models {
         process
     }
 
-    /// Ends what nobody has asked for a while, for ever.
+    /// Periodically terminates idle processes. Never returns.
     pub async fn end_idle(&self) {
         let pause = (self.idle / 4).clamp(Duration::from_millis(50), Duration::from_secs(10));
         loop {
@@ -123,7 +122,7 @@ impl Models {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Opened>> {
-        // Nothing that is done under the lock leaves the list half changed.
+        // A poisoned lock is safe to use: no update leaves the list inconsistent.
         self.opened.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -133,7 +132,7 @@ impl Process {
         let mut command = Command::new(program);
         command.arg("serve-model").args(segments(model));
         if let Some(folder) = program.parent() {
-            // stateright's server takes pages from a folder `ui` where it runs, if there is one.
+            // stateright's server serves pages from `ui` in its working directory, if that exists.
             command.current_dir(folder);
         }
         let spawned = command

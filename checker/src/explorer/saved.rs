@@ -22,7 +22,7 @@ pub struct Saved {
 pub struct Listed {
     /// Its path below the folder, with `/`.
     pub name: String,
-    /// What it is, or why it cannot be read.
+    /// The parsed trace, or the read error.
     pub file: Result<Trace, Failure>,
 }
 
@@ -39,8 +39,7 @@ impl Saved {
         Self { folder }
     }
 
-    /// Every trace, by name; where the folder has none, those that the program has with it. Hidden folders, links and
-    /// what a build made are passed over.
+    /// All traces, by name, or the built-in ones if the directory has none. Skips hidden directories, symlinks and build output.
     pub fn list(&self) -> Vec<Listed> {
         let mut names = self.names();
         if names.is_empty() {

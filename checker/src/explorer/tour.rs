@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// A stop of the tour.
 pub struct Stop {
-    /// What there is to see.
+    /// The title of the stop.
     pub title: &'static str,
     /// Two sentences about it.
     pub says: &'static str,

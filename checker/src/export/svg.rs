@@ -208,7 +208,7 @@ fn beside(x: usize, words: &str, left: bool) -> (usize, &'static str) {
     }
 }
 
-/// What stands below a step: the class, the colour and the words of each line.
+/// The annotations below a step: the class, colour and text of each line.
 fn notes(step: &Step) -> Vec<(&'static str, &'static str, String)> {
     let responses = step.responses.iter().map(|it| match it.is_error {
         true => ("broken", RED, it.label.clone()),

@@ -1,4 +1,4 @@
-//! The runs in which values are tried, and which of them can tell a value from Kafka's.
+//! The runs in which rule values are tested, and which of them can distinguish a value from Kafka's.
 
 use super::value::Value;
 use crate::args::Limits;
@@ -16,8 +16,8 @@ use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
 use fencepost_spec::types::TransactionVersion;
 use std::collections::{BTreeSet, HashSet};
 
-/// Scenarios that reach what none of the default set does: cells of EndTxn's tables, members of a group whose transaction has
-/// timed out when they have lost their input, and an abort under a new producer id before the last decision is carried out.
+/// Scenarios that cover what the default set does not: cells of the EndTxn tables, group members whose transaction has timed out
+/// after they lost their input, and an abort under a new producer ID before the previous transaction has completed.
 const MORE: [&str; 6] = [
     "rotation-deleted-topic",
     "alone.resent-request.election",
@@ -38,19 +38,18 @@ pub struct Grounds {
 pub struct Ground {
     /// The run.
     pub run: Run,
-    /// The digest of its states. A run that is only tried where a mutant of the ledger edits the same rule has none.
+    /// The digest of its states. `None` for a run that is used only if a catalogued mutant changes the same rule.
     pub digest: Option<Digest>,
-    /// Whether it was searched to its end.
+    /// Whether its search was exhaustive.
     complete: bool,
-    /// The cells that decide in it.
+    /// The decision-table cells that it hits.
     cells: BTreeSet<Cell>,
-    /// The orders of guards in which some request gets another answer.
+    /// The guard orders under which some request gets a different response.
     contested: HashSet<Precedence>,
 }
 
 impl Grounds {
-    /// The default set, a few [`MORE`], and the runs that only mutants take: without a mutant nothing can go wrong in most of
-    /// them.
+    /// The default set, a few [`MORE`], and the runs that only mutants use, most of which have no violation without a mutant.
     pub fn new(values: &[Value], limits: &Limits) -> Result<Self, Failure> {
         let default = CATALOGUE.iter().filter(|it| it.profile == Profile::Default);
         let more = MORE.into_iter().filter_map(find);
@@ -89,13 +88,13 @@ impl Grounds {
         Ok(Self { runs })
     }
 
-    /// Whether each was searched to its end, so that nothing that can tell a value from Kafka's was missed.
+    /// Whether every search was exhaustive, so that no difference between a value and Kafka's can have been missed.
     pub fn are_complete(&self) -> bool {
         self.runs.iter().all(|ground| ground.complete)
     }
 
-    /// Those in which this value can matter. A value of a single cell is tried only where that cell decides, and an order of
-    /// guards only where it answers some request otherwise.
+    /// The runs that this value can affect. A single cell's value is tested only in runs that hit the cell, and a guard order
+    /// only in runs where it changes some response.
     pub fn of(&self, value: &Value) -> Vec<&Ground> {
         match value {
             Value::Rule(setting) => self.of_rule(setting),
@@ -106,7 +105,7 @@ impl Grounds {
         }
     }
 
-    /// First those where a mutant of the ledger edits the same rule.
+    /// Runs in which a catalogued mutant changes the same rule come first.
     fn of_rule(&self, setting: &Setting) -> Vec<&Ground> {
         let wanted = cell(setting);
         let decides = |seen: &BTreeSet<Cell>| {
@@ -134,7 +133,7 @@ fn runs_of(entry: &'static Entry) -> impl Iterator<Item = Run> {
     entry.runs.iter().map(move |(rules, _)| (entry, *rules))
 }
 
-/// Runs that only mutants of the ledger take.
+/// The runs that only catalogued mutants use.
 fn of_mutants() -> impl Iterator<Item = Run> {
     let plans = MUTANTS.iter().flat_map(|mutant| mutant.plans);
     let names: BTreeSet<_> = plans.map(|plan| plan.scenario).collect();
@@ -145,7 +144,7 @@ fn of_mutants() -> impl Iterator<Item = Run> {
     entries.flat_map(runs_of)
 }
 
-/// The scenarios in which the ledger judges mutants of the same rule.
+/// The scenarios in which the mutant catalogue checks mutants of the same rule.
 fn near(value: &Setting) -> BTreeSet<&'static str> {
     let right = Rules::kafka(TransactionVersion::Tv2);
     let edits = |mutant: &&Mutant| {
@@ -159,7 +158,7 @@ fn near(value: &Setting) -> BTreeSet<&'static str> {
     plans.map(|plan| plan.scenario).collect()
 }
 
-/// The cell that a value changes: what it begins with in reports, the state, and Kafka's answer.
+/// The cell that a value changes: its prefix in reports, the state, and Kafka's response.
 fn cell(value: &Setting) -> Option<(String, CellState, ErrorCode)> {
     let mut rules = Rules::kafka(TransactionVersion::Tv2);
     value.apply(&mut rules);

@@ -1,4 +1,4 @@
-//! The guards: which mutants open each of them, and the searches that show that none can.
+//! The guards: which mutants disable each one, and the searches which show that disabling it causes no violation of some kind.
 
 use crate::args::Limits;
 use crate::exit::Failure;
@@ -14,30 +14,30 @@ use serde::Serialize;
 pub struct GuardRow {
     /// Its rule.
     pub rule: &'static str,
-    /// The mutant that breaks a safety property.
+    /// The mutant that violates a safety property.
     pub safety: Option<&'static str>,
-    /// The mutant that breaks a liveness property.
+    /// The mutant that violates a liveness property.
     pub liveness: Option<&'static str>,
-    /// Where there is none: why, and the search that shows it.
+    /// For each kind without such a mutant: the reason, and the search that confirms it.
     pub cannot: Vec<Shown>,
 }
 
-/// A search that shows that a guard has no mutant on one side.
+/// A search which shows that disabling a guard causes no safety violation, or no liveness violation.
 #[derive(Clone, Debug, Serialize)]
 pub struct Shown {
     /// `safety` or `liveness`.
     pub kind: &'static str,
-    /// The mutant that opens the guard.
+    /// The mutant that disables the guard.
     pub mutant: &'static str,
-    /// Where it was searched.
+    /// The scenario searched.
     pub scenario: &'static str,
-    /// Under which rules.
+    /// The rule set.
     pub rules: &'static str,
-    /// Why it breaks nothing of this kind.
+    /// Why it violates no property of this kind.
     pub why: &'static str,
-    /// What it breaks nevertheless.
+    /// The properties that it violates nevertheless.
     pub breaks: Vec<&'static str>,
-    /// Whether everything was seen.
+    /// Whether the search was exhaustive.
     pub complete: bool,
     /// Distinct states searched.
     pub distinct: u64,
@@ -46,13 +46,13 @@ pub struct Shown {
 }
 
 impl Shown {
-    /// Whether the search shows what the row says.
+    /// Whether the search confirms the row's claim.
     pub fn holds(&self) -> bool {
         self.complete && self.breaks.is_empty()
     }
 }
 
-/// What is searched for the guards: each side that no mutant breaks.
+/// The searches to run: one for each guard and kind of property that no mutant violates.
 pub fn searches() -> Vec<(&'static Guard, Kind, &'static Cannot)> {
     let sides = GUARDS.iter().flat_map(|guard| {
         [
@@ -68,7 +68,7 @@ pub fn searches() -> Vec<(&'static Guard, Kind, &'static Cannot)> {
         .collect()
 }
 
-/// Searches for what the row says there is not.
+/// Searches for a violation that the row claims is impossible.
 pub fn show(
     kind: Kind,
     cannot: &'static Cannot,
@@ -103,7 +103,7 @@ pub fn show(
     })
 }
 
-/// The rows of the report, from what was searched.
+/// Builds the report's rows from the search results.
 pub fn rows(shown: Vec<(&'static str, Shown)>) -> Vec<GuardRow> {
     let by = |side: &Side| match side {
         Side::By(id) => Some(*id),

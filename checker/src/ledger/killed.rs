@@ -1,7 +1,7 @@
-//! Where each value of `end_txn.cell`, and each order of a request's guards, that breaks something does: `killed.txt` has a
-//! line for each, so that it is shown again in a moment. A value of another rule may have one too.
+//! `killed.txt` caches the run that kills each value of `end_txn.cell` and each order of a request's guards, so that the
+//! violation can be reproduced quickly. Values of other rules may also have a line.
 //!
-//! After a change of rules or scenarios it is written anew:
+//! Regenerate it after changing rules or scenarios:
 //!
 //! ```sh
 //! fencepost mutants --values end_txn.cell end_txn.guards init.guards add.guards produce.guards group.guards --json |
@@ -17,7 +17,7 @@ use fencepost_spec::scenario::{RuleSet, find};
 
 const KILLED: &str = include_str!("killed.txt");
 
-/// The values of the table, each with the run that it breaks.
+/// The values in the table, each with the run in which it causes a violation.
 fn rows() -> impl Iterator<Item = (&'static str, Run)> {
     KILLED.lines().filter_map(|line| {
         let mut words = line.split(' ');
@@ -27,7 +27,7 @@ fn rows() -> impl Iterator<Item = (&'static str, Run)> {
     })
 }
 
-/// Tries a value where it broke something before; `None` where it does not any more, or never did.
+/// Retests a value in the run that killed it before. Returns `None` if it now survives there, or was never killed.
 pub fn again(value: &Value, limits: &Limits) -> Result<Option<Tried>, Failure> {
     let text = value.to_string();
     match rows().find(|(known, _)| *known == text) {

@@ -13,9 +13,9 @@ use std::path::Path;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Status {
-    /// It breaks the property that the plan names.
+    /// It violates the property that the plan names.
     Killed,
-    /// It breaks nothing more than the right rules, and with the guard that masks it off it does.
+    /// It violates no more than the unmodified rules do, unless the guard that masks it is also disabled.
     Equivalent,
     /// A known limitation of the right rules showed, as it must.
     Expected,
@@ -54,9 +54,9 @@ pub struct Row {
     pub subject: Subject,
     /// `safety` or `liveness`.
     pub kind: &'static str,
-    /// How it came out.
+    /// The outcome.
     pub status: Status,
-    /// The property that it breaks.
+    /// The property that it violates.
     pub property: Option<&'static str>,
     /// The steps of the shortest counterexample.
     pub steps: Option<usize>,
@@ -79,7 +79,7 @@ pub struct Row {
 pub struct Pair {
     /// The guard.
     pub guard_off: &'static str,
-    /// Whether the pair breaks the property that the plan names.
+    /// Whether the pair violates the property that the plan names.
     pub killed: bool,
     /// That property.
     pub property: &'static str,

@@ -4,7 +4,7 @@ use fencepost_spec::precedence::{Precedence, Swap};
 use fencepost_spec::rules::Setting;
 use std::fmt;
 
-/// What is tried: another value of a rule, or two guards in each other's place where their order is no rule.
+/// A mutation to test: an alternative value of a rule, or a swap of two guards whose order is not a rule.
 #[derive(Clone, Debug)]
 pub enum Value {
     /// A rule.

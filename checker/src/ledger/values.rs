@@ -1,4 +1,4 @@
-//! Every other value of every rule, tried one at a time: what does it break, and where?
+//! Tests every alternative value of every rule, one at a time, to find which property it violates and in which run.
 
 use super::grounds::Grounds;
 use super::value::Value;
@@ -16,10 +16,10 @@ use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::World;
 use serde::Serialize;
 
-/// So many states of each run are looked at first: most values break something within them.
+/// The state limit per run in the first pass. Most values cause a violation within it.
 const FIRST: u64 = 20_000;
 
-/// Why an order of guards survives that no run can tell from Kafka's.
+/// The survival reason for a guard order that no run can distinguish from Kafka's.
 const NOT_HEARD: &str = "no response changes in the searched runs";
 
 /// A value that was tried.
@@ -27,21 +27,21 @@ const NOT_HEARD: &str = "no response changes in the searched runs";
 pub struct Tried {
     /// The rule and its value.
     pub rule: String,
-    /// What it breaks; `None` where it survives.
+    /// The violation that it causes; `None` if it survives.
     pub killed: Option<Killed>,
     /// Why it survives.
     pub why: Option<&'static str>,
-    /// Whether some run has other states than under Kafka's value.
+    /// Whether some run's state space differs from that under Kafka's value.
     pub changes: bool,
     /// Runs that were searched.
     pub runs: usize,
     /// Distinct states searched.
     pub distinct: u64,
-    /// Whether every run was searched to its end, or something was broken.
+    /// Whether every search was exhaustive, or a violation was found.
     pub complete: bool,
 }
 
-/// Where a value breaks something.
+/// The violation that kills a value.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Killed {
     /// The scenario.
@@ -55,7 +55,7 @@ pub struct Killed {
 }
 
 impl Tried {
-    /// Nothing is known yet but why it may survive.
+    /// An empty result, with the expected survival reason if there is one.
     fn new(value: &Value) -> Self {
         let survivor: Option<&Survivor> = SURVIVORS.iter().find(|it| it.covers(value));
         Self {
@@ -69,16 +69,16 @@ impl Tried {
         }
     }
 
-    /// Whether it came out as the table of survivors says.
+    /// Whether the outcome matches the table of survivors.
     pub fn is_ok(&self) -> bool {
         self.complete && self.killed.is_none() == self.why.is_some()
     }
 }
 
-/// Every value to try that begins with one of these, as in `end_txn` or `end_txn.cell=tv1:empty`; all where there is none.
+/// The values with one of these prefixes, such as `end_txn` or `end_txn.cell=tv1:empty`; all values if there are no prefixes.
 pub fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
     let right = Rules::kafka(TransactionVersion::Tv2);
-    // They belong to the whole run, and each scenario runs under both.
+    // These rules apply to the whole run, and each scenario already runs under both versions.
     let own = ["transaction_version", "upgrade"];
     let wanted = |value: &Value| {
         let text = value.to_string();
@@ -98,7 +98,7 @@ pub fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
     }
 }
 
-/// Gives a rule this value, or two guards each other's place, and looks for what it breaks that Kafka's rules keep.
+/// Applies the rule value or guard swap, and searches for a violation that does not occur under Kafka's rules.
 pub fn try_value(value: &Value, grounds: &Grounds, limits: &Limits) -> Result<Tried, Failure> {
     let mut tried = Tried::new(value);
     let mut left = grounds.of(value);
@@ -136,7 +136,7 @@ pub fn try_value(value: &Value, grounds: &Grounds, limits: &Limits) -> Result<Tr
     Ok(tried)
 }
 
-/// Tries a value in one run; `None` where it breaks nothing there.
+/// Tests a value in one run. Returns `None` if it causes no violation there.
 pub fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<Tried>, Failure> {
     let name = format!("{value} {}", run::name(at, None));
     let found = search(at, value, &run::options(&name, limits, 1, false))?;
@@ -149,7 +149,7 @@ pub fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<Tried>, 
     }))
 }
 
-/// Looks for what breaks beside the known breaks of the run.
+/// Searches for violations other than the run's known ones.
 fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
     let mut world: World = run::world(at, None);
     let known = select::known_broken(at)

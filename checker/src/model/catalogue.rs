@@ -73,7 +73,7 @@ impl Scenario {
         }
     }
 
-    /// What identifies it in a trace or URL: its name, or the whole text of a user-defined scenario.
+    /// Its identifier in a trace or URL: its name, or the whole text of a user-defined scenario.
     pub fn key(self) -> &'static str {
         self.protocol().map_or(self.name, Entry::word)
     }

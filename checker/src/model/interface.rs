@@ -1,4 +1,4 @@
-//! What the commands need from a model.
+//! The interface that the commands require of a model.
 
 use super::catalogue::{Mutant, Source};
 use super::target::Target;
@@ -143,7 +143,7 @@ pub trait Model:
         actions.into_iter().filter_map(take).collect()
     }
 
-    /// What the last state of a run violates, including terminal properties if it has no successor.
+    /// The properties that a run's last state violates, including terminal properties if it has no successor.
     fn final_violations(&self, state: &Self::State) -> u32 {
         let mut actions = Vec::new();
         self.actions(state, &mut actions);

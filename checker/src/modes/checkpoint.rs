@@ -1,26 +1,26 @@
-//! What a search keeps on disk, and where.
+//! The on-disk storage of a search.
 
 use super::plan::{How, Plan};
 use crate::exit::Failure;
 use fencepost_search::{Spill, Storage, StorageError};
 use tempfile::TempDir;
 
-/// How a state becomes bytes, and a state again.
+/// The functions that serialise and deserialise a state.
 pub type Codec<S> = (fn(&S, &mut Vec<u8>), fn(&[u8]) -> Option<S>);
 
-/// What a search keeps on disk.
+/// The on-disk storage of a search.
 pub struct Kept<S> {
-    /// As the engine takes it.
+    /// The storage configuration for the engine.
     pub storage: Storage<S>,
     /// The budget of the visited set, in bytes.
     pub visited_memory: Option<usize>,
-    /// Where no checkpoint is asked for, all of it goes with the search.
+    /// Without checkpoints, a temporary directory that is deleted after the search.
     _temporary: Option<TempDir>,
 }
 
 impl<S> Kept<S> {
-    /// The place of a run, by its name; `None` where all stays in memory. `label` says what is searched. A run that has no
-    /// checkpoint yet begins anew.
+    /// The storage for the named run; `None` if everything stays in memory. `label` identifies what is searched. A run without a
+    /// checkpoint starts from scratch.
     pub fn of(
         plan: &Plan,
         name: &str,
@@ -60,7 +60,7 @@ impl<S> Kept<S> {
         }))
     }
 
-    /// What went wrong with it.
+    /// Converts a storage error to a command failure.
     pub fn failed(&self, source: StorageError) -> Failure {
         match source {
             StorageError::Io { path, source } if !self.storage.resume => Failure::File {

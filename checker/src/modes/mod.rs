@@ -1,5 +1,5 @@
-//! The ways to search a run that `fencepost check` offers: breadth first, depth first or at random, with or without
-//! checkpoints and symmetry.
+//! The search modes of `fencepost check`: breadth first, depth first or random walks, with optional checkpoints and symmetry
+//! reduction.
 
 mod checkpoint;
 mod never;
@@ -24,7 +24,7 @@ use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::world::{State, World};
 use orbits::Orbits;
 
-/// What an instrumented search of the protocol model records besides its verdict.
+/// The data that an instrumented search of the protocol model records besides its verdict.
 #[derive(Default)]
 pub struct Observed {
     /// Whether the search resumed from a checkpoint, and so covered only the remaining states.
@@ -35,11 +35,11 @@ pub struct Observed {
     pub never: Option<Vec<String>>,
     /// Where each walk sampled a few faults: the fault budgets of each counterexample.
     pub sampled_faults: Vec<Budgets>,
-    /// What symmetry did, where it was asked for.
+    /// The effect of symmetry reduction, if enabled.
     pub symmetry: Option<Symmetry>,
-    /// How far the faults of a pair met; `None` for other runs, and where not every state was seen as it is.
+    /// The interaction of a fault pair; `None` for other runs, and if the search was partial or reduced.
     pub met: Option<Met>,
-    /// Which faults struck together, where each walk had a few of many.
+    /// With fault sampling, the fault combinations that were covered.
     pub together: Option<Together>,
 }
 
@@ -117,7 +117,7 @@ fn mask(ids: &[Id]) -> u32 {
     ids.iter().fold(0, |mask, id| mask | id.bit())
 }
 
-/// What a checkpoint is of: all that a scenario says, where somebody wrote it down and may write it anew.
+/// Identifies a checkpoint's run. For a user-defined scenario it includes the whole definition, which the user may edit.
 fn label(plan: &Plan, run: Run, name: &str) -> String {
     let symmetry = if plan.symmetry { " with symmetry" } else { "" };
     match run.0.is_built_in() {

@@ -1,5 +1,4 @@
-//! What a run, or all of them, never did: actions that did not happen, cells of the decision tables that did not
-//! decide.
+//! Coverage gaps of one run or of all runs: actions never taken, and decision-table cells never hit.
 
 use super::watched::Seen;
 use crate::cells::Named;
@@ -10,7 +9,7 @@ use fencepost_spec::trace::vocabulary::VERBS;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// What all runs together never did.
+/// The coverage gaps of all runs combined.
 #[derive(Debug, Serialize)]
 pub struct Never {
     /// Verbs of the vocabulary.
@@ -20,7 +19,7 @@ pub struct Never {
 }
 
 impl Never {
-    /// What runs that have seen this never did.
+    /// The gaps in this coverage.
     pub fn of(seen: &Seen) -> Self {
         let printed = tables::printed();
         let cells = printed.iter().filter(|cell| !seen.cells.contains(cell));
@@ -31,15 +30,14 @@ impl Never {
     }
 }
 
-/// What a run of a scenario never did although it might have: actions that were tried in some state and enabled in
-/// none, and faults that it has a budget for.
+/// The possible actions that a run never took: those tried in some state but enabled in none, and faults with an unused budget.
 pub fn never(scenario: &Scenario, seen: &Seen) -> Vec<String> {
     let faults = scenario
         .budgets
         .iter()
         .filter_map(|(fault, _)| fault_verb(fault));
     let possible: BTreeSet<_> = seen.tried.iter().copied().chain(faults).collect();
-    // A producer is asked whether it prepares even where none can.
+    // The `prepare` action is tried even if no producer uses two-phase commit.
     let two_phase = scenario.workloads.iter().any(|w| w.two_phase);
     let may = |verb: &usize| two_phase || VERBS[*verb].word != "prepare";
     names(

@@ -1,4 +1,4 @@
-//! Symmetry in a search: states that differ only in who is who are visited once.
+//! Symmetry reduction: states that differ only by a permutation of identities are visited once.
 
 use crate::exit::Failure;
 use fencepost_runs::watched::Watched;
@@ -9,19 +9,19 @@ use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The symmetries of a world, and how many states they have spared so far.
+/// The symmetries of a world, and a count of the states that they have saved.
 pub struct Orbits {
     symmetries: Arc<Vec<Renaming>>,
-    /// The states that those visited stand for.
+    /// The number of states that the visited states represent.
     stood_for: Arc<AtomicU64>,
 }
 
-/// What symmetry did in a run.
+/// The effect of symmetry reduction on a run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Symmetry {
-    /// The renamings that leave the scenario as it is; none for a scenario in which everybody has a part of its own.
+    /// The permutations under which the scenario is invariant; empty if every participant has a distinct role.
     pub renamings: Vec<String>,
-    /// How many times fewer states were visited than there are; `None` where a run cannot say.
+    /// The reduction factor: total states per visited state. `None` if the run cannot determine it.
     pub factor: Option<f64>,
 }
 
@@ -34,10 +34,10 @@ impl Orbits {
         }
     }
 
-    /// The checks on canonical states. Without symmetries they stay as they are, and as fast.
+    /// Makes the checks operate on canonical states. Without symmetries they are unchanged, with no overhead.
     ///
     /// # Errors
-    /// [`Failure::Internal`], which nobody has seen.
+    /// [`Failure::Internal`], which is not expected to occur.
     pub fn reduce(&self, checks: Checks<Watched>) -> Result<Checks<Watched>, Failure> {
         if self.symmetries.is_empty() {
             return Ok(checks);
@@ -45,7 +45,7 @@ impl Orbits {
         let symmetries = Arc::clone(&self.symmetries);
         let checks = checks.symmetry(move |_, state| canonical(&symmetries, state).0);
         let (symmetries, stood_for) = (Arc::clone(&self.symmetries), Arc::clone(&self.stood_for));
-        // Witnesses are asked for once for each visited state: these count, and find none.
+        // Witnesses are evaluated once per visited state, so a witness that never holds serves as a counter.
         let count = move |_: &Watched, state: &_| {
             let size = canonical(&symmetries, state).1;
             stood_for.fetch_add(size as u64, Ordering::Relaxed);
@@ -57,7 +57,7 @@ impl Orbits {
             .map_err(|error| Failure::Internal(error.to_string()))
     }
 
-    /// What they did in a run that visited so many states, if it visited each once.
+    /// Reports the reduction for a run that visited `distinct` states. The factor requires that each was visited once.
     pub fn report(&self, distinct: u64, each_once: bool) -> Symmetry {
         let stood_for = self.stood_for.load(Ordering::Relaxed);
         let factor = if self.symmetries.is_empty() {

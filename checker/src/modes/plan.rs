@@ -1,49 +1,49 @@
-//! What the flags of `fencepost check` ask for, and whether they fit together.
+//! Builds a search plan from the flags of `fencepost check`, and validates their combination.
 
 use crate::args::{Check, CheckProfile, Mode, Switch};
 use crate::exit::Failure;
 use fencepost_search::Simulation;
 use std::path::PathBuf;
 
-/// Walks of a run where none are asked for.
+/// The default number of walks per run.
 const WALKS: u64 = 2_000;
-/// The same for three faults, of which there are thousands. Those that have not met take several times as many.
+/// The default for fault triples, of which there are thousands. A triple that no walk has injected gets several times as many.
 const WALKS_OF_THREE: u64 = 25;
-/// No walk of a scenario comes near this: budgets and scripts end it long before.
+/// The step limit per walk. Budgets and scripts end every walk long before it.
 const STEPS: u32 = 10_000;
 
 /// How every run of a command is searched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
-    /// In which order, and what is kept.
+    /// The search mode.
     pub how: How,
-    /// Whether states that differ only in who is who are one.
+    /// Whether symmetry reduction is enabled.
     pub symmetry: bool,
     /// How many states of a level stay in memory; `None` for all.
     pub spill: Option<usize>,
     /// The budget of the visited set, in bytes.
     pub visited_memory: Option<usize>,
-    /// Whether to tell how the faults of a pair meet: where somebody asked for it.
+    /// Whether to print a trace that shows how a fault pair interacts. Only on request.
     pub tells: bool,
 }
 
-/// In which order states are visited.
+/// The order in which states are visited.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum How {
-    /// Level by level, perhaps with checkpoints.
+    /// Breadth first, optionally with checkpoints.
     Bfs(Option<Store>),
-    /// One path at a time.
+    /// Depth first.
     Dfs,
-    /// At random.
+    /// Random walks.
     Simulate(Simulation),
 }
 
-/// Where checkpoints are.
+/// The checkpoint settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Store {
-    /// The folder that has one for each run.
+    /// The directory that holds one checkpoint per run.
     pub directory: PathBuf,
-    /// Whether to go on from what is there.
+    /// Whether to resume from existing checkpoints.
     pub resume: bool,
 }
 
@@ -55,11 +55,10 @@ impl Store {
 }
 
 impl Plan {
-    /// The plan that the flags ask for, for runs with these names.
+    /// Builds the plan from the flags, for the runs with these names.
     ///
     /// # Errors
-    /// [`Failure::Usage`] for flags that do not fit together, or a folder to resume from that has no checkpoint of
-    /// the runs.
+    /// [`Failure::Usage`] for conflicting flags, or if the directory to resume from has no checkpoint of these runs.
     pub fn of(args: &Check, names: &[String]) -> Result<Self, Failure> {
         fit_together(args)?;
         let how = match args.mode() {
@@ -94,7 +93,7 @@ impl Plan {
         })
     }
 
-    /// Whether liveness is judged too: on the whole graph, so only where the whole is searched level by level.
+    /// Whether liveness is also checked. That needs the whole state graph, and therefore a breadth-first search.
     pub fn judges_liveness(&self) -> bool {
         matches!(self.how, How::Bfs(_))
     }

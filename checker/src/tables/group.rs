@@ -11,10 +11,10 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 
-/// The offsets partition's place among the partitions.
+/// The index of the offsets partition.
 const AT: usize = OFFSETS.0 as usize;
 
-/// A member whose instance id another one has taken over.
+/// A member whose instance ID was taken over by another member.
 const REPLACED: u8 = 6;
 
 fn member(id: u8, generation: u8) -> Option<GroupMember> {
@@ -24,8 +24,7 @@ fn member(id: u8, generation: u8) -> Option<GroupMember> {
     })
 }
 
-/// Stable or between generations, each with the producer's transaction open and not, and what the offsets partition
-/// then has.
+/// The initial states: stable or rebalancing, each with and without an open transaction, and the matching offsets partition.
 fn prepared(initial: &State) -> Vec<(&'static str, State)> {
     let mut states = Vec::new();
     for group_state in [GroupState::Stable, GroupState::PreparingRebalance] {
@@ -54,7 +53,7 @@ fn prepared(initial: &State) -> Vec<(&'static str, State)> {
     states
 }
 
-/// TxnOffsetCommit: after the coordinator has agreed, then with its refusals.
+/// TxnOffsetCommit: first with successful verification, then with each verification error.
 pub fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
     let version = rules.transaction_version;
     let request = |identity, member: Option<GroupMember>| TxnOffsetCommit {
@@ -139,7 +138,7 @@ pub fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
     rows
 }
 
-/// OffsetFetch: with nothing staged, and with a staged offset.
+/// OffsetFetch: with and without a pending transactional offset.
 pub fn offset_fetch(rules: &Rules) -> Vec<Row> {
     let world = world(rules);
     let mut rows = Vec::new();

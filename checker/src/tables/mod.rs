@@ -74,14 +74,14 @@ pub struct Row {
     pub request: String,
     /// The state that it meets.
     pub state: String,
-    /// What it names.
+    /// The request's parameters.
     pub given: String,
-    /// What the partition has of the producer, where that decides too.
+    /// The partition's state for the producer, if that also affects the outcome.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub partition: &'static str,
     /// The decision: an error code, NONE for "accepted".
     pub answer: &'static str,
-    /// What is written or asked.
+    /// The resulting write or request.
     pub effect: String,
     /// The cell.
     #[serde(skip)]
@@ -100,7 +100,7 @@ pub fn rows(request: Request, rules: &Rules) -> Vec<Row> {
         Request::TxnOffsetCommit => group::txn_offset_commit(rules),
         Request::OffsetFetch => group::offset_fetch(rules),
     };
-    // What is refused before the id is looked up meets several states alike.
+    // A request that is rejected before the ID lookup yields the same row for several states.
     rows.dedup();
     rows
 }

@@ -9,8 +9,7 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{State, World};
 
-/// What is known of the producer: nothing, an open transaction, a decided one. Its last batches
-/// have the sequences 0 and 1.
+/// The producer states: unknown, with an open transaction, or with a decided one. The last batches have sequences 0 and 1.
 fn prepared(initial: &State) -> [(&'static str, State); 4] {
     let known = |open| {
         let mut state = initial.clone();
@@ -43,7 +42,7 @@ fn prepared(initial: &State) -> [(&'static str, State); 4] {
     ]
 }
 
-/// Produce: the batch meets the log after the coordinator has agreed, then with its refusals.
+/// Produce: first with successful verification, then with each verification error.
 pub fn produce(rules: &Rules) -> Vec<Row> {
     let version = rules.transaction_version;
     let world = world(rules);
@@ -92,7 +91,7 @@ pub fn produce(rules: &Rules) -> Vec<Row> {
     rows
 }
 
-/// What a coordinator may refuse a batch with.
+/// The verification errors that a coordinator can return for a batch.
 const REFUSALS: [(&str, ErrorCode); 6] = [
     (
         "the coordinator says INVALID_TXN_STATE",
@@ -120,8 +119,8 @@ const REFUSALS: [(&str, ErrorCode); 6] = [
     ),
 ];
 
-/// Delivers a batch and, where it waits for the coordinator, the verdict: this refusal alone, or what the coordinator says of
-/// the batch's identity.
+/// Delivers a batch and, if it awaits verification, the coordinator's response: this error, or else the result for the batch's
+/// producer ID and epoch.
 fn produced(
     world: &World,
     state: &State,
@@ -141,7 +140,7 @@ fn produced(
     }
 }
 
-/// What the coordinator says of an identity, all else being well.
+/// The coordinator's verification result for a producer ID and epoch, if all other checks pass.
 pub fn coordinators(identity: Identity) -> ErrorCode {
     match identity == OLDER {
         true => ErrorCode::ProducerFenced,
@@ -149,7 +148,7 @@ pub fn coordinators(identity: Identity) -> ErrorCode {
     }
 }
 
-/// The coordinator's verdict on the batch that waits: the question, answered.
+/// The response to the pending batch's verification request.
 fn verdict_on(state: &State, request: Produce, error: ErrorCode) -> Option<Message> {
     state.network.iter().find_map(|message| match message {
         Message::VerifyPartition(asked) if asked.identity == request.identity => {
@@ -169,7 +168,7 @@ pub fn appended(before: &State, after: &State, partition: usize) -> String {
     }
 }
 
-/// What follows a question to the coordinator.
+/// Describes a verification request, followed by its effect.
 pub fn asked(then: String) -> String {
     if then.is_empty() {
         "asks the coordinator".to_owned()
@@ -222,7 +221,7 @@ pub fn write_txn_markers(rules: &Rules) -> Vec<Row> {
     rows
 }
 
-/// The answer to a partition leader's question.
+/// The response to a partition leader's verification request.
 pub fn answered(asked: &VerifyPartition, error: ErrorCode) -> Message {
     Message::VerifyAnswer {
         partition: asked.partition,

@@ -26,7 +26,7 @@ pub const ID: TransactionalId = TransactionalId(0);
 pub const DATA: PartitionIndex = PartitionIndex(0);
 /// The offsets partition.
 pub const OFFSETS: PartitionIndex = PartitionIndex(1);
-/// Who asks.
+/// The correlation of the request's sender.
 pub const ASKER: Correlation = Correlation {
     producer: ProducerIndex(0),
     number: 1,
@@ -40,7 +40,7 @@ const fn identity(id: u8, epoch: i16) -> Identity {
     }
 }
 
-/// A world under these rules, with every answer really sent.
+/// A world under these rules in which every response is actually sent.
 pub fn world(rules: &Rules) -> World {
     let workload = Workload::sending(&[0], 1).with_offset();
     let scenario = Scenario {

@@ -9,7 +9,7 @@ pub struct Execution {
     pub steps: Vec<Step>,
     /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
-    /// What the last state violates.
+    /// The properties that the last state violates.
     pub violated: Vec<Id>,
     /// The records for which those properties fail: property, partition name, offset.
     pub blamed: Vec<(Id, String, u8)>,

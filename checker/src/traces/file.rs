@@ -55,7 +55,7 @@ impl Trace {
                 let lines = parts.actions.iter().map(|(at, it)| (*at, it.to_string()));
                 (Target::new(scenario, rules), lines.collect())
             }
-            // The protocol model has a vocabulary, which tells a typo from an action that is not enabled.
+            // The protocol model has a vocabulary, which distinguishes a typo from an action that is not enabled.
             None => {
                 let file = TraceFile::read(text)?;
                 let mut target = Target::from((file.scenario, file.rules));

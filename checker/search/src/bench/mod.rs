@@ -22,7 +22,7 @@ use crate::options::Options;
 /// One measured search.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BenchRow {
-    /// What was searched.
+    /// The name of the searched model.
     pub name: String,
     /// "fencepost" or "stateright".
     pub tool: &'static str,
@@ -38,7 +38,7 @@ pub struct BenchRow {
     pub seconds: f64,
     /// Distinct states a second.
     pub per_second: f64,
-    /// Bytes for each visited state, its parent link included, the frontier apart; `None` where the tool cannot say.
+    /// Bytes per visited state, including its parent link and excluding the frontier; `None` if the tool does not report it.
     pub bytes_per_state: Option<f64>,
     /// The type of the state.
     pub state_type: &'static str,

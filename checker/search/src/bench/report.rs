@@ -6,7 +6,7 @@ use super::{BenchRow, Effort, bench_bfs, bench_spawn_bfs};
 use crate::checks::Checks;
 use crate::model::SearchModel;
 
-/// What was measured.
+/// The benchmark results.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct BenchReport {
     /// Every measured search; of repeated ones, the fastest.

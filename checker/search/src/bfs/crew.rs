@@ -125,7 +125,7 @@ fn put<T>(result: &Mutex<Option<T>>, value: T) {
         .unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(value);
 }
 
-/// What a job gave; every job has run when the scope ends.
+/// A job's result. Every job has run by the time the scope ends.
 fn take<T>(result: Mutex<Option<T>>) -> Option<T> {
     result
         .into_inner()

@@ -49,7 +49,7 @@ impl FirstHits {
         }
     }
 
-    /// Bit, number of the state, and place of each first hit.
+    /// The bit, state number and location of each first hit.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u32, u64, HitPlace)> {
         (0..MAX_NAMES as u32)
             .zip(&self.first)

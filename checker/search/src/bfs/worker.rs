@@ -1,4 +1,4 @@
-//! What is done with one share of a round: expand its parents, then admit what turned out to be new.
+//! Processes one share of a round: expands its parents, then admits the new states.
 
 use stateright::Model;
 
@@ -21,7 +21,7 @@ use crate::ways::Ways;
 /// The action limit per state, set by the width of a link.
 pub(super) const MOST_ACTIONS: usize = u16::MAX as usize + 1;
 
-/// What every worker reads.
+/// Read-only data shared by all workers.
 pub(super) struct Task<'a, M: Model> {
     pub(super) model: &'a M,
     pub(super) checks: &'a Checks<M>,
@@ -56,7 +56,7 @@ pub(super) struct Worker<M: Model, O> {
     enabled: Vec<M::Action>,
 }
 
-/// What is new in a share, in the order of the search.
+/// The new states of a share, in search order.
 pub(super) struct Admitted<S> {
     pub(super) states: Rooms<S>,
     pub(super) links: Vec<Link>,
@@ -113,7 +113,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         let mut parents = parents.peekable();
         let first = parents.peek().map_or(0, |(number, _)| *number);
         if first < self.last {
-            // What was found later in the search must not hide what is found here.
+            // States that come later in search order must not suppress those found here.
             self.recent.clear();
         }
         while let Some((number, from)) = parents.next() {
@@ -225,8 +225,8 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         self.batch.clear();
     }
 
-    /// Numbers the candidates that are marked, from `first` on, notes what they violate, and forgets the others. The
-    /// parents are in the frontier after the first `skip`.
+    /// Numbers the marked candidates from `first`, records their violations, and drops the rest. The parents follow the first
+    /// `skip` states of the frontier.
     pub(super) fn admit(
         &mut self,
         task: &Task<'_, M>,

@@ -6,7 +6,7 @@ use thiserror::Error;
 use super::{Goal, Lasso, Liveness, Strength};
 use crate::model::SearchModel;
 
-/// What is wrong with a lasso.
+/// The reason why a lasso is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum LassoError {
     /// There is no such property.
@@ -33,7 +33,7 @@ impl<S, A> Lasso<S, A> {
     /// Checks that this is a fair run of the model that violates its property.
     ///
     /// # Errors
-    /// [`LassoError`] says what is wrong.
+    /// [`LassoError`] if it is not.
     pub fn check<M>(&self, model: &M, liveness: &Liveness<M>) -> Result<(), LassoError>
     where
         M: SearchModel + Model<State = S, Action = A>,

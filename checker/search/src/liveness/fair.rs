@@ -13,7 +13,7 @@ pub(super) struct Found {
     pub(super) way: Way,
     /// The component.
     pub(super) component: Vec<u32>,
-    /// What the run must do infinitely often.
+    /// The obligations that the run must meet infinitely often.
     pub(super) duties: Vec<Duty>,
 }
 
@@ -83,13 +83,13 @@ pub(super) fn search<M: SearchModel>(
 /// The rank of a state that is not reached.
 const UNREACHED: u32 = u32::MAX;
 
-/// What can be reached from some states through allowed states, breadth first.
+/// The states reachable from a start set through allowed states, in breadth-first order.
 struct Reach {
     /// In order of discovery.
     visited: Vec<u32>,
     /// The state before, and the action; none for a first state or an unreached one.
     before: Vec<Option<(u32, u16)>>,
-    /// The place in `visited` of each state; [`UNREACHED`] for an unreached one.
+    /// Each state's index in `visited`, or [`UNREACHED`].
     rank: Vec<u32>,
 }
 

@@ -145,7 +145,7 @@ impl<M: Model + 'static> Liveness<M> {
     }
 }
 
-/// What a liveness run found.
+/// The result of a liveness check.
 #[derive(Clone, Debug)]
 pub struct LivenessOutcome<S, A> {
     /// States visited.

@@ -74,8 +74,8 @@ fn view(broker: u8, tid: u8) -> usize {
 /// Each broker's view of each transactional ID, as packed grants.
 type Views = [u8; BROKERS as usize * MAX_TIDS];
 
-/// The whole system. Sets of messages and of clients are bits. A client has one request or answer in flight at most,
-/// and what was received stays in a set of its own.
+/// The global state. Sets of messages and of clients are bitmasks. A client has at most one request or response in flight, and
+/// received messages are kept in a separate set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InitPidState {
     requests: u16,
@@ -97,7 +97,7 @@ pub struct InitPidState {
     metadata: Views,
     transition: Views,
     high_watermark: [u8; MAX_PARTITIONS],
-    /// The successful answer to each client, a packed grant. A client gets one at most; it has received it when it has its
+    /// Each client's successful response, as a packed grant. A client gets at most one, and has received it once it has a
     /// producer ID.
     answers: [u8; MAX_CLIENTS],
     pid_source: u8,
@@ -148,7 +148,7 @@ pub enum InitPidAction {
         client: u8,
         /// The broker.
         broker: u8,
-        /// The transactional ID that it asks for.
+        /// The transactional ID that it requests.
         tid: u8,
     },
     /// A broker receives a request.
@@ -157,7 +157,7 @@ pub enum InitPidAction {
         client: u8,
         /// The broker.
         broker: u8,
-        /// The transactional ID asked for.
+        /// The requested transactional ID.
         tid: u8,
     },
     /// A client receives an error.
@@ -331,8 +331,8 @@ impl InitPid {
         true
     }
 
-    /// The requests that clients may send: a client that neither waits nor is done asks any broker, for any transactional ID the
-    /// first time, and then for the same.
+    /// The requests that clients may send. A client that is neither waiting nor done may send to any broker. Its first request
+    /// may use any transactional ID, and later ones reuse it.
     fn requests_to_send(&self, state: &InitPidState) -> u16 {
         let all = (1 << self.clients) - 1;
         let ready = of_clients(all & !(state.waiting | state.done));
@@ -393,7 +393,7 @@ impl InitPidState {
         self.transition[view] = grant.pack();
         let log = log_of(partition);
         if let Some(free) = log.into_iter().find(|entry| self.log[*entry] == 0) {
-            // A client is answered after one entry and then done, so there is room for all.
+            // Each client appends at most one entry, so the log cannot overflow.
             self.log[free] = grant.pack();
             self.log_client[free] = client;
         }

@@ -27,7 +27,7 @@ impl TwoPhase {
     }
 }
 
-/// What a resource manager has done.
+/// The state of a resource manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum RmState {
     /// Neither prepared nor decided.
@@ -40,27 +40,27 @@ pub enum RmState {
     Aborted,
 }
 
-/// What the transaction manager has done.
+/// The state of the transaction manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum TmState {
     /// Undecided.
     Init,
-    /// Told everyone to commit.
+    /// Has broadcast the commit decision.
     Committed,
-    /// Told everyone to abort.
+    /// Has broadcast the abort decision.
     Aborted,
 }
 
 /// The whole system. Sets of resource managers are bits; messages stay in their set for ever.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TwoPhaseState {
-    /// Who has prepared, or committed. Who has aborted is in both, who is working in neither.
+    /// Bitmasks of the prepared and the committed resource managers. An aborted one is in both, a working one in neither.
     rm_prepared: u16,
     rm_committed: u16,
     tm: TmState,
     /// From whom the transaction manager has received "prepared".
     tm_prepared: u16,
-    /// Who has sent "prepared".
+    /// The resource managers that have sent "prepared".
     prepared: u16,
 }
 

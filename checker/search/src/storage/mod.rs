@@ -59,7 +59,7 @@ pub enum StorageError {
     OtherLabel {
         /// The label in the checkpoint.
         found: String,
-        /// The label asked for.
+        /// The expected label.
         expected: String,
     },
     /// The checkpoint's steps do not lead to the checkpoint's states: the model, its bounds or its symmetry changed.

@@ -24,7 +24,7 @@ pub(crate) struct LevelRecord {
     pub(crate) too_many_actions: bool,
     /// Of all states up to this level.
     pub(crate) digest: u128,
-    /// Bit, state and place of each first hit so far.
+    /// The bit, state number and location of each first hit so far.
     pub(crate) violated: Vec<(u32, u64, HitPlace)>,
     pub(crate) reached: Vec<(u32, u64, HitPlace)>,
     /// The hits so far, by kind of last action.

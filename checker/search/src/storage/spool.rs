@@ -54,7 +54,7 @@ impl<S> Spool<S> {
         self.spill.keep
     }
 
-    /// Forgets all segments.
+    /// Discards all segments.
     pub(crate) fn clear(&mut self) -> Result<(), StorageError> {
         self.end = 0;
         let done = self.file.set_len(0);

@@ -16,7 +16,7 @@ use spilled::{KEY_BYTES, Spilled};
 
 use crate::fingerprint::{Digest, Fingerprint};
 
-/// Bits by which fingerprints are told apart: those that a line keeps, and those that pick the page.
+/// The number of bits that distinguish fingerprints: those stored in a line, plus those that select the page.
 pub(crate) const KEPT_BITS: u32 = u64::BITS + u32::BITS + PAGES.trailing_zeros();
 const _: () = assert!(KEPT_BITS as usize == KEY_BYTES * 8);
 /// Empty pages take almost three quarters of this.
@@ -124,7 +124,7 @@ impl Visited {
         absent
     }
 
-    /// The pages, shared out: each fingerprint belongs to the shard that `sharing` says.
+    /// Splits the pages into shards. `sharing` maps each fingerprint to its shard.
     pub(crate) fn shards(&mut self, sharing: Sharing) -> Vec<Shard<'_>> {
         self.pages
             .chunks_mut(sharing.pages_each)

@@ -36,7 +36,7 @@ impl Line {
             let equal = (self.high[slot] == key.high) & (self.middle[slot] == key.middle);
             found |= u32::from(equal) << slot;
         }
-        // What lies past the filled slots is no fingerprint.
+        // Ignore matches in unfilled slots.
         found & ((1 << self.filled) - 1) != 0
     }
 
@@ -67,7 +67,7 @@ impl Line {
     }
 }
 
-/// What a line keeps of a fingerprint.
+/// The part of a fingerprint that a line stores.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Key {
     high: u64,
@@ -211,7 +211,7 @@ impl Page {
             if line.contains(key) {
                 return false;
             }
-            // A page always has room.
+            // A page is never full.
             if !line.is_full() {
                 line.add_if(true, key);
                 return true;

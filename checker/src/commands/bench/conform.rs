@@ -1,4 +1,4 @@
-//! `fencepost bench conform`: steps compared a second, model against production cores.
+//! `fencepost bench conform`: lockstep throughput, in steps per second, of the model against the production state machines.
 
 use super::rows::{Row, fastest, tell};
 use crate::args::Bench;
@@ -6,7 +6,7 @@ use crate::exit::{Exit, Failure};
 use fencepost_lockstep::{self as lockstep, DEFAULT, MUTATION, Options};
 use std::time::Instant;
 
-/// Runs it: the cases of `conform --profile mutation`, or with `--large` the default ones, on all cores.
+/// Runs the cases of `conform --profile mutation`, or with `--large` the default ones, on all CPU cores.
 pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let cases = if args.large { DEFAULT } else { MUTATION };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);

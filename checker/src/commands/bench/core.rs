@@ -1,5 +1,5 @@
-//! `fencepost bench core`: decisions of the coordinator core with 100,000 transactional ids, and the memory of an idle
-//! one.
+//! `fencepost bench core`: the throughput of the coordinator state machine with 100,000 transactional IDs, and the memory per
+//! idle ID.
 
 use super::rows::{Row, tell};
 use crate::args::Bench;
@@ -24,7 +24,7 @@ const PARTITIONS: usize = 1_000;
 const ADDITIONS: usize = 100;
 const NOW: Timestamp = Timestamp::from_millis(1_700_000_000_000);
 
-/// Runs it, on one core. Of several repetitions the fastest counts.
+/// Runs the benchmark on one CPU core, and reports the fastest repetition.
 pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let (mut office, bytes) = Office::open()?;
     let mut rows: Vec<Row> = Vec::new();
@@ -114,7 +114,7 @@ impl Office {
                 two_phase_commit_authorization: Authorization::Denied,
             })
         };
-        // The first try of a block's end only asks for the next block.
+        // When the producer ID block is exhausted, the first attempt only requests the next block.
         for _ in 0..2 {
             let asked = Input::Request(Correlation(id as u64), request(&self.names[id]));
             let effects = self.coordinator.step(asked, NOW);

@@ -1,5 +1,5 @@
-//! Every default scenario that holds, as one piece of work: this engine on one thread, its runs side by side on two as
-//! `fencepost check` has them, and stateright's `spawn_bfs`.
+//! Benchmarks all violation-free default scenarios as one workload: this engine on one thread, this engine with two concurrent
+//! runs as in `fencepost check`, and stateright's `spawn_bfs`.
 
 use crate::args::RulesArg;
 use crate::exit::Failure;
@@ -12,10 +12,11 @@ use fencepost_spec::world::State;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-/// What the rows and ratios call it.
+/// The name used in rows and ratios.
 const NAME: &str = "default_set";
 
-/// Measures it, twice and no more: it is long, and over so many searches most noise evens out. Both engines search a run one after the other, so that an hour in which the machine is slow is slow for both.
+/// Measures the set only twice: it is slow, and most noise averages out over its many searches. The engines alternate run by run,
+/// so that a slow period on the machine affects both.
 pub fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
     let twice = Effort {
         repeats: 2,
@@ -39,7 +40,7 @@ pub fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The runs in which nothing is broken: `spawn_bfs` stops where everything is.
+/// The runs without violations, because `spawn_bfs` stops once every property is violated.
 fn models() -> Vec<Judged> {
     let entries = CATALOGUE.iter();
     let entries = entries.filter(|entry| entry.profile == Profile::Default);
@@ -56,7 +57,7 @@ fn side_by_side(models: &[Judged], checks: &Checks<Judged>) -> BenchRow {
     sum(&rows, 2, started.elapsed().as_secs_f64())
 }
 
-/// All of these searches as one, which took so long on so many threads.
+/// Combines these searches into one row with the given thread count and duration.
 fn sum(rows: &[BenchRow], threads: usize, seconds: f64) -> BenchRow {
     let distinct: u64 = rows.iter().map(|row| row.distinct).sum();
     let bytes = rows

@@ -1,4 +1,4 @@
-//! What a measurement of the cores or of lockstep says.
+//! The results of the state machine and lockstep benchmarks.
 
 use crate::exit::Failure;
 use crate::output::{bold, say, say_json};
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// One thing that was measured.
 #[derive(Serialize)]
 pub struct Row {
-    /// What.
+    /// The name of the measurement.
     pub name: &'static str,
     /// Always this tool.
     pub tool: &'static str,

@@ -14,7 +14,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The scenarios of the model that are measured: large enough to tell, small enough to wait for.
+/// The benchmark scenarios: large enough to be meaningful, small enough to finish quickly.
 const MEASURED: [(&str, RuleSet); 3] = [
     ("markers", RuleSet::Tv2),
     ("election", RuleSet::Tv2),
@@ -42,10 +42,10 @@ struct Row {
     state_size: usize,
 }
 
-/// A search that is over sooner is measured again.
+/// A search that finishes sooner than this is repeated.
 const TURN: Duration = Duration::from_secs(1);
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let effort = Effort {
         repeats: usize::from(args.repeats()),
@@ -93,7 +93,7 @@ fn against_actors(
     checks: &Checks<Judged>,
     effort: Effort,
 ) -> Result<(), Failure> {
-    // The actor model drops no message and really sends retriable answers.
+    // The actor model prunes no messages and actually sends retriable error responses.
     let world = world("retry", RuleSet::Tv2, |scenario| Scenario {
         prune: false,
         ..scenario.answering()

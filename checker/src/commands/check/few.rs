@@ -9,12 +9,12 @@ use fencepost_spec::scenario::pairs::{Faults, reasons};
 use serde::Serialize;
 use std::fmt::Write;
 
-/// Sets of so many faults that struck in one walk.
+/// The coverage of fault combinations of one size.
 #[derive(Debug, Serialize)]
 pub struct Sets {
     /// How many faults each has.
     pub faults: usize,
-    /// How many struck.
+    /// The number of combinations injected within a single walk.
     pub struck: usize,
     /// How many there are.
     pub of: usize,

@@ -1,4 +1,4 @@
-//! Whether the faults of a run met, and whether they were to.
+//! Whether the faults of a run interacted, and whether that was expected.
 
 use crate::select::Run;
 use fencepost_runs::Met;
@@ -6,20 +6,20 @@ use fencepost_spec::scenario::pairs::found;
 use fencepost_spec::trace::Line;
 use serde::Serialize;
 
-/// Whether the faults of a pair met.
+/// Whether the faults of a pair interacted.
 #[derive(Debug, Serialize)]
 pub struct Meeting {
-    /// States that no run reaches without one of them.
+    /// The number of states that are reachable only with both faults.
     pub states: u64,
-    /// Whether there are to be any.
+    /// Whether any such states are expected.
     pub expected: bool,
-    /// The shortest way to one, where the scenario was asked for.
+    /// The shortest path to one, if the scenario was selected by name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub way: Vec<String>,
 }
 
 impl Meeting {
-    /// With other rules than Kafka's, nobody knows.
+    /// There is no expectation under rules other than Kafka's.
     pub fn of((entry, rules): Run, changed: bool, met: &Met) -> Option<Self> {
         let known = found::of(entry.strike()?, rules);
         let states = met.mattered;

@@ -1,12 +1,12 @@
-//! A changed rule that repairs what Kafka's rules break.
+//! Detects rule changes that fix known violations of Kafka's rules.
 
 use super::report::RunReport;
 use crate::args::Check;
 use fencepost_spec::properties::Id;
 use std::fmt::Write;
 
-/// The report of a run whose rules were changed: what is known to break need not break with others, and is repaired where it
-/// holds. A scenario that says what it breaks itself says so of its own rules.
+/// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property
+/// holds. A scenario's own declared violations apply to its own rules.
 pub fn judged(args: &Check, mut report: RunReport) -> RunReport {
     let Some(entry) = report.target.scenario.protocol() else {
         return report;
@@ -22,13 +22,13 @@ pub fn judged(args: &Check, mut report: RunReport) -> RunReport {
     report
 }
 
-/// What the changed rules repair, a line for each run.
+/// Lists the properties that the changed rules repair, one line per run.
 pub fn told(text: &mut String, runs: &[RunReport]) {
     let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
     for run in runs.iter().filter(|run| !run.repaired.is_empty()) {
         let name = (run.scenario, run.rules);
         match rows.iter_mut().find(|(known, _)| *known == name) {
-            // It is judged on states and on fair cycles.
+            // A run is checked twice: for safety and for liveness.
             Some((_, ids)) => ids.extend(&run.repaired),
             None => rows.push((name, run.repaired.clone())),
         }
@@ -46,7 +46,7 @@ pub fn ids(runs: &[RunReport]) -> Vec<&'static str> {
     once(runs.iter().flat_map(|run| run.repaired.clone()).collect())
 }
 
-/// Each once, in the order of the properties.
+/// Deduplicates the IDs and sorts them in property order.
 fn once(mut ids: Vec<&str>) -> Vec<&str> {
     ids.sort_by_key(|id| Id::parse(id));
     ids.dedup();

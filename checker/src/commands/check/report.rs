@@ -21,7 +21,7 @@ pub struct Report {
     pub distinct: u64,
     /// Wall-clock time; runs overlap.
     pub seconds: f64,
-    /// What no run covered; `None` if a run was resumed.
+    /// The actions and cells that no run covered; `None` if a run was resumed.
     pub never: Option<Never>,
     pub runs: Vec<RunReport>,
 }
@@ -184,7 +184,7 @@ impl RunReport {
         })
     }
 
-    /// What is wrong with the run, other than unexpected violations.
+    /// The run's problems, other than unexpected violations.
     pub fn problems(&self) -> Vec<String> {
         let incomplete = self
             .stats

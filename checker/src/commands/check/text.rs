@@ -136,7 +136,7 @@ pub fn counterexample(violation: &Violation, full: bool) -> Result<String, Failu
     ))
 }
 
-/// What no run covered.
+/// Lists the actions and cells that no run covered.
 pub fn uncovered(never: &Never) -> String {
     let mut out = String::new();
     if !never.actions.is_empty() {

@@ -1,4 +1,4 @@
-//! The node's own events, put to the model as the simulation goes on.
+//! Validates the node's events against the model during a simulation.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::AddAssign;
@@ -12,19 +12,19 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion as ModelVersion;
 use serde::Serialize;
 
-/// Few seeds have an id that may be in more states, and those would take longer than all others together.
+/// The limit on candidate states per transactional ID. Few seeds exceed it, and they would take longer than all others combined.
 const MOST_STATES: usize = 10_000;
 
-/// What the model was asked about.
+/// Statistics of the validation against the model.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Judged {
-    /// Seeds.
+    /// The number of seeds validated.
     pub seeds: u64,
-    /// Events of their nodes.
+    /// The number of events from their nodes.
     pub events: u64,
-    /// Answers, markers and records among them that the model has a word for.
+    /// The number of those events that the model covers: responses, markers and records.
     pub judged: u64,
-    /// Transactional ids of which too much happened at once to tell it apart.
+    /// The number of transactional IDs abandoned because of too much concurrency.
     pub given_up: u64,
 }
 
@@ -37,7 +37,7 @@ impl AddAssign for Judged {
     }
 }
 
-/// Events that a node has shown, and whose place in the journal is not known yet.
+/// Events emitted by a node whose journal position is not yet known.
 #[derive(Clone, Debug, Default)]
 struct Shown(Arc<Mutex<Vec<Event>>>);
 
@@ -53,26 +53,26 @@ impl Events for Shown {
     }
 }
 
-/// Judges one node after the other as if they were one broker, which never did what a crash has taken.
+/// Validates successive node incarnations as one broker. Events lost in a crash are treated as never having happened.
 #[derive(Debug)]
 pub struct ByModel {
     validator: Validator,
     refusal: Option<Refusal>,
     shown: Shown,
-    /// What stays if the journal does up to a place.
+    /// Events that survive a crash once the journal is durable up to the given position.
     waiting: VecDeque<(Position, Vec<Event>)>,
     written: Position,
-    /// Exchanges that the model knows of, without their answers.
+    /// Requests passed to the model that have no response yet.
     open: BTreeSet<u64>,
-    /// Each process counts its exchanges from 1: how many there were before it, and with it.
+    /// Each process numbers its exchanges from 1. These are the totals before the current process and including it.
     exchanges: (u64, u64),
     has_begun: bool,
-    /// Everything that was judged, if somebody wants it.
+    /// All validated events, if they are being retained.
     kept: Option<Vec<Event>>,
 }
 
 impl ByModel {
-    /// The same, and keeps what it judges.
+    /// Like `new`, but retains the validated events.
     pub fn keeping(version: TransactionVersion) -> Self {
         Self {
             kept: Some(Vec::new()),
@@ -80,7 +80,7 @@ impl ByModel {
         }
     }
 
-    /// What was judged, as a recording.
+    /// The validated events, as a recording.
     pub fn recording(&self) -> String {
         let lines = self.kept.iter().flatten().filter_map(|event| {
             let line = serde_json::to_string(event).ok()?;
@@ -108,7 +108,7 @@ impl ByModel {
         }
     }
 
-    /// What was judged so far.
+    /// The statistics so far.
     pub fn judged(&self) -> Judged {
         let summary = self.validator.summary();
         Judged {
@@ -121,12 +121,12 @@ impl ByModel {
 
     fn judge(&mut self, event: &Event) {
         match event {
-            // The broker is as empty as it says only once.
+            // Only the first incarnation starts empty, so ignore later reports of the initial state.
             Event::Shows { .. } if std::mem::replace(&mut self.has_begun, true) => return,
             Event::Asked { exchange, .. } => {
                 self.open.insert(*exchange);
             }
-            // What was asked has never reached the log.
+            // The request never reached the log.
             Event::Answered { exchange, .. } | Event::Lost { exchange }
                 if !self.open.remove(exchange) =>
             {
@@ -175,7 +175,7 @@ impl Observer for ByModel {
         if !shown.is_empty() {
             let shown = shown.into_iter().map(|it| self.numbered(it)).collect();
             self.waiting.push_back((last, shown));
-            // An answer that speaks of nothing new.
+            // A response that depends on no new journal entry.
             self.written(self.written);
         }
     }
@@ -212,7 +212,7 @@ mod tests {
         (outcome, judged)
     }
 
-    /// The coordinator's log lacks the partitions of an open transaction. Until a restart reads it, no client sees that.
+    /// Drops an open transaction's partitions from the transaction log. No client can observe this until a restart loads the log.
     fn forgets_partitions(effect: Effect) -> Effect {
         let without = |record: LogRecord| {
             let bytes = record.value.as_ref()?;

@@ -1,4 +1,4 @@
-//! Judging a history that a simulation, or somebody's test, has written.
+//! Checks a history written by a simulation or an external test.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -25,13 +25,13 @@ struct Violation {
     says: String,
 }
 
-/// Says what in a history must not be.
+/// Reports the anomalies in a history.
 pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
     let shown = path.display();
     let history = read(&input::text(path)?)
         .map_err(|unreadable| Failure::Usage(format!("{shown}: {unreadable}")))?;
     let count = |is_it: fn(&What) -> bool| history.iter().filter(|it| is_it(&it.what)).count();
-    // Each has an event as it begins, and one as it ends.
+    // Each transaction has one start event and one end event.
     let transactions = count(|it| matches!(it, What::Txn(_))).div_ceil(2);
     if transactions == 0 || count(|it| matches!(it, What::Poll(_))) == 0 {
         return Err(Failure::Usage(format!(

@@ -12,7 +12,7 @@ use super::text::printable;
 use crate::exit::{Exit, Failure};
 use crate::output::{say, say_json};
 
-/// What became of the open transaction. The producer may commit until the moment at which it is fenced.
+/// The outcome of the open transaction. The producer can still commit until it is fenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Outcome {

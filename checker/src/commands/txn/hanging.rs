@@ -20,7 +20,7 @@ use crate::exit::{Exit, Failure};
 use crate::numbers::several;
 use crate::output::{say, say_json};
 
-/// Lets markers in flight arrive, and shows a producer that is still writing whatever its timestamps say.
+/// Lets in-flight markers arrive, and reveals a producer that is still writing, regardless of its timestamps.
 const SETTLE: Duration = Duration::from_secs(1);
 /// One unavailable broker can account for thousands of unchecked partitions.
 const UNCHECKED_SHOWN: usize = 10;

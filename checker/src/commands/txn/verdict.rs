@@ -2,7 +2,7 @@
 
 use fencepost_conformance::suite::wire::{TopicPartition, TransactionDescription};
 
-/// What is known about a producer ID on the coordinator's side.
+/// The coordinator-side evidence about a producer ID.
 #[derive(Clone, Copy)]
 pub enum Evidence<'a> {
     Described(&'a TransactionDescription),

@@ -1,4 +1,4 @@
-//! Our pages.
+//! The explorer's HTML pages.
 
 mod model;
 mod pairs;
@@ -40,7 +40,7 @@ fn page(title: &str, scripts: &[&str], body: &Markup) -> Html<String> {
     Html(markup.into_string())
 }
 
-/// A rule set as people write it.
+/// The display name of a rule set.
 fn rules(set: RuleSet) -> &'static str {
     match set {
         RuleSet::Tv1 => "TV1",
@@ -49,7 +49,7 @@ fn rules(set: RuleSet) -> &'static str {
     }
 }
 
-/// A property that is broken, with the way to its shortest counterexample where a search can find it.
+/// A violated property, with a link to its shortest counterexample if a search can find one.
 fn property(model: Target, id: Id) -> Markup {
     let row = id.row();
     html! {

@@ -1,5 +1,5 @@
-//! The page of a model: stateright's Explorer, with the steps, the chart and the state beside each
-//! other. stateright's script (`app.js`) walks; what is bound here is its view model.
+//! A model's page: stateright's Explorer, with the steps, the chart and the state side by side. stateright's script (`app.js`)
+//! handles navigation; this page binds to its view model.
 
 use super::{page, property, rules};
 use crate::explorer::address;
@@ -10,7 +10,7 @@ use axum::response::Html;
 use fencepost_spec::properties::Id;
 use maud::{Markup, html};
 
-/// In this order: ours makes ready what stateright's needs.
+/// Order matters: our script sets up what stateright's needs.
 const SCRIPTS: [&str; 3] = ["knockout-3.5.0.js", "/assets/model.js", "app.js"];
 
 /// The page, with the property whose counterexample or the trace that it was opened for.
@@ -44,7 +44,7 @@ fn page_of(model: Target, about: &Markup, lasso: Option<(usize, String)>) -> Htm
     page(&model.title(), &SCRIPTS, &body)
 }
 
-/// What the keys do, and what the names in every step stand for.
+/// Help for the keyboard shortcuts and the names used in steps.
 fn help() -> Markup {
     html! {
         dt { "← → or k j" } dd { "previous step, next step" }
@@ -74,7 +74,7 @@ fn head(model: Target, about: &Markup) -> Markup {
     }
 }
 
-/// What the page was opened for.
+/// Describes the property or trace that the page was opened for.
 fn about(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> Markup {
     html! {
         p.about {
@@ -89,7 +89,7 @@ fn about(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> M
     }
 }
 
-/// A stop of the tour, with the way to those beside it.
+/// A stop of the tour, with links to the previous and next stops.
 fn guide(number: usize) -> Markup {
     let Some(stop) = tour::stop(number) else {
         return html! {};

@@ -1,4 +1,4 @@
-//! The grid of pairs of faults: each square opens a run in which both strike.
+//! The grid of fault pairs. Each square links to a run that injects both faults.
 
 use super::{page, property, rules};
 use crate::explorer::address;
@@ -58,7 +58,7 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
         return html! { td {} };
     };
     let first = square.news.first().map(|news| (news.cast, news.rules));
-    // What breaks comes first, then the newest rules.
+    // Prefer a run with a violation, then the newest rules.
     let run = first.or_else(|| square.meets.iter().max_by_key(|(_, rules)| *rules).copied());
     html! {
         td {
@@ -77,7 +77,7 @@ fn model(faults: Faults, (cast, rules): (Cast, RuleSet)) -> Option<Target> {
     Some(run.into())
 }
 
-/// What two faults break that neither breaks alone.
+/// The violations that a fault pair causes and neither fault causes alone.
 fn broken(squares: &[Square]) -> Markup {
     let of_two = squares.iter().filter(|square| square.faults.count() == 2);
     let news: Vec<_> = of_two

@@ -27,7 +27,7 @@ impl Problem {
         Self::new(StatusCode::NOT_FOUND, says)
     }
 
-    /// What should not happen.
+    /// An internal server error.
     pub fn internal(why: impl Display) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, why.to_string())
     }

@@ -1,4 +1,4 @@
-//! Kafka's own producer, unmodified, and consumer, in Java programs that do what a row says.
+//! Java programs that run each benchmark row with Kafka's unmodified producer and consumer.
 
 use std::cell::OnceCell;
 use std::fs;
@@ -56,7 +56,7 @@ impl Program {
     pub fn start(&self, main: &str, arguments: &[String]) -> Result<Client, Failure> {
         let (classes, classpath) = self.compile()?;
         let mut process = Command::new("java")
-            // What goes wrong comes as an exception.
+            // Errors surface as exceptions, so logging is not needed.
             .args(["-Dorg.apache.logging.log4j.level=OFF", "-cp"])
             .arg(format!("{}:{classpath}", classes.path().display()))
             .arg(main)
@@ -75,7 +75,7 @@ impl Program {
     }
 }
 
-/// The program while it runs; it ends with this value.
+/// A running client program, which is killed on drop.
 pub struct Client {
     process: Child,
     rows: ChildStdin,
@@ -83,7 +83,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Has the program do what this row says, and calls `count` as the measured time begins and as it ends.
+    /// Runs this row in the program, and calls `count` at the start and end of the measured phase.
     pub fn run<R: DeserializeOwned, T>(
         &mut self,
         row: &str,
@@ -100,7 +100,7 @@ impl Client {
         Ok((seen, before, after))
     }
 
-    /// The next line that begins so. Java itself may have its say in between.
+    /// Reads the next line with this prefix, skipping other output such as the JVM's.
     fn hears(&mut self, beginning: &str) -> Result<String, Failure> {
         loop {
             let mut line = String::new();

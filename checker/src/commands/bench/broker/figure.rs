@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::measured::Broker;
 use super::statistics::median;
 
-/// What was measured of one broker.
+/// A measurement of one broker.
 #[derive(Clone, Debug, Serialize)]
 pub struct Figure {
     pub broker: &'static str,

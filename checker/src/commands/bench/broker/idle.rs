@@ -1,4 +1,4 @@
-//! What ten thousand clients that say nothing cost a broker, and those that work beside them.
+//! The cost of 10,000 idle connections to a broker and to its active clients.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -14,10 +14,10 @@ use crate::exit::Failure;
 
 const CONNECTIONS: usize = 10_000;
 const PRODUCERS: u16 = 8;
-/// ApiVersions 0 with correlation id 0 and no client id, which every client asks first.
+/// An ApiVersions v0 request, which every client sends first, with correlation ID 0 and no client ID.
 const API_VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
-/// Measures commits without the idle connections and beside them.
+/// Measures commits with and without the idle connections.
 pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<Figure>, Failure> {
     let measured = Duration::from_secs(seconds.into());
     let workload = Workload {
@@ -56,7 +56,7 @@ pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<F
     Ok(figures)
 }
 
-/// A client that has asked once.
+/// Opens a connection and sends one request.
 fn open(broker: SocketAddr, number: usize) -> Result<TcpStream, Failure> {
     let talk = || {
         let mut stream = TcpStream::connect(broker)?;

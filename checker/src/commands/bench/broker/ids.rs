@@ -1,7 +1,7 @@
-//! What a transaction costs as transactional ids become many.
+//! The cost of a transaction as the number of transactional IDs grows.
 //!
-//! A hundred thousand of Kafka's producers would be measured themselves, so that both brokers get a small client here: its
-//! producers take turns on a few connections.
+//! 100,000 Kafka producers would dominate the measurement, so both brokers are driven by a lightweight client that multiplexes
+//! its producers over a few connections.
 
 use std::sync::Barrier;
 use std::thread;
@@ -22,13 +22,13 @@ const CONNECTIONS: usize = 8;
 const TOPIC: &str = "ids";
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Measures commits a second among a hundred ids, and among a hundred thousand.
+/// Measures commits per second with 100 and with 100,000 transactional IDs.
 pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<Figure>, Failure> {
-    // The topic is there from its first record on.
+    // The first record creates the topic.
     let mut first = program.start("Records", &[broker.address().to_string()])?;
     first.run::<Moved, _>(&format!("fill {TOPIC} 100 none 1"), || ())?;
     drop(first);
-    // Apache Kafka makes the coordinators' topic when somebody looks for a coordinator, which the small client never does.
+    // Apache Kafka creates `__transaction_state` on FindCoordinator, which the lightweight client never sends.
     let id = CoordinatorKey::Transaction("0-0");
     let found = Connection::open(broker.address(), PATIENCE);
     let found = found.and_then(|mut it| it.find_coordinator(id));
@@ -66,7 +66,7 @@ pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<F
     Ok(figures)
 }
 
-/// Gives so many ids their producers, waits for the other clients, and commits with one after the other.
+/// Initialises a producer for each ID, waits for the other clients, then commits with each producer in turn.
 fn commit(
     broker: &Broker,
     client: usize,
@@ -75,7 +75,7 @@ fn commit(
     measured: Duration,
 ) -> Result<u64, Failure> {
     let producers = open(broker, client, ids);
-    // Whoever failed must not keep the others waiting.
+    // Reach the barrier even on failure, so that the other clients do not block.
     others.wait();
     let mut producers = producers.map_err(failed)?;
     let began = Instant::now();

@@ -224,7 +224,7 @@ impl Broker {
         usage::resident_bytes(self.process_id(0)?)
     }
 
-    /// What all nodes have used so far.
+    /// The resource usage of all nodes so far.
     pub fn used(&self) -> Used {
         let metrics = match &self.processes {
             Processes::Fencepost(_, metrics) => &metrics[..],

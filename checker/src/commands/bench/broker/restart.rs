@@ -1,4 +1,4 @@
-//! How soon a broker is back after a kill, with so much stored.
+//! A broker's recovery time after a kill, for a given amount of stored data.
 
 use std::time::Instant;
 
@@ -10,7 +10,7 @@ use crate::exit::Failure;
 
 const SIZE: u64 = 10_000;
 
-/// Fills the broker, kills it, and waits until it answers again.
+/// Fills the broker, kills it, and waits until it responds again.
 pub fn measure(
     broker: &mut Broker,
     program: &Program,

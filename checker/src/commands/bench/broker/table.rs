@@ -1,4 +1,4 @@
-//! What was measured, as tables that Markdown understands.
+//! Formats the results as Markdown tables.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -49,7 +49,7 @@ pub fn comparison(workloads: &[Vec<Row>]) -> String {
     let Some(brokers) = workloads.first() else {
         return String::new();
     };
-    // The flag selects the workloads with a fixed rate, whose throughput says nothing.
+    // The flag selects the fixed-rate workloads, whose throughput is not meaningful.
     let tables: [(_, _, Metric, Better); _] = [
         (
             "Commits/s",

@@ -7,18 +7,18 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
-/// What the kernel counts a process's time in: a hundredth of a second, on every Linux.
+/// The kernel's unit of process CPU time: 10 ms on every Linux system.
 const TICK_MS: u64 = 10;
 const TIMEOUT: Duration = Duration::from_secs(10);
 const FLUSHES: &str = "fencepost_journal_flushes_total ";
 
-/// What a broker has used since it started. Nothing is known where the system does not tell.
+/// A broker's resource usage since it started. A field is `None` if the system does not report it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Used {
     pub cpu_ms: Option<u64>,
-    /// What the disk under the temporary folder has written, for whomever.
+    /// The bytes written by all processes to the disk that holds the temporary directory.
     pub disk_bytes: Option<u64>,
-    /// Apache Kafka's are counted by the clients' program.
+    /// The fsync count. For Apache Kafka, the client program collects it.
     pub flushes: Option<u64>,
 }
 
@@ -45,7 +45,7 @@ pub fn resident_bytes(process: u32) -> Option<u64> {
     Some(kibibytes * 1024)
 }
 
-/// The processor time in `/proc/PID/stat`. The program's name, which may hold anything, ends with the last bracket.
+/// The CPU time in `/proc/PID/stat`. The command name can contain any character, and ends at the last parenthesis.
 fn cpu_ms(stat: &str) -> Option<u64> {
     let (_, fields) = stat.rsplit_once(") ")?;
     let mut times = fields.split(' ').skip(11).map_while(|it| it.parse().ok());
@@ -53,16 +53,16 @@ fn cpu_ms(stat: &str) -> Option<u64> {
     Some((user + system) * TICK_MS)
 }
 
-/// The system counts by process as well, but a whole page cache folio of up to a mebibyte for each byte that is changed.
+/// Uses per-device counters, because per-process accounting charges a whole page cache folio (up to 1 MiB) for one dirty byte.
 fn disk_bytes() -> Option<u64> {
     let device = fs::metadata(env::temp_dir()).ok()?.dev();
-    // As the C library takes a device's number apart.
+    // Splits the device number as libc's `major` and `minor` do.
     let major = (device >> 32 & 0xffff_f000) | (device >> 8 & 0xfff);
     let minor = (device >> 12 & 0xffff_ff00) | (device & 0xff);
     written(&fs::read_to_string("/proc/diskstats").ok()?, major, minor)
 }
 
-/// Sectors of 512 bytes are the tenth number of a disk's line, after its own numbers, its name and six others.
+/// The tenth field of a device's line is the number of 512-byte sectors written, after major, minor, name and six counters.
 fn written(disks: &str, major: u64, minor: u64) -> Option<u64> {
     let line = disks.lines().find_map(|line| {
         let mut words = line.split_whitespace();

@@ -11,7 +11,7 @@ pub const PREFIX: &str = "commits-";
 /// A topic has at least this many partitions, so that single-partition transactions are spread out.
 pub const MIN_PARTITIONS: u16 = 10;
 
-/// What the clients do.
+/// The client workload.
 #[derive(Clone, Copy, Debug)]
 pub struct Workload {
     pub load: LoadArg,
@@ -68,7 +68,7 @@ pub struct Timing {
     pub measured: Duration,
 }
 
-/// What the clients observed in the measured phase.
+/// The client-side results of the measured phase.
 #[derive(Debug, Deserialize)]
 pub struct Observed {
     pub commits: u64,
