@@ -45,7 +45,7 @@ impl Bounds {
         Self::with(scenario, steps)
     }
 
-    /// The bounds of a scenario, of which `last` is what the sentence ends with.
+    /// The bounds of a scenario, with `last` as the end of their description.
     fn with(scenario: &Scenario, last: &str) -> Self {
         let producers: Vec<_> = scenario
             .workloads

@@ -4,7 +4,7 @@ use fencepost_spec::coverage::Cell;
 use serde::Serialize;
 use std::fmt;
 
-/// A cell in words.
+/// A human-readable description of a cell.
 #[derive(Clone, Debug, Serialize)]
 pub struct Named {
     request: String,

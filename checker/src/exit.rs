@@ -41,7 +41,7 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why a command did not come to a report.
+/// An error that prevented a command from producing a report.
 #[derive(Debug, Error)]
 pub enum Failure {
     /// Something was named that there is not.
@@ -75,7 +75,7 @@ pub enum Failure {
         /// Why.
         source: io::Error,
     },
-    /// A checkpoint that cannot be written, read, or is of something else.
+    /// A checkpoint that cannot be written or read, or that belongs to a different search.
     #[error("the checkpoint of {run}: {source}")]
     Checkpoint {
         /// The run.
@@ -113,7 +113,7 @@ impl Failure {
         }
     }
 
-    /// The exit that goes with it.
+    /// The corresponding exit status.
     pub fn exit(&self) -> Exit {
         match self {
             Self::Unknown { .. } | Self::Usage(_) | Self::Trace { .. } => Exit::Usage,

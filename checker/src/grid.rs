@@ -63,7 +63,7 @@ fn why(square: &Square, news: &News) -> Vec<&'static str> {
     says
 }
 
-/// The grid as people read it.
+/// The grid as human-readable text.
 pub fn text() -> String {
     let squares: Vec<_> = Square::all().collect();
     let (alone, pairs): (Vec<_>, Vec<_>) = squares.iter().partition(|it| it.faults.count() == 1);
@@ -99,7 +99,7 @@ pub fn text() -> String {
     for (number, fault) in (1..).zip(Fault::ALL) {
         let of_line = |square: &&Square| square.faults.iter().last() == Some(*fault);
         let mut line: Vec<_> = squares.iter().filter(of_line).collect();
-        // The fault alone stands at the end of its line.
+        // The single fault comes last in its line.
         line.sort_by_key(|square| square.faults.count() == 1);
         let signs: String = line.into_iter().map(Square::sign).collect();
         let _ = writeln!(text, "{number:>2} {:width$} {signs}", fault.name());

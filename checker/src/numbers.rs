@@ -1,4 +1,4 @@
-//! Numbers as people read them.
+//! Human-readable number formatting.
 
 /// A count: `1,234`, `56,789`, `8.5 million`.
 pub fn count(n: u64) -> String {
@@ -29,7 +29,7 @@ pub fn several(n: usize, what: &str) -> String {
     }
 }
 
-/// A time, to the second; none for what no log has.
+/// Formats a timestamp to the second; `None` if it is implausible for a log.
 pub fn utc(ms: i64) -> Option<String> {
     const DAY: i64 = 86_400;
     const YEAR_10000: i64 = 253_402_300_800;

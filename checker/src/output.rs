@@ -61,7 +61,7 @@ pub fn coloured() -> bool {
     !refused && io::stdout().is_terminal()
 }
 
-/// Text in bold, where it may be.
+/// Text in bold, if styling is enabled.
 pub fn bold(text: &str) -> String {
     if coloured() {
         format!("\x1b[1m{text}\x1b[0m")

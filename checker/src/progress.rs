@@ -22,7 +22,7 @@ static BOARD: Mutex<Board> = Mutex::new(Board {
 });
 
 struct Board {
-    /// The numbers of completed and total jobs; zero if there is only one job.
+    /// The numbers of completed and total jobs. They are not shown if there is only one job.
     done: usize,
     of: usize,
     told: Option<Instant>,

@@ -33,10 +33,10 @@ impl Recording {
         })
     }
 
-    /// The next event; `None` at the end, which is also where the last line was cut off.
+    /// The next event; `None` at the end of the file or at a truncated last line.
     ///
     /// # Errors
-    /// A line that is no event, and a file that is no recording.
+    /// If a line is not an event, or the file is not a recording.
     pub fn next(&mut self) -> Result<Option<Event>, Failure> {
         let mut bytes = Vec::new();
         loop {

@@ -36,7 +36,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Of a search in no run.
+    /// The report of a search over no runs.
     pub fn empty(condition: &Condition) -> Self {
         Self {
             condition: condition.to_string(),

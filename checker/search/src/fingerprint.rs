@@ -113,8 +113,8 @@ impl StateHasher {
         Fingerprint(if state == 0 { 1 } else { state })
     }
 
-    /// Takes less than a word. What does not fit into this word begins the next: where a word ends follows from what was
-    /// written before, so the gap hides nothing.
+    /// Writes less than a word. A value that does not fit starts the next word. Word boundaries depend only on earlier writes, so
+    /// the padding adds no ambiguity.
     #[inline]
     fn put(&mut self, value: u64, bits: u32) {
         if self.filled + bits > 64 {

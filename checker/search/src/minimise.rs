@@ -52,7 +52,7 @@ fn without_a_chunk<S, A: Clone>(
     chunk: usize,
     attempt: &impl Fn(Vec<A>) -> Option<Trace<S, A>>,
 ) -> Option<Trace<S, A>> {
-    // From the end: what was done last is needed least often by what came after.
+    // Start from the end, where actions are least likely to have dependents.
     (0..=trace.actions.len().checked_sub(chunk)?)
         .rev()
         .step_by(chunk)

@@ -31,7 +31,7 @@ pub(super) struct Prefix {
 }
 
 impl Prefix {
-    /// The prefix of a line whose output begins behind `before`.
+    /// The prefix of a line whose output starts after `before`.
     pub(super) fn of(before: &str) -> Self {
         let glued = before.rsplit(char::is_whitespace).next().unwrap_or("");
         Self {
@@ -55,7 +55,7 @@ impl Prefix {
     }
 }
 
-/// Puts together what was wrapped: a line that is as wide as the screen goes on at once, behind a shorter one blanks are gone.
+/// Rejoins wrapped lines. A full-width line continues directly; a shorter one has lost its trailing spaces.
 pub(super) fn joined(lines: &[&str], width: usize) -> String {
     let mut whole = String::new();
     for (i, line) in lines.iter().enumerate() {

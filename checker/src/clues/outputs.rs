@@ -23,7 +23,7 @@ pub(super) enum Output {
     Log(Vec<Entry>),
 }
 
-/// A row of a wrapped table takes so many lines at most.
+/// The maximum number of lines in a row of a wrapped table.
 const MOST_LINES: usize = 12;
 
 /// The outputs in order. The indexes of lines that belong to none are added to `skipped`.
@@ -65,7 +65,7 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
                 is_wrapped: head.lines > 1,
                 unread,
             });
-            // A command line may stand between two tables.
+            // A command line may appear between two tables.
             asked = lines[at..end].iter().rev().find_map(|it| partition_of(it));
             at = end;
         } else {
@@ -101,7 +101,7 @@ struct Head {
 }
 
 impl Head {
-    /// The table that begins here. A head that was wrapped goes on as long as names of columns follow.
+    /// The table that starts here. A wrapped header continues for as long as column names follow.
     fn at(lines: &[&str]) -> Option<Self> {
         let start = Columns::begin(lines[0])?;
         let prefix = Prefix::of(&lines[0][..start]);
@@ -127,8 +127,7 @@ impl Head {
         })
     }
 
-    /// The rows of a wrapped table whose columns stand below each other: each takes as many lines as the head. Blanks at the
-    /// ends of lines may be lost.
+    /// The rows of a wrapped table with aligned columns. Each spans as many lines as the header. Trailing spaces may be lost.
     fn aligned(&self, lines: &[&str]) -> Option<(Vec<Row>, Vec<usize>)> {
         let is_blank = |line: &&&str| line.trim().is_empty();
         let taken = self.lines + lines.iter().take_while(is_blank).count();
@@ -138,7 +137,7 @@ impl Head {
             .chain(lines)
             .map(|it| it.chars().count())
             .max()?;
-        // Where every line has lost blanks, the screen was wider than any.
+        // If every line lost trailing spaces, the terminal was wider than all of them.
         [widest, widest + 1].into_iter().find_map(|width| {
             let padded = |parts: &[&str]| -> Vec<char> {
                 let parts = parts.iter().map(|it| format!("{it:<width$}"));
@@ -168,7 +167,7 @@ impl Head {
         let row_at = |at: usize| {
             let ends = at + 1..=(at + most).min(lines.len());
             ends.into_iter().find_map(|end| {
-                // Where every line has lost blanks, none is as wide as the screen was.
+                // If every line lost trailing spaces, none has the terminal's full width.
                 let mut forms = [width, usize::MAX].into_iter();
                 let form = |width| joined(&lines[at..end], width);
                 let fits = |it: &String| self.columns.row(it).is_some();

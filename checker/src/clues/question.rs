@@ -39,7 +39,7 @@ pub(super) enum Weight {
     Settled,
     /// A transaction is in progress.
     Open,
-    /// An abnormal state or failure.
+    /// An abnormal or stuck state, or a nearly exhausted epoch.
     Wrong,
 }
 

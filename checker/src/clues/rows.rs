@@ -13,7 +13,7 @@ const HEADS: [&str; 3] = [
 /// The first columns of the tables.
 const FIRST: [&str; 4] = ["Topic", "TransactionalId", "CoordinatorId", "ProducerId"];
 
-/// Columns of numbers, in which nothing else stands but `None`.
+/// Numeric columns, whose only other value is `None`.
 const NUMBERS: [&str; 15] = [
     "Coordinator",
     "CoordinatorId",
@@ -75,7 +75,7 @@ impl Row {
     }
 }
 
-/// A number. A spreadsheet may have given it a point; with an exponent it is no longer the same.
+/// Parses an integer. A spreadsheet may have added a decimal point; exponent notation has lost precision.
 fn whole(cell: &str) -> Option<i64> {
     cell.strip_suffix(".0").unwrap_or(cell).parse().ok()
 }
@@ -119,7 +119,7 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    /// Where a table begins in a line; `None` if none does. What was wrapped may end within a name.
+    /// The start of a table in a line, if any. A wrapped header may end in the middle of a name.
     pub(super) fn begin(line: &str) -> Option<usize> {
         let words = words(line);
         let mut known = words
@@ -141,7 +141,7 @@ impl Columns {
         is_whole && first.is_some_and(|it| FIRST.contains(&it))
     }
 
-    /// Whether nothing but names of columns stands there, of which the last may be cut off.
+    /// Whether the text contains only column names, the last of which may be truncated.
     pub(super) fn are_known(text: &str) -> bool {
         let words = words(text);
         let Some(((_, last), whole)) = words.split_last() else {
@@ -188,7 +188,7 @@ impl Columns {
     pub(super) fn row(&self, line: &str) -> Option<Row> {
         let cells = self.between.cells(line);
         let id = self.names.iter().position(|it| it == "TransactionalId");
-        // Between blanks an id with blanks of its own takes several cells.
+        // In a space-separated row, an ID that contains spaces spans several cells.
         let spare = (cells.len() + 1).saturating_sub(self.names.len());
         let spare = if line.contains('\t') { 0 } else { spare };
         let widths = 1..=id.map_or(1, |_| spare + 1);
@@ -229,14 +229,14 @@ impl Columns {
         (fits && cells.len() >= least).then(|| Row(filled.map(entry).collect()))
     }
 
-    /// Whether a line that is no row was meant as one: it has numbers, and is no command.
+    /// Whether an unparsable line looks like a row: it contains numbers and is not a command.
     pub(super) fn is_like_a_row(&self, line: &str) -> bool {
         let cells = self.between.cells(line);
         let has_number = cells.iter().any(|it| it.parse::<i64>().is_ok());
         has_number && !line.contains("kafka-")
     }
 
-    /// Where each column begins in a head; none where it has other columns.
+    /// The start of each column in a header; `None` if the header has different columns.
     pub(super) fn starts(&self, head: &[char]) -> Option<Vec<usize>> {
         let is_start = |at: &usize| !head[*at].is_whitespace() && (*at == 0 || head[at - 1] == ' ');
         let starts: Vec<usize> = (0..head.len()).filter(is_start).collect();

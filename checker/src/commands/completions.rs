@@ -1,4 +1,4 @@
-//! `fencepost completions`: what a shell needs to complete its commands.
+//! `fencepost completions`: generates shell completion scripts.
 
 use crate::args::{Arguments, Completions};
 use crate::exit::{Exit, Failure};

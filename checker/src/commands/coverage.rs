@@ -43,7 +43,7 @@ struct Reached {
     printed: bool,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, Failure> {
     if args.pairs {
         match json {
@@ -78,7 +78,7 @@ pub fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, Failure>
         progress::done();
     }
     let report = report(runs, &cells);
-    // With some scenarios left out or a rule changed, a cell that is not reached is no finding.
+    // If scenarios are omitted or a rule is changed, an unreached cell is not a failure.
     let ok = !args.is_of_all() || report.never.is_empty();
     if json {
         say_json(ok, &report)?;

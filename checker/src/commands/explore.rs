@@ -26,7 +26,7 @@ struct OpenedModel {
     steps: usize,
 }
 
-/// Runs it, until the process is ended.
+/// Runs the command until the process is terminated.
 pub fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     let listener = listen(&args.address)?;
     let address = listener

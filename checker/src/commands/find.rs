@@ -14,7 +14,7 @@ use fencepost_spec::scenario::{CATALOGUE, Profile};
 use serde::Serialize;
 use std::fmt::Write;
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let Some(text) = args.condition.as_deref().filter(|_| !args.list) else {
         return list(json);
@@ -92,7 +92,7 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>
         .collect())
 }
 
-/// So many of the runs that were not searched to the end are named.
+/// The maximum number of incomplete runs to list.
 const SHOWN: usize = 5;
 
 /// The result of a search of the protocol model, as text.

@@ -16,7 +16,7 @@ use std::time::Duration;
 /// An input that has ended by then was none: `/dev/null`, as services and containers have, or a closed pipe.
 const ENDED_BEFORE: Duration = Duration::from_millis(200);
 
-/// Runs it, until its standard input ends or the process is stopped.
+/// Runs the command until EOF on standard input, or until the process is terminated.
 pub fn run(args: &Record) -> Result<Exit, Failure> {
     let ended = end_of_input();
     let shown = args.out.display().to_string();

@@ -21,7 +21,7 @@ struct Row {
     drivable: bool,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(json: bool) -> Result<Exit, Failure> {
     let names = shipped::names().into_iter().filter_map(own_name);
     let report = Report {

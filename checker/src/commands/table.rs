@@ -61,7 +61,7 @@ fn label(text: &str) -> String {
 const LEGEND: &str =
     "5/3 is the current producer ID and epoch; 5/4 is the same ID after an epoch bump.\n";
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     let request = Request::find(&args.request).ok_or_else(|| {
         let names = Request::ALL.iter().map(|request| request.name());

@@ -31,7 +31,7 @@ struct Report {
     events_per_minute: f64,
 }
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
     let version = match args.transaction_version {
         2 => TransactionVersion::Tv2,

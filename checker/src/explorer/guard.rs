@@ -12,8 +12,8 @@ const CONTENT: &str = "default-src 'none'; script-src 'self' 'unsafe-eval'; styl
                        img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
                        frame-ancestors 'none'";
 
-/// Rejects requests with a foreign `Host` header (DNS rebinding), and cross-site requests other than navigations. Other responses
-/// get headers that prevent embedding by other sites.
+/// Rejects requests with a foreign `Host` header (DNS rebinding), and cross-site requests other than navigations. Responses get
+/// security headers that prevent embedding by other sites.
 pub async fn guard(request: Request, next: Next) -> Response {
     let hosts = request.headers().get_all(header::HOST);
     let mut hosts = hosts.iter();

@@ -1,5 +1,4 @@
-//! The Explorer: our own pages on a loopback address, and behind them stateright's Explorer, in a
-//! process for each model that is open.
+//! The Explorer: a web UI on a loopback address, backed by one process of stateright's Explorer per open model.
 
 pub mod address;
 mod assets;

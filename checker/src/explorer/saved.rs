@@ -6,7 +6,7 @@ use crate::traces::Trace;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-/// No folder is looked at below this depth.
+/// The maximum directory depth to scan.
 const DEEPEST: usize = 6;
 /// No more entries than this are looked at, and no more traces listed.
 const MOST_ENTRIES: usize = 20_000;
@@ -59,8 +59,8 @@ impl Saved {
         listed.collect()
     }
 
-    /// The file of a name in the list, or the name itself of a trace that the program has with it; `None` for a name that
-    /// leads out of the folder or to no trace.
+    /// The file of a listed name, or the name itself for a built-in trace. `None` if the name escapes the directory or is not a
+    /// trace.
     pub fn path(&self, name: &str) -> Option<PathBuf> {
         self.file(name)
             .or_else(|| shipped::find(Path::new(name)).map(|_| PathBuf::from(name)))
@@ -81,7 +81,7 @@ impl Saved {
         let mut folders = vec![(self.folder.clone(), String::new(), 0)];
         let (mut names, mut seen) = (Vec::new(), 0);
         while let Some((folder, prefix, depth)) = folders.pop() {
-            // A folder that cannot be read has no traces for this user.
+            // An unreadable directory is treated as empty.
             for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
                 seen += 1;
                 if seen > MOST_ENTRIES {

@@ -6,14 +6,14 @@ use super::chart::{Chart, Note, Step};
 use fencepost_conformance::suite::junit::escape;
 use std::fmt::Write;
 
-/// From one lane to the next, what is left of the first and, at least, right of the last.
+/// The lane spacing, the left margin and the minimum right margin.
 const LANE: usize = 136;
 const LEFT: usize = 176;
 const RIGHT: usize = 150;
 /// The height of the lanes' names, and of a line.
 const TOP: usize = 62;
 const ROW: usize = 18;
-/// Left of the steps stand their numbers.
+/// The width of the step number column on the left.
 const NUMBERS: usize = 36;
 /// Between a dot and its words.
 const GAP: usize = 9;
@@ -55,7 +55,7 @@ pub fn svg(chart: &Chart, story: &str, id: &str) -> String {
             "<line class=\"lane\" x1=\"{x}\" y1=\"{TOP}\" x2=\"{x}\" y2=\"{height}\" stroke=\"#bbb\"/>"
         );
     }
-    // All arrows lie below the words, of later steps too.
+    // Arrows are drawn beneath all text, including that of later steps.
     let _ = writeln!(
         text,
         "<g marker-end=\"url(#{id}-head)\" stroke-opacity=\"0.7\">"
@@ -112,7 +112,7 @@ fn width(chart: &Chart) -> usize {
     steps.fold(lanes, usize::max)
 }
 
-/// Where each step stands, and how many lines it takes.
+/// The position and line count of each step.
 fn rows(chart: &Chart) -> Vec<(usize, usize)> {
     let mut y = TOP + ROW;
     chart
@@ -171,8 +171,8 @@ fn draw_arrows(text: &mut String, chart: &Chart, i: usize, rows: &[(usize, usize
     }
 }
 
-/// Whether arrows come and go on the right alone: then the words have the left to themselves. A step without
-/// arrows uses the left if it is far enough to the right, which keeps the chart narrow.
+/// Whether the step's arrows are all on the right, leaving the left free for its label. A step without arrows uses the left if it
+/// is far enough to the right, which keeps the chart narrow.
 fn is_free_on_the_left(chart: &Chart, i: usize) -> bool {
     let lane = chart.steps[i].lane;
     let from = chart.steps[i].sender;
@@ -200,7 +200,7 @@ fn letters(words: &str) -> usize {
 /// Words that end where they are anchored.
 const END: &str = " text-anchor=\"end\"";
 
-/// Where words stand beside a dot at `x`, and how they are anchored there.
+/// The position and text anchor of a label next to a dot at `x`.
 fn beside(x: usize, words: &str, left: bool) -> (usize, &'static str) {
     match left && x > NUMBERS + GAP + letters(words) {
         true => (x - GAP, END),

@@ -9,7 +9,7 @@ use fencepost_spec::properties::{Id, Kind};
 use serde::Serialize;
 use std::path::Path;
 
-/// How a mutant came out.
+/// The outcome of checking a mutant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Status {
@@ -66,7 +66,7 @@ pub struct Row {
     pub distinct: u64,
     /// Seconds taken.
     pub seconds: f64,
-    /// Why it is no plain kill.
+    /// Why it was not simply killed.
     pub reason: Option<String>,
     /// For an equivalent one: the mutant with the guard that masks it off.
     pub pair: Option<Pair>,

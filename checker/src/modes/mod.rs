@@ -33,11 +33,12 @@ pub struct Observed {
     pub seen: Option<Seen>,
     /// Actions that the scenario allows but that were never taken.
     pub never: Option<Vec<String>>,
-    /// Where each walk sampled a few faults: the fault budgets of each counterexample.
+    /// With fault sampling, the fault budgets of each counterexample.
     pub sampled_faults: Vec<Budgets>,
     /// The effect of symmetry reduction, if enabled.
     pub symmetry: Option<Symmetry>,
-    /// The interaction of a fault pair; `None` for other runs, and if the search was partial or reduced.
+    /// The interaction of a fault pair. `None` for other runs, and unless the search was a simulation or a complete in-memory
+    /// breadth-first search without symmetry reduction.
     pub met: Option<Met>,
     /// With fault sampling, the fault combinations that were covered.
     pub together: Option<Together>,

@@ -12,10 +12,10 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 
-/// A request with what it names.
+/// A request with a description of its parameters.
 type Given = (&'static str, Message);
 
-/// InitProducerId: without, with an expected identity, keeping what is prepared.
+/// InitProducerId: without and with an expected producer ID and epoch, and keeping a prepared transaction.
 pub fn init_producer_id(rules: &Rules) -> Vec<Row> {
     let plain = InitProducerId {
         correlation: ASKER,
@@ -148,8 +148,7 @@ fn add(identity: Identity, partition: PartitionIndex) -> AddPartitionsToTxn {
     }
 }
 
-/// Every prepared coordinator meets every request. What a request names does not matter where
-/// nothing is stored.
+/// Sends every request to every prepared coordinator state. A request's parameters are irrelevant if no state is stored.
 fn table(rules: &Rules, given: &[Given]) -> Vec<Row> {
     let version = rules.transaction_version;
     let world = world(rules);
@@ -163,7 +162,7 @@ fn table(rules: &Rules, given: &[Given]) -> Vec<Row> {
             let mut row = row(cell, (*name).to_owned(), effect(&state, &next));
             let slot = &state.coordinators[0].slots[0];
             if slot.metadata.is_none() && slot.pending.is_some() {
-                // As far as the decision goes an id that is being created is Empty, and a row of its own.
+                // An ID that is being created is treated as Empty, but gets its own row.
                 row.state = "Empty (being created)".to_owned();
             }
             rows.push(row);

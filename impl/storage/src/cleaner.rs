@@ -69,7 +69,7 @@ impl Background {
         self.compact_below(now, &|stable| stable, &mut between)
     }
 
-    /// Compacts up to what `below` makes of the last stable offset.
+    /// Compacts up to the offset that `below` derives from the last stable offset.
     pub(crate) fn compact_below(
         &mut self,
         now: Timestamp,

@@ -23,10 +23,10 @@ pub trait Disk: Debug + Send + Sync {
     /// Those of the operating system.
     fn create_dir(&self, dir: &str) -> io::Result<()>;
 
-    /// The names in a directory, sorted; none where there is no such directory.
+    /// The sorted names in a directory; empty if it does not exist.
     ///
     /// # Errors
-    /// Those of the operating system.
+    /// Any I/O error.
     fn list(&self, dir: &str) -> io::Result<Vec<String>>;
 
     /// Opens a file that exists, to read and to write.
@@ -89,7 +89,7 @@ pub trait Disk: Debug + Send + Sync {
 
     /// An unpredictable number.
     fn random(&self) -> u64 {
-        // Each has keys of its own, from the operating system.
+        // Each `RandomState` has distinct keys, seeded by the operating system.
         RandomState::new().hash_one(())
     }
 

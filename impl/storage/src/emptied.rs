@@ -6,7 +6,7 @@ use fencepost::types::Offset;
 
 use crate::metadata::PartitionId;
 
-/// Those of one partition, by the offsets of their markers.
+/// One partition's emptied transactions, identified by their marker offsets.
 type Markers = (PartitionId, Vec<Offset>);
 
 #[derive(Debug, Default)]

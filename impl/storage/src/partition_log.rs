@@ -18,7 +18,7 @@ pub struct RecoveredPartition {
     pub log_start_offset: Offset,
     /// The offset after the last record.
     pub log_end_offset: Offset,
-    /// Everything below it is committed. One node alone commits what it flushes.
+    /// Everything below it is committed. On a standalone node, flushed data is committed.
     pub high_watermark: Offset,
     /// The leader epoch of the last batch.
     pub leader_epoch: Option<LeaderEpoch>,

@@ -12,7 +12,7 @@ use crate::ways::Ways;
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     pub(super) fn finish(mut self, stopped: Option<Reason>) -> (Outcome<M::State, M::Action>, O) {
         if !self.next.is_empty() {
-            // The run stopped within a level: what it found of the next one counts as a level.
+            // The run stopped within a level, so the partial next level counts as a level.
             self.levels.push(self.next.len() as u64);
         }
         let seconds = self.limits.elapsed().as_secs_f64();

@@ -52,7 +52,7 @@ pub fn run_bfs<M: SearchModel>(
     run_bfs_observed(model, checks, options, ()).0
 }
 
-/// [`run_bfs`] with an observer that sees every state and every edge; it is given back with what it saw.
+/// [`run_bfs`] with an observer of every state and edge. The observer is returned with the outcome.
 pub fn run_bfs_observed<M: SearchModel, O: Observer<M>>(
     model: &M,
     checks: &Checks<M>,

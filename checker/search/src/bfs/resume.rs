@@ -31,7 +31,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         }
     }
 
-    /// Derives the levels of a checkpoint again, so that the search can go on from the last.
+    /// Reconstructs the levels of a checkpoint, so that the search can resume from the last one.
     pub(super) fn restore(&mut self, records: Vec<LevelRecord>) -> Result<(), StorageError> {
         if records.is_empty() {
             // Killed before the first level was written.
@@ -54,7 +54,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         Ok(())
     }
 
-    /// Derives the next level from the one in the frontier; `None` when the model does not give it.
+    /// Derives the next level from the frontier; `None` if the model does not reproduce it.
     fn derive(&mut self, links: &PackedLinks) -> Result<Option<()>, StorageError> {
         let model = self.task.model;
         let mut states = Vec::new();

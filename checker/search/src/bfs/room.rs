@@ -186,7 +186,7 @@ mod tests {
         for size in [1, 2, ROOM] {
             for left in 0..=size {
                 let mut room = Room::from((0..size).collect::<Vec<_>>());
-                // Seven is no factor of any size: those that are left lie scattered.
+                // Seven divides none of the sizes, so the retained states are scattered.
                 let keep = |state: &usize| state * 7 % size < left;
                 let mut asked = Vec::new();
                 room.retain(|state| {

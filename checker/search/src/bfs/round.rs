@@ -13,11 +13,11 @@ use crate::outcome::Reason;
 use crate::storage::StorageError;
 use crate::visited::Sharing;
 
-/// Parents in a round of one thread: few, so that what a round touches stays in the cache.
+/// Parents per single-threaded round: few enough that its working set stays in cache.
 const ROUND_PARENTS_ALONE: usize = 512;
-/// Parents in each share of a round of several threads: many, so that a phase is long beside the wait for its last share.
+/// Parents per share in a multi-threaded round: enough to amortise the wait for a phase's last share.
 const SHARE_PARENTS: usize = 1024;
-/// Bytes of parents in each share: what one phase writes, the next finds in the cache.
+/// Bytes of parents per share, small enough that one phase's output is still in cache for the next.
 const SHARE_BYTES: usize = 1 << 19;
 /// Below this many candidates, another thread costs more than it saves.
 const FEW_FINDINGS: usize = 1 << 11;
@@ -60,8 +60,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         Ok(self.limits.check(&self.progress(), false))
     }
 
-    /// The round's parents, at most so many, as positions in the frontier: one consecutive share, or [`SHARES_EACH`] for each
-    /// thread that is used.
+    /// The round's parents, at most `most`, as frontier ranges: one contiguous share, or [`SHARES_EACH`] per thread used.
     fn shares(&self, most: usize) -> Vec<Range<usize>> {
         let waiting = self.frontier.len().min(most);
         let worth = waiting / self.options.share.max(1);

@@ -176,8 +176,7 @@ impl<'a, M: SearchModel> Fair<'a, M> {
         fair
     }
 
-    /// Keeps a component if a fair run can stay on all of it. Gives back the part of it that is left to look at, if
-    /// any.
+    /// Keeps a component if a fair run can cycle through all of it. Returns the part that still needs checking, if any.
     fn judge(&mut self, component: Vec<u32>) -> Option<Vec<u32>> {
         if !component.iter().any(|state| self.must_visit(*state)) {
             return None;

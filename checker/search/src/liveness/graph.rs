@@ -44,7 +44,7 @@ impl<S> Graph<S> {
         self.edges.len()
     }
 
-    /// States beyond this number were not expanded: what happens there is unknown.
+    /// States beyond this number were not expanded, so their successors are unknown.
     pub(super) fn expanded(&self) -> usize {
         self.enabled.len()
     }
@@ -66,7 +66,7 @@ impl<S> Graph<S> {
 type Numbers = FingerprintMap<u32>;
 
 impl<S> Graph<S> {
-    /// Visits what is reachable, within the bounds.
+    /// Visits the reachable states, within the bounds.
     pub(super) fn explore<M: SearchModel<State = S>>(
         model: &M,
         liveness: &Liveness<M>,

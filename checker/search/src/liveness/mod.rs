@@ -131,8 +131,7 @@ impl<M: Model> Default for Liveness<M> {
 }
 
 impl<M: Model + 'static> Liveness<M> {
-    /// The model's own `eventually` properties, under the assumption that a run goes on while it can: weak fairness
-    /// to all actions together.
+    /// The model's own `eventually` properties, assuming progress: weak fairness for the set of all actions.
     pub fn of_model(model: &M) -> Self {
         let mut liveness = Self::new().fair("any step", Strength::Weak, |_, _, _| true);
         for property in model.properties() {

@@ -1,8 +1,7 @@
 //! The checkpoint: a file to which each completed level is appended.
 //!
-//! A level is kept as the steps that first reached its states; the states themselves are derived
-//! again by replay on resuming, which also proves that the model is the same. Each record ends with a checksum: what a
-//! killed process left half-written is cut off.
+//! A level is stored as the steps that first reached its states. Resuming reconstructs the states by replay, which also verifies
+//! that the model is unchanged. Each record ends with a checksum, so a torn write from a killed process is truncated.
 
 use std::fs::{self, File, OpenOptions};
 use std::hash::Hasher;

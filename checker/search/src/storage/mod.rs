@@ -29,7 +29,7 @@ pub struct Storage<S> {
 /// How a frontier spills to disk.
 #[derive(Clone, Debug)]
 pub struct Spill<S> {
-    /// States that each of two levels keeps in memory; what is beyond goes to disk until its turn comes.
+    /// The number of states that each of two levels keeps in memory; the rest spill to disk until needed.
     pub keep: usize,
     /// Appends the bytes of a state.
     pub encode: fn(&S, &mut Vec<u8>),

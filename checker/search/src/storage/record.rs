@@ -22,7 +22,7 @@ pub(crate) struct LevelRecord {
     pub(crate) outside_boundary: u64,
     pub(crate) peak_frontier: u64,
     pub(crate) too_many_actions: bool,
-    /// Of all states up to this level.
+    /// The digest of all states up to this level.
     pub(crate) digest: u128,
     /// The bit, state number and location of each first hit so far.
     pub(crate) violated: Vec<(u32, u64, HitPlace)>,

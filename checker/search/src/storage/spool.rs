@@ -14,7 +14,7 @@ pub(crate) struct Spool<S> {
     end: u64,
 }
 
-/// Where a segment lies.
+/// The location of a segment.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {
     at: u64,

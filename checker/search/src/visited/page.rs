@@ -106,7 +106,7 @@ pub(super) struct Page {
     lines: Box<[Line]>,
     /// Fingerprints that may still be added before it grows.
     room: usize,
-    /// Of every fingerprint ever inserted.
+    /// The digest of every fingerprint ever inserted.
     pub(super) digest: Digest,
 }
 

@@ -15,7 +15,7 @@ use fencepost_search::resident_bytes;
 use std::time::{Duration, Instant};
 
 const IDS: usize = 100_000;
-/// Coprime to the number of ids: neighbouring requests come from ids that lie apart.
+/// Coprime to the number of IDs, so that consecutive requests use distant IDs.
 const STRIDE: usize = 61_803;
 /// How many requests are decided before their appends end: a group commit.
 const GROUP: usize = 1_000;
@@ -47,7 +47,7 @@ pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// A coordinator that leads every partition of the log, with its ids and what their producers know.
+/// A coordinator that leads every transaction log partition, with its transactional IDs and their producers' state.
 struct Office {
     coordinator: Coordinator,
     names: Vec<String>,
@@ -126,7 +126,7 @@ impl Office {
         Err(unexpected("an id has no producer id"))
     }
 
-    /// One transaction of every id: what the decisions took, and the whole of it.
+    /// Runs one transaction per ID, and measures both the decision time and the total time.
     fn round(&mut self) -> Result<Vec<Row>, Failure> {
         let began = Instant::now();
         let (mut adding, mut ending) = (Duration::ZERO, Duration::ZERO);
@@ -147,8 +147,8 @@ impl Office {
         Ok(rows)
     }
 
-    /// One transaction of a thousand partitions, added one by one: what the first and the last additions took. Each
-    /// record holds all of them, so the last ones cost more.
+    /// Adds 1,000 partitions to one transaction, one at a time, and times the first and last additions. Each log record lists all
+    /// partitions, so the last additions cost more.
     fn large_transaction(&mut self) -> Result<[Row; 2], Failure> {
         let id = 0;
         let (mut first, mut last) = (Duration::ZERO, Duration::ZERO);
@@ -169,7 +169,7 @@ impl Office {
         ])
     }
 
-    /// Decides a group of requests, and then ends what they have begun. Only the decisions are measured.
+    /// Processes a group of requests, then completes the operations that they started. Only the decisions are timed.
     fn decide(
         &mut self,
         group: &[usize],

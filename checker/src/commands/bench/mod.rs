@@ -10,7 +10,7 @@ mod search;
 use crate::args::{Bench, Subject};
 use crate::exit::{Exit, Failure};
 
-/// Runs it.
+/// Runs the command.
 pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     args.check()?;
     match args.subject {

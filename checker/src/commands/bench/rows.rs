@@ -29,7 +29,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// So many steps over so many states in so many seconds.
+    /// Builds a row from the step count, state count and duration.
     pub fn of(
         name: &'static str,
         threads: usize,

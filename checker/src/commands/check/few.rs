@@ -21,7 +21,7 @@ pub struct Sets {
 }
 
 impl Sets {
-    /// Those of two and more.
+    /// The coverage of each combination size from two upwards.
     pub fn of(together: &Together) -> Vec<Self> {
         let sizes = 2..=fencepost_runs::AT_ONCE;
         let of_size = sizes.map(|faults| {

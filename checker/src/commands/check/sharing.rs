@@ -4,7 +4,7 @@ use crate::args::Check;
 use crate::model::Target;
 use fencepost_spec::scenario::Profile;
 
-/// Runs for each of those searched at a time: so many that little is lost while the last ones wait for each other.
+/// Runs per concurrent search: enough that little time is lost waiting for the last ones.
 const RUNS_EACH: usize = 4;
 
 /// Runs side by side. They share nothing, so they make more of the threads than one search with all of them.

@@ -43,7 +43,7 @@ struct Report {
     not_checked: BTreeMap<String, String>,
     /// Metadata omits the topics that the caller may not describe.
     topics_may_be_hidden: bool,
-    /// Of the first failed request.
+    /// The exit status of the first failed request.
     #[serde(skip)]
     failure: Option<Exit>,
 }

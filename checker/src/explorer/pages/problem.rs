@@ -14,7 +14,7 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// With this status and sentence.
+    /// An error page with this status and message.
     pub fn new(status: StatusCode, says: impl Into<String>) -> Self {
         Self {
             status,
@@ -22,7 +22,7 @@ impl Problem {
         }
     }
 
-    /// There is no such thing.
+    /// A "not found" error page.
     pub fn nothing(says: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, says)
     }

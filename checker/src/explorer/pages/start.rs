@@ -82,7 +82,7 @@ fn scenarios() -> Markup {
     }
 }
 
-/// A scenario is also found by what the stops of the tour that happen in it are called.
+/// A scenario's row can also be found by the titles of its tour stops.
 fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
     let here = stops
         .iter()
@@ -119,7 +119,7 @@ fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
     }
 }
 
-/// Where a bug was reported: by these numbers people look for it.
+/// The bug's issue numbers, by which users search for it.
 fn reported(reports: &[&str]) -> Markup {
     html! { @if !reports.is_empty() { " (" (reports.join(", ")) ")" } }
 }

@@ -19,7 +19,7 @@ use crate::settings::Defaults;
 #[derive(Debug)]
 pub struct Writer {
     options: Options,
-    /// With the term that this writer writes under.
+    /// Includes this writer's term.
     issued: Issued,
     appender: Appender,
     /// The number of fsyncs.

@@ -37,7 +37,7 @@ struct Source {
 pub struct Export {
     disk: Arc<dyn Disk>,
     partitions: BTreeMap<PartitionId, Arc<StoredLog>>,
-    /// Of the current partition.
+    /// The sources of the current partition.
     sources: Vec<Source>,
     checkpoint: Bytes,
     _pin: Arc<()>,

@@ -29,7 +29,7 @@ impl<const SIZE: usize> Entries<SIZE> {
         Ok(entry)
     }
 
-    /// Of how many `holds` is true, where it is true of the first ones and of no other.
+    /// The number of entries that satisfy `holds`, which must be true for a prefix of the entries and false for the rest.
     fn count(&self, holds: impl Fn(&[u8; SIZE]) -> bool) -> io::Result<u64> {
         let (mut low, mut high) = (0, self.count);
         while low < high {

@@ -153,7 +153,7 @@ impl LogFiles<'_> {
         Ok(all)
     }
 
-    /// That of the segment with this number.
+    /// The aborted transaction index of the segment with this number.
     pub(super) fn aborted_in(&self, log: &StoredLog, number: usize) -> io::Result<AbortedIndex> {
         let segment = &log.segments[number];
         if segment.txn_index_bytes == 0 {
@@ -170,7 +170,7 @@ impl LogFiles<'_> {
         };
         let index = self.index_aborted(log, number)?;
         let bytes = index.to_bytes();
-        // Older files have entries of transactions without records, and others may lie behind this one.
+        // Older files have entries for transactions without records, and more entries may follow this one.
         if bytes.len() as u64 == segment.txn_index_bytes {
             unless_full(self.replace(&name, &bytes))?;
             self.sync_names()?;

@@ -16,7 +16,7 @@ pub(crate) struct StoredLog {
     pub(crate) segments: Vec<Segment>,
     /// The start offset of each leader epoch.
     pub(crate) epochs: Vec<(LeaderEpoch, Offset)>,
-    /// The offset of the snapshot that holds the producers at the end; none where there are none.
+    /// The offset of the snapshot of the producer state at the log end; `None` if there are no producers.
     pub(crate) snapshot: Option<Offset>,
     /// Below it each key has one record.
     pub(crate) compacted_to: Offset,

@@ -141,7 +141,7 @@ impl<'a> SegmentWriter<'a> {
         segment.is_swapping = self.is_swapping;
         self.flushed = Some(segment.clone());
         self.segments.push(segment);
-        // Kafka's tools want the indexes beside a log, the empty ones too.
+        // Kafka's tools require the index files next to a log, even if they are empty.
         for kind in Kind::OF_SEGMENT {
             self.output(kind)?;
         }

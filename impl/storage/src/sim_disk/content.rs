@@ -99,8 +99,8 @@ impl Content {
         }
     }
 
-    /// A flush that fails: some of it reached the disk, and the kernel takes the rest for clean from now on. A later flush
-    /// has nothing to do, and reads go on showing what only memory holds.
+    /// Simulates a failed fsync: some data reaches the disk, and the kernel marks the rest clean. A later fsync writes nothing,
+    /// and reads still return the data that is only in the page cache.
     pub(super) fn fail_sync(&mut self, random: &mut Random) {
         for change in self.pending.drain(..) {
             change.apply_torn(&mut self.durable, 50, random);
@@ -120,7 +120,7 @@ impl Content {
         stay > 0 && lost > 0
     }
 
-    /// Changes a byte where it lies, as a failing disk does.
+    /// Corrupts a byte in place, as a failing disk does.
     pub(super) fn corrupt(&mut self, offset: usize) {
         for bytes in [&mut self.issued, &mut self.durable] {
             if let Some(byte) = bytes.get_mut(offset) {

@@ -1,8 +1,8 @@
-//! A disk in memory that can lose its power.
+//! An in-memory disk that simulates power loss.
 //!
-//! It keeps what was written apart from what is durable. At a power cut each unflushed sector is as it was before any of
-//! the writes to it, or after any; names come back likewise. Operations are numbered, so that a run can be cut or made to
-//! fail at each of them, and every choice comes from the seed.
+//! It tracks written and durable data separately. On power loss, each unsynced sector reverts to its state before or after any of
+//! the writes to it, and likewise for directory entries. Operations are numbered, so a test can inject power loss or an error at
+//! each one. All random choices derive from the seed.
 
 mod bulk;
 mod content;
@@ -132,7 +132,7 @@ impl SimDisk {
         self.state().is_off
     }
 
-    /// After [`Self::cut_power_at`]: only the process has ended there, and what was written stays.
+    /// After [`Self::cut_power_at`], turns the power loss into a process kill, so that written data survives.
     pub fn kill_instead(&self) {
         self.kill();
         let mut state = self.state();
@@ -162,10 +162,10 @@ impl SimDisk {
         Arc::strong_count(&self.state().open) - 1
     }
 
-    /// Changes a byte of a file where it lies.
+    /// Corrupts a byte of a file in place.
     ///
     /// # Panics
-    /// When there is no such file.
+    /// If the file does not exist.
     pub fn corrupt(&self, path: &str, offset: u64) {
         let state = &mut *self.state();
         let Some(Node::File(file)) = state.names.get(path) else {
@@ -174,10 +174,10 @@ impl SimDisk {
         state.files[file].corrupt(offset as usize);
     }
 
-    /// From now on the sector of this byte cannot be read, and no other of those that failed before.
+    /// Makes the sector that contains this byte unreadable, replacing any previously unreadable sector.
     ///
     /// # Panics
-    /// When there is no such file.
+    /// If the file does not exist.
     pub fn break_sector(&self, path: &str, offset: u64) {
         let state = &mut *self.state();
         let Some(Node::File(file)) = state.names.get(path) else {

@@ -18,7 +18,7 @@ type Change = Vec<(String, Option<Node>)>;
 pub(super) struct Names {
     issued: BTreeMap<String, Node>,
     durable: BTreeMap<String, Node>,
-    /// For each directory what no flush of it has covered, in order.
+    /// Each directory's changes since its last fsync, in order.
     pending: BTreeMap<String, Vec<Change>>,
 }
 
@@ -76,8 +76,8 @@ impl Names {
         }
     }
 
-    /// Leaves what a power cut may leave: of each directory's changes the first few. File systems keep the order inside a
-    /// directory, and promise none between two.
+    /// Simulates power loss: a prefix of each directory's pending changes survives. File systems preserve order within a
+    /// directory, but not across directories.
     pub(super) fn lose_power(&mut self, random: &mut Random) {
         for changes in std::mem::take(&mut self.pending).into_values() {
             let kept = random.below(changes.len() as u64 + 1) as usize;

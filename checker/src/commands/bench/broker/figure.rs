@@ -1,4 +1,4 @@
-//! A number that stands for itself, such as the time of a restart.
+//! A standalone measurement, such as restart time.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub struct Figure {
 }
 
 impl Figure {
-    /// Of this broker.
+    /// A measurement of this broker.
     pub fn of(broker: &Broker, name: impl Into<String>, value: f64, unit: &'static str) -> Self {
         Self::sampled(broker, name, vec![value], unit)
     }

@@ -193,7 +193,7 @@ pub fn figure(figure: &Figure) -> String {
     )
 }
 
-/// Our figures beside the other's.
+/// Fencepost's measurements next to the other broker's.
 pub fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> String {
     let mut text = "\n| | Fencepost | Kafka | ratio |\n|---|---|---|---|\n".to_owned();
     let (ours, others): (Vec<&Figure>, Vec<&Figure>) =
