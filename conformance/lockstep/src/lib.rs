@@ -41,7 +41,7 @@ pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
 pub use replay::{ReplayError, out_of_sight, replay};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
-pub use sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
+pub use sample::{SAMPLED_STEPS, WALK_SEED, sample};
 pub use tally::Tally;
 pub use tamper::Tamper;
 pub use walk::{CROWDS, Walk, walk_crowds};

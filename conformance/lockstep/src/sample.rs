@@ -42,33 +42,23 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
-    let unsearched = CATALOGUE
+    let mut total = 0;
+    for (entry, rules) in CATALOGUE
         .iter()
         .chain(EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
-        .filter(|(entry, rules)| {
-            !DEFAULT
-                .iter()
-                .any(|it| (it.scenario, it.rules) == (entry.name, *rules))
-        });
-    let mut total = sample_runs(unsearched, steps)?;
-    for (entry, rules) in DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of) {
-        total += Sampler::new(entry, rules).decision_tables()? as u64;
+    {
+        if !DEFAULT
+            .iter()
+            .any(|it| (it.scenario, it.rules) == (entry.name, rules))
+        {
+            total += Sampler::new(entry, rules).random_walks(steps)?;
+        }
     }
-    Ok(total)
-}
-
-/// Takes about `steps` random steps in each of these runs. Returns the number of steps compared.
-///
-/// # Errors
-/// The first divergence, minimized.
-pub fn sample_runs(
-    runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
-    steps: usize,
-) -> Result<u64, Box<Divergence>> {
-    runs.into_iter().try_fold(0, |total, (entry, rules)| {
-        Ok(total + Sampler::new(entry, rules).random_walks(steps)? as u64)
-    })
+    for (entry, rules) in DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of) {
+        total += Sampler::new(entry, rules).decision_tables()?;
+    }
+    Ok(total as u64)
 }
 
 struct Sampler {
