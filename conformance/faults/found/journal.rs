@@ -32,7 +32,7 @@ fn fail_over_bugs_diverge_from_the_cluster_model() {
     for (name, bug) in [
         ("cluster-elections", Fault::LoadedFromLaggingState),
         ("cluster-offsets", Fault::OffsetsNotWritten),
-        ("cluster-snapshot", Fault::ProducersForgotten),
+        ("cluster-snapshot", Fault::AbortedNotIndexed),
     ] {
         let entry = Entry::find(name).expect("a built-in scenario");
         for injected in [None, Some(bug)] {
