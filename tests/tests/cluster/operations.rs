@@ -251,6 +251,7 @@ fn a_deleted_topic_stays_deleted_on_a_node_that_missed_the_deletion() {
 
 /// Otherwise it would stop applying entries, and could win an election without ever serving.
 #[test]
+#[ignore = "nightly: its writes would stall the fsyncs of concurrent tests"]
 fn a_follower_that_cannot_write_a_partition_stops() {
     let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
     commit(&cluster, "first");
