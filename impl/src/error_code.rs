@@ -206,7 +206,7 @@ mod tests {
     use super::ErrorCode;
 
     #[test]
-    fn numbers_rise_and_go_round() {
+    fn codes_ascend_and_round_trip() {
         for pair in ErrorCode::ALL.windows(2) {
             assert!(pair[0].code() < pair[1].code(), "{pair:?}");
         }
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn the_numbers_are_kafkas() {
+    fn codes_match_kafka() {
         assert_eq!(ErrorCode::CoordinatorLoadInProgress.code(), 14);
         assert_eq!(ErrorCode::InvalidProducerEpoch.code(), 47);
         assert_eq!(ErrorCode::ConcurrentTransactions.code(), 51);

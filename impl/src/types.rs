@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn times_never_overflow() {
+    fn timestamp_arithmetic_saturates() {
         let end = Timestamp::from_millis(i64::MAX);
         assert_eq!(end.plus_millis(1), end);
         assert_eq!(Timestamp::from_millis(i64::MIN).millis_since(end), i64::MIN);

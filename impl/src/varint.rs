@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_end_or_overflows_is_refused() {
+    fn unterminated_and_overflowing_varints_are_rejected() {
         assert_eq!(take_i32(&mut &[0x80_u8; 4][..]), None);
         assert_eq!(take_i32(&mut &[0xff, 0xff, 0xff, 0xff, 0x1f][..]), None);
         assert_eq!(take_i64(&mut &[0xff_u8; 10][..]), None);

@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_no_client_could_find_does_not_start() {
+    fn startup_fails_without_a_usable_advertised_listener() {
         let all = "listeners=PLAINTEXT://:0";
         for pairs in [
             &[all][..],

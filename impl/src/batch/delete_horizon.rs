@@ -65,7 +65,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn records_keep_all_that_they_have(
+        fn setting_the_delete_horizon_preserves_the_records(
             times in prop::collection::vec(prop_oneof![Just(-1), 0..i64::MAX / 4], 1..5),
             horizons in prop::collection::vec(0..i64::MAX / 4, 1..3),
             is_append_time: bool,
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn compressed_records_are_not_written_anew() {
+    fn setting_the_delete_horizon_rejects_a_compressed_batch() {
         let batch = compressed(&batch(&[1, 2]));
         let refused = batch.with_delete_horizon(Timestamp::from_millis(5));
         assert_eq!(refused, Err(BatchError::Compressed));

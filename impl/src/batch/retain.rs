@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_keeps_its_place() {
+    fn retained_records_keep_their_offsets() {
         let batch = batch();
         let kept = batch.retain(|record| record.offset.get() % 2 == 1).unwrap();
         let offsets = kept.records().unwrap().map(|it| it.unwrap().offset.get());
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_may_lose_every_record_and_none() {
+    fn retain_can_keep_no_record_or_all_records() {
         let batch = batch();
         let empty = batch.retain(|_| false).unwrap();
         assert_eq!(empty.records().unwrap().count(), 0);

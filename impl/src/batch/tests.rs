@@ -115,7 +115,7 @@ fn records_are_written_and_read_byte_for_byte() {
 }
 
 #[test]
-fn each_broken_field_has_its_error() {
+fn each_invalid_field_has_its_error() {
     use crate::error_code::ErrorCode::{CorruptMessage, InvalidProducerEpoch, InvalidRecord};
     let good = hex(TWO_RECORDS);
     let cases: [(&str, Bytes, crate::error_code::ErrorCode); 9] = [
@@ -156,7 +156,7 @@ fn each_broken_field_has_its_error() {
 }
 
 #[test]
-fn offsets_that_do_not_exist_are_refused() {
+fn overflowing_offsets_are_rejected() {
     let good = hex(TWO_RECORDS);
     let last = patched(&good, 0, &i64::MAX.to_be_bytes(), false);
     assert_eq!(RecordBatch::parse(last), Err(BatchError::OffsetRange));
@@ -172,7 +172,7 @@ fn offsets_that_do_not_exist_are_refused() {
 }
 
 #[test]
-fn a_count_that_does_not_fit_the_bytes_is_refused_before_use() {
+fn a_record_count_that_does_not_match_the_bytes_is_rejected_before_use() {
     let good = hex(TWO_RECORDS);
     for count in [1_i32, 3, i32::MAX] {
         let batch = RecordBatch::parse(patched(&good, 57, &count.to_be_bytes(), true)).unwrap();
@@ -181,7 +181,7 @@ fn a_count_that_does_not_fit_the_bytes_is_refused_before_use() {
 }
 
 #[test]
-fn b67_an_empty_control_batch_says_nothing() {
+fn b67_an_empty_control_batch_has_no_control_record() {
     // KAFKA-8335: compaction may leave a control batch without its record.
     let bytes = patched(&hex(COMMIT_MARKER), 57, &0_i32.to_be_bytes(), true);
     let batch = RecordBatch::parse(bytes).unwrap();
@@ -226,7 +226,7 @@ fn log_of_three() -> (Bytes, Vec<usize>) {
 }
 
 #[test]
-fn b2_a_log_cut_anywhere_is_good_up_to_the_last_whole_batch() {
+fn b2_a_truncated_log_is_valid_up_to_the_last_complete_batch() {
     let (log, ends) = log_of_three();
     for cut in 0..=log.len() {
         let scan = scan(log.slice(..cut));
@@ -243,7 +243,7 @@ fn b2_a_log_cut_anywhere_is_good_up_to_the_last_whole_batch() {
 }
 
 #[test]
-fn b2_one_flipped_bit_in_the_middle_is_damage_and_in_the_last_batch_a_torn_tail() {
+fn b2_a_bit_flip_is_corruption_in_the_middle_and_a_torn_tail_in_the_last_batch() {
     let (log, ends) = log_of_three();
     for at in ends[0]..log.len() {
         // The base offset and leader epoch lie outside the checksum; offsets are checked by their order.
@@ -273,7 +273,7 @@ fn b2_one_flipped_bit_in_the_middle_is_damage_and_in_the_last_batch_a_torn_tail(
 }
 
 #[test]
-fn offsets_that_go_back_are_damage() {
+fn decreasing_offsets_are_corruption() {
     let mut batch = two_records();
     batch.base_offset = Offset::new(4);
     let mut log = batch.write().unwrap().bytes().to_vec();
@@ -332,7 +332,7 @@ prop_compose! {
 
 proptest! {
     #[test]
-    fn what_is_written_is_read(new in any_batch()) {
+    fn batches_round_trip(new in any_batch()) {
         let batch = new.write().unwrap();
         prop_assert_eq!(batch.producer(), new.producer);
         prop_assert_eq!(batch.header().leader_epoch, new.leader_epoch);
@@ -360,7 +360,7 @@ proptest! {
     }
 
     #[test]
-    fn a_marker_says_what_its_bytes_say_or_nothing(
+    fn a_decoded_marker_matches_its_bytes(
         key in proptest::collection::vec(0_u8..3, 0..8),
         value in proptest::collection::vec(any::<u8>(), 0..10),
     ) {

@@ -71,7 +71,7 @@ mod tests {
     use super::State;
 
     #[test]
-    fn the_table_of_transitions() {
+    fn state_transition_table() {
         // Rows: from. Columns: to, in the order of `State::ALL`.
         let table = [
             "Uninitialized          . x . . . . . x",

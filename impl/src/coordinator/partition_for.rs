@@ -23,7 +23,7 @@ mod tests {
     use super::{java_hash, partition_for};
 
     #[test]
-    fn the_vectors_are_javas() {
+    fn partition_for_matches_java() {
         let rows = [
             ("", 0, 0),
             ("a", 97, 47),

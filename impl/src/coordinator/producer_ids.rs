@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_is_asked_for_when_there_is_none_and_once_only() {
+    fn the_first_block_is_requested_on_demand_and_only_once() {
         let mut ids = ProducerIds::default();
         let mut effects = Effects::new();
         assert_eq!(
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_block_is_asked_for_at_90_percent_and_used_when_the_first_is_empty() {
+    fn the_next_block_is_prefetched_at_90_percent_and_used_when_the_first_is_exhausted() {
         let mut ids = ProducerIds::default();
         let mut effects = Effects::new();
         ids.block_arrived(block(0), NOW);
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_not_repeated_for_50_ms() {
+    fn a_failed_allocation_backs_off_for_50_ms() {
         let mut ids = ProducerIds::default();
         let mut effects = Effects::new();
         ids.block_arrived(None, NOW);

@@ -68,7 +68,7 @@ mod tests {
     use crate::types::Offset;
 
     #[test]
-    fn versions_come_and_go_with_the_log() {
+    fn versions_follow_replication_and_truncation() {
         let mut line = Timeline::new('a');
         line.push(Offset::new(1), 'b');
         line.push(Offset::new(3), 'c');

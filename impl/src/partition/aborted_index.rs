@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_bytes_are_refused() {
+    fn invalid_bytes_are_rejected() {
         let good = index(&[entry(1, 2, 3, 4), entry(1, 5, 6, 7)])
             .to_bytes()
             .to_vec();
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_gets_what_overlaps_it_and_stops_at_a_stable_offset() {
+    fn collect_returns_overlapping_transactions_and_stops_at_the_last_stable_offset() {
         let all = [entry(1, 0, 4, 2), entry(2, 2, 6, 7), entry(3, 8, 9, 10)];
         let index = index(&all);
         let collect = |from, upper| index.collect(Offset::new(from), Offset::new(upper));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn truncation_forgets_markers_that_are_gone() {
+    fn truncation_removes_the_entries_of_truncated_markers() {
         let mut index = index(&[entry(1, 0, 4, 5), entry(2, 5, 6, 7)]);
         index.truncate(Offset::new(6));
         assert_eq!(index.iter().count(), 1);
@@ -251,7 +251,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn bytes_go_round_and_hostile_ones_do_not_panic(
+        fn the_index_round_trips_and_hostile_bytes_never_panic(
             starts in proptest::collection::vec((0_i64..5, 0_i64..50, 0_i64..50), 0..8),
             noise in proptest::collection::vec(any::<u8>(), 0..120),
         ) {

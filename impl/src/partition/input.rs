@@ -198,7 +198,7 @@ mod tests {
     use super::TransactionSupport::{self, Add, Verify, VerifyOrAbortable};
 
     #[test]
-    fn versions_say_what_the_sender_knows() {
+    fn the_request_version_determines_transaction_support() {
         let produce = [3, 10, 11, 12, 13].map(TransactionSupport::of_produce);
         assert_eq!(produce, [Verify, Verify, VerifyOrAbortable, Add, Add]);
         let offsets = [0, 3, 4, 5].map(TransactionSupport::of_txn_offset_commit);

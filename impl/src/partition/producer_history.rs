@@ -185,7 +185,7 @@ mod tests {
 
         /// Against a copy of everything for each log end.
         #[test]
-        fn each_log_end_has_the_states_that_it_had(steps in prop::collection::vec(step(), 1..40)) {
+        fn producer_state_is_restored_for_every_log_end_offset(steps in prop::collection::vec(step(), 1..40)) {
             let mut history = ProducerHistory::new(ProducerStates::default());
             let mut copies = vec![(Offset::ZERO, ProducerStates::default())];
             for step in steps {

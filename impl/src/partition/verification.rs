@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wiped_guard_does_not_come_back_while_it_is_held() {
+    fn a_cleared_guard_is_not_reused_while_it_is_held() {
         let id = ProducerId::new(1);
         let mut all = Verifications::default();
         let first = all.hold(question(1, 0, 0), NOW);
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_producer_asks_does_not_number_another_ones_guard() {
+    fn guards_are_numbered_per_producer() {
         let ask = |ids: [i64; 2]| {
             let mut all = Verifications::default();
             let guards = ids.map(|id| (id, all.hold(question(id, 0, 0), NOW)));
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn no_guard_never_holds() {
+    fn a_missing_guard_never_matches() {
         let mut all = Verifications::default();
         assert!(!all.holds(ProducerId::new(1), None));
         all.hold(question(1, 0, 0), NOW);
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_version_is_that_of_the_first_question() {
+    fn supports_epoch_bump_comes_from_the_first_verification() {
         let mut all = Verifications::default();
         all.hold(question(1, 0, 0), NOW);
         let newer = Question {

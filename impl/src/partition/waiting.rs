@@ -75,7 +75,7 @@ mod tests {
     use crate::types::{Offset, RequestId};
 
     #[test]
-    fn answers_leave_in_order_from_either_end() {
+    fn waiting_requests_are_taken_in_order_from_either_end() {
         let mut waiting = Waiting::default();
         for (reached, request) in [(5, 1), (3, 2), (3, 1), (9, 4), (7, 3)] {
             waiting.insert(Offset::new(reached), RequestId(request), reached);

@@ -93,7 +93,7 @@ mod tests {
     use crate::types::TopicName;
 
     #[test]
-    fn the_bytes_are_kafkas() {
+    fn the_encoding_matches_kafka() {
         let partitions = ByTopic::from([(TopicName::new("a"), [0, 2].into())]);
         let front = [0, 1, 0, 0, 0, 1, 0, 1, b'a'];
         let numbers = [0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 2];

@@ -79,7 +79,7 @@ mod tests {
 
     /// As Apache Kafka 4.4.0 writes them: the field's tag, its size, whether there is a value, and then that.
     #[test]
-    fn the_bytes_are_kafkas() {
+    fn the_encoding_matches_kafka() {
         let member = MemberValue::default();
         let front = [0, 0, 0, 0, 1, 1, 1, 0, 0, 0, 0, 0, 0];
         let of_kip_848 = [&front[..], &[1, 0, 1, 0]].concat();
@@ -101,7 +101,7 @@ mod tests {
 
     /// Records of earlier releases have no such field.
     #[test]
-    fn a_record_without_the_field_is_of_kip_848() {
+    fn a_record_without_classic_metadata_is_a_kip_848_member() {
         let bytes = [0, 0, 0, 0, 1, 1, 1, 0, 0, 0, 0, 0, 0, 0];
         assert_eq!(
             MemberValue::decode(&bytes),

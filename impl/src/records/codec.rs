@@ -268,7 +268,7 @@ mod tests {
     use super::{Form, Reader, RecordError, Writer};
 
     #[test]
-    fn varints_go_round_at_every_width() {
+    fn varints_round_trip_at_every_width() {
         for value in [0, 1, 127, 128, 16_383, 16_384, u32::MAX] {
             let mut writer = Writer::default();
             writer.unsigned_varint(value);
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_larger_than_the_bytes_left_is_refused_before_any_allocation() {
+    fn a_count_larger_than_the_remaining_bytes_is_rejected_before_allocation() {
         assert_eq!(
             Reader::new(&[0x7f, 0xff, 0xff, 0xff]).count(Form::Classic),
             Err(RecordError::InvalidLength)
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_too_long_for_the_classic_form_are_refused() {
+    fn strings_too_long_for_the_non_flexible_encoding_are_rejected() {
         let long = "x".repeat(32_768);
         assert_eq!(
             Writer::default().text(Form::Classic, &long),
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_tags_are_skipped_and_falling_tags_refused() {
+    fn unknown_tags_are_skipped_and_descending_tags_are_rejected() {
         let skip = [1, 9, 2, 0xaa, 0xbb];
         let mut reader = Reader::new(&skip);
         assert_eq!(

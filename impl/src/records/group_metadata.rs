@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_bytes_are_kafkas() {
+    fn the_key_encoding_matches_kafka() {
         let key = GroupMetadataKey { group: "g".into() };
         let bytes = key.encode().expect("fits");
         assert_eq!(&bytes[..], [0, 2, 0, 1, b'g']);
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn version_3_bytes_are_kafkas() {
+    fn the_version_3_encoding_matches_kafka() {
         let bytes = [
             &[0, 3][..],
             &[
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn older_versions_keep_what_they_have() {
+    fn older_versions_round_trip_the_fields_they_have() {
         let bytes = value().encode(0).expect("fits");
         let mut kept = value();
         kept.current_state_timestamp = None;

@@ -191,13 +191,13 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn what_is_written_is_read_and_written_again_byte_for_byte((kind, bytes) in record()) {
+    fn encoded_records_round_trip_byte_for_byte((kind, bytes) in record()) {
         let (name, reread) = KINDS[kind];
         prop_assert_eq!(reread(&bytes), Ok(bytes), "{}", name);
     }
 
     #[test]
-    fn values_go_round_at_the_newest_version(
+    fn values_round_trip_at_the_newest_version(
         log in transaction_log_value(),
         offset in offset_commit_value(),
         group in group_metadata_value(),
@@ -212,7 +212,7 @@ proptest! {
     }
 
     #[test]
-    fn a_cut_record_is_never_a_record((kind, bytes) in record()) {
+    fn a_truncated_record_is_always_rejected((kind, bytes) in record()) {
         let (name, reread) = KINDS[kind];
         for cut in 0..bytes.len() {
             prop_assert!(reread(&bytes[..cut]).is_err(), "{} cut at {}", name, cut);
@@ -220,7 +220,7 @@ proptest! {
     }
 
     #[test]
-    fn a_flipped_bit_is_refused_or_seen((kind, bytes) in record(), at: usize, bit in 0_u8..8) {
+    fn a_bit_flip_is_rejected_or_changes_the_decoded_record((kind, bytes) in record(), at: usize, bit in 0_u8..8) {
         let (name, reread) = KINDS[kind];
         let mut flipped = bytes.to_vec();
         let at = at % flipped.len();
@@ -236,7 +236,7 @@ proptest! {
     }
 
     #[test]
-    fn noise_never_panics_and_what_is_read_of_it_is_stable(
+    fn random_bytes_never_panic_and_reencode_stably(
         noise in vec(any::<u8>(), 0..200),
         version in 0_u8..6,
     ) {

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_bytes_are_kafkas() {
+    fn the_key_encoding_matches_kafka() {
         let key = OffsetCommitKey {
             group: "g".into(),
             partition: TopicPartition::new("t", 3),
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn the_value_bytes_of_each_version_are_kafkas() {
+    fn the_value_encoding_of_each_version_matches_kafka() {
         const OFFSET: [u8; 8] = [0, 0, 0, 0, 0, 0, 1, 2];
         const COMMIT: [u8; 8] = [0, 0, 0, 0, 0, 0, 0, 1];
         let rows: [(i16, Vec<u8>); 5] = [

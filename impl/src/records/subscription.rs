@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn each_version_says_more() {
+    fn each_version_adds_its_fields() {
         let topics = [0, 0, 0, 1, 0, 1, b'a', 0xff, 0xff, 0xff, 0xff];
         let owned = [0, 0, 0, 1, 0, 1, b'a', 0, 0, 0, 1, 0, 0, 0, 5];
         let rack = [0, 0, 0, 7, 0, 1, b'r'];

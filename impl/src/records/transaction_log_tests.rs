@@ -34,7 +34,7 @@ const COMPACT_PARTITIONS: [u8; 21] = [
 ];
 
 #[test]
-fn the_key_bytes_are_kafkas() {
+fn the_key_encoding_matches_kafka() {
     let key = TransactionLogKey {
         transactional_id: "t1".into(),
     };
@@ -52,7 +52,7 @@ fn the_key_bytes_are_kafkas() {
 }
 
 #[test]
-fn version_0_bytes_are_kafkas() {
+fn the_version_0_encoding_matches_kafka() {
     let bytes = [
         &[0, 0][..],
         &ID_EPOCH_TIMEOUT_STATUS,
@@ -65,7 +65,7 @@ fn version_0_bytes_are_kafkas() {
 }
 
 #[test]
-fn version_1_bytes_are_kafkas_with_no_tag() {
+fn the_version_1_encoding_without_tags_matches_kafka() {
     let bytes = [
         &[0, 1][..],
         &ID_EPOCH_TIMEOUT_STATUS,
@@ -80,7 +80,7 @@ fn version_1_bytes_are_kafkas_with_no_tag() {
 }
 
 #[test]
-fn an_empty_id_writes_null_partitions_and_minus_one() {
+fn absent_fields_are_encoded_as_null_and_minus_one() {
     let empty = TransactionLogValue {
         transaction_partitions: None,
         start_timestamp: None,
@@ -132,7 +132,7 @@ fn tagged() -> Vec<(Vec<u8>, TransactionLogValue)> {
 }
 
 #[test]
-fn each_tag_alone_has_kafkas_bytes() {
+fn the_encoding_of_each_tag_matches_kafka() {
     for (tag, value) in tagged() {
         let bytes = [
             &[0, 1][..],
@@ -166,7 +166,7 @@ fn each_tag_alone_has_kafkas_bytes() {
 }
 
 #[test]
-fn all_tags_together_rise() {
+fn tags_are_encoded_in_ascending_order() {
     let all = TransactionLogValue {
         previous_producer_id: Some(ProducerId::new(42)),
         next_producer_id: Some(ProducerId::new(73)),
@@ -190,7 +190,7 @@ fn all_tags_together_rise() {
 }
 
 #[test]
-fn an_unknown_tag_is_skipped_and_damage_is_named() {
+fn an_unknown_tag_is_skipped_and_corruption_is_reported() {
     let with_tag = |tag: &[u8]| {
         [
             &[0, 1][..],
@@ -250,7 +250,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_is_read_without_a_panic(cut in 0_usize..90, at in 0_usize..90, to in any::<u8>()) {
+    fn corrupt_records_never_panic(cut in 0_usize..90, at in 0_usize..90, to in any::<u8>()) {
         let mut bytes = tagged()[1].1.encode(Version::V1).expect("fits").to_vec();
         bytes.truncate(cut);
         if let Some(byte) = bytes.get_mut(at) {

@@ -339,7 +339,7 @@ mod tests {
     use super::create_dirs;
 
     #[test]
-    fn whatever_gets_a_new_directory_is_flushed() {
+    fn the_parent_of_each_new_directory_is_fsynced() {
         let there = tempfile::tempdir().unwrap();
         let dir = there.path().join("a/b");
         for expected in [

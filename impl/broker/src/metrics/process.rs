@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_is_read_from_what_linux_says() {
+    fn rss_is_parsed_from_proc_status() {
         let status = "Name:\tfencepost\nVmHWM:\t  4 kB\nVmRSS:\t   12345 kB\n";
         assert_eq!(resident(status), Some(12_641_280));
         assert_eq!(resident("Name:\tfencepost\n"), None);

@@ -84,7 +84,7 @@ fn create_orders(address: SocketAddr) -> std::io::Result<()> {
 }
 
 #[test]
-fn a_transaction_is_seen_in_the_metrics() -> Result<(), Error> {
+fn metrics_reflect_a_transaction() -> Result<(), Error> {
     let folder = tempfile::tempdir()?;
     let mut settings = Settings::default();
     for (key, value) in [("listeners", "127.0.0.1:0"), ("metrics.listener", "0")] {

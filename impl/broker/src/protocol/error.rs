@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_is_printed_by_kafkas_name() {
+    fn an_error_code_displays_its_kafka_name() {
         assert_eq!(ErrorCode(90).to_string(), "PRODUCER_FENCED");
         assert_eq!(ErrorCode(48).to_string(), "INVALID_TXN_STATE");
         assert_eq!(ErrorCode(0).to_string(), "NONE");

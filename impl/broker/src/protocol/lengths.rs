@@ -327,7 +327,7 @@ mod tests {
     };
 
     #[test]
-    fn a_count_above_the_frame_is_refused() {
+    fn an_array_count_larger_than_the_frame_is_rejected() {
         let hostile = [0x7f, 0xff, 0xff, 0xff, 0, 0];
         assert!(check(&PLAIN, 0, &hostile).is_err());
         let flexible = [0xff, 0xff, 0xff, 0xff, 0x0f];
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rest_or_a_cut_is_refused() {
+    fn trailing_bytes_truncation_and_invalid_lengths_are_rejected() {
         assert!(check(&PLAIN, 0, &[0, 0, 0, 1, 0, 1, b'a', 0]).is_err());
         assert!(check(&PLAIN, 0, &[0, 0, 0, 1, 0, 2, b'a']).is_err());
         assert!(check(&PLAIN, 0, &[0, 0, 0, 1, 0x80, 0, b'a']).is_err());

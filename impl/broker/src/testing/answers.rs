@@ -121,7 +121,7 @@ fn only_the_first_batch_of_a_fetch_may_be_larger_than_its_limit() -> Result<(), 
 
 /// Both wait for more than one batch; the second one for the transaction's end as well.
 #[test]
-fn who_waits_for_many_bytes_hears_of_them_at_once() -> Result<(), Error> {
+fn a_long_poll_completes_as_soon_as_min_bytes_is_reached() -> Result<(), Error> {
     const MORE_THAN_ONE_BATCH: i32 = 100;
     let broker = TestBroker::start()?;
     broker.create_topic("t", 1)?;
@@ -162,7 +162,7 @@ fn who_waits_for_many_bytes_hears_of_them_at_once() -> Result<(), Error> {
 
 /// librdkafka compresses only where it sees Produce 0.
 #[test]
-fn produce_is_offered_from_version_0_on() -> Result<(), Error> {
+fn api_versions_advertises_produce_v0() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let request = ApiVersionsRequest::default();
     let answer = Connection::open(broker.address())?.call(0, &request)?;
@@ -172,7 +172,7 @@ fn produce_is_offered_from_version_0_on() -> Result<(), Error> {
 }
 
 #[test]
-fn the_coordinators_topics_are_known_by_id() -> Result<(), Error> {
+fn metadata_finds_internal_topics_by_id() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
     let all = connection.call(12, &MetadataRequest::default().with_topics(None))?;
@@ -190,7 +190,7 @@ fn the_coordinators_topics_are_known_by_id() -> Result<(), Error> {
 
 /// A consumer that hears of an earlier end than its position takes its log for cut.
 #[test]
-fn a_restart_takes_nothing_from_who_reads_the_offsets_topic() -> Result<(), Error> {
+fn a_restart_does_not_lower_the_end_offset_of_consumer_offsets() -> Result<(), Error> {
     let disk = SimDisk::new(1);
     let broker = on(&disk)?;
     let mut connection = Connection::open(broker.address())?;
@@ -220,7 +220,7 @@ fn a_restart_takes_nothing_from_who_reads_the_offsets_topic() -> Result<(), Erro
 
 /// A running Java client takes features only from a higher epoch than it knows.
 #[test]
-fn the_epoch_of_the_features_rises_with_a_change_and_with_a_restart() -> Result<(), Error> {
+fn the_features_epoch_increases_on_update_and_on_restart() -> Result<(), Error> {
     fn told(connection: &mut Connection) -> Result<(i64, i16), Error> {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("test"))
@@ -250,7 +250,7 @@ fn the_epoch_of_the_features_rises_with_a_change_and_with_a_restart() -> Result<
 }
 
 #[test]
-fn features_are_changed_all_or_none() -> Result<(), Error> {
+fn update_features_is_atomic() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let updates = [("transaction.version", 2), ("group.version", 2)].map(|(name, level)| {
         FeatureUpdateKey::default()
@@ -264,7 +264,7 @@ fn features_are_changed_all_or_none() -> Result<(), Error> {
 }
 
 #[test]
-fn who_names_no_setting_is_told_all() -> Result<(), Error> {
+fn describe_configs_without_keys_returns_all_configs() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let settings = |keys| -> Result<usize, Error> {
         let of_topic = DescribeConfigsResource::default()
@@ -281,7 +281,7 @@ fn who_names_no_setting_is_told_all() -> Result<(), Error> {
 }
 
 #[test]
-fn a_topic_that_is_refused_for_a_setting_is_told_which() -> Result<(), Error> {
+fn create_topics_names_the_invalid_config() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let setting = CreatableTopicConfig::default()
         .with_name(StrBytes::from_static_str("max.compaction.lag.ms"))
@@ -304,7 +304,7 @@ fn a_topic_that_is_refused_for_a_setting_is_told_which() -> Result<(), Error> {
 }
 
 #[test]
-fn a_coordinator_is_not_found_where_a_test_says_so() -> Result<(), Error> {
+fn find_coordinator_returns_an_injected_coordinator_not_available() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let code = ErrorCode::CoordinatorNotAvailable;
     broker.refuse_next(Api::FindCoordinator, code)?;
@@ -317,7 +317,7 @@ fn a_coordinator_is_not_found_where_a_test_says_so() -> Result<(), Error> {
 
 /// librdkafka up to 2.16 reserves four bytes for the number of topics and uses one.
 #[test]
-fn bytes_behind_a_request_are_passed_over() -> Result<(), Error> {
+fn trailing_bytes_after_a_request_are_ignored() -> Result<(), Error> {
     const METADATA_13: &[u8] = b"\0\x03\0\x0d\0\0\0\x07\0\x01c\0";
     let broker = TestBroker::start()?;
     let mut stream = TcpStream::connect(broker.address())?;
@@ -332,7 +332,7 @@ fn bytes_behind_a_request_are_passed_over() -> Result<(), Error> {
 
 /// Programs that create what is missing ask for three replicas, and take "already exists" for success.
 #[test]
-fn a_topic_that_exists_is_told_before_anything_else() -> Result<(), Error> {
+fn topic_already_exists_takes_precedence_over_validation_errors() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("__own", 1)?;
     for name in ["__own", OFFSETS_TOPIC] {

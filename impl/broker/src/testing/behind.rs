@@ -162,7 +162,7 @@ fn commit(server: &Server, value: &str) -> Result<(), Error> {
 }
 
 #[test]
-fn a_commit_never_waits_for_readers_that_wait_for_the_disk() -> Result<(), Error> {
+fn a_commit_is_not_blocked_by_fetches_waiting_for_the_disk() -> Result<(), Error> {
     let disk = SlowDisk {
         disk: SimDisk::new(1),
         gate: Arc::default(),

@@ -128,7 +128,7 @@ fn described(
 }
 
 #[test]
-fn a_topic_goes_by_the_brokers_settings_where_it_has_none() -> Result<(), Error> {
+fn topic_configs_default_to_the_broker_settings() -> Result<(), Error> {
     const TOO_LARGE: i16 = 10;
     let data = tempfile::tempdir()?;
     let settings = [
@@ -172,7 +172,7 @@ fn segments(directory: &Path) -> Result<Vec<usize>, Error> {
 }
 
 #[test]
-fn segments_close_and_go_by_the_brokers_settings() -> Result<(), Error> {
+fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> {
     let data = tempfile::tempdir()?;
     let (broker, mut connection) = start(data.path(), &["log.segment.bytes=1"])?;
     create(&mut connection, "kept", Some(("retention.ms", "-1")))?;
@@ -197,7 +197,7 @@ fn segments_close_and_go_by_the_brokers_settings() -> Result<(), Error> {
 }
 
 #[test]
-fn the_level_that_holds_is_told_whatever_is_asked_for() -> Result<(), Error> {
+fn describe_configs_returns_the_finalized_transaction_version() -> Result<(), Error> {
     const LEVEL: &str = "transaction.version";
     let data = tempfile::tempdir()?;
     let own = (BROKER, "1");

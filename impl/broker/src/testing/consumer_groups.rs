@@ -104,7 +104,7 @@ fn take_out(connection: &mut Connection, instance_id: &'static str) -> Result<i1
 }
 
 #[test]
-fn an_operator_manages_a_group_of_kip_848() -> Result<(), Error> {
+fn admin_apis_manage_a_kip_848_group() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 1)?;
     let mut connection = Connection::open(broker.address())?;

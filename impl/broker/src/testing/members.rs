@@ -32,7 +32,7 @@ fn join(
 
 /// Apache Kafka 4.4.0 answers the same.
 #[test]
-fn a_leader_that_has_restarted_has_nothing_to_assign() -> Result<(), Error> {
+fn a_restarted_static_leader_skips_the_assignment() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
     let mut join = |version| join(&mut connection, version, "", Some("i"));
@@ -76,7 +76,7 @@ fn a_leader_that_has_restarted_has_nothing_to_assign() -> Result<(), Error> {
 }
 
 #[test]
-fn a_full_group_takes_nobody_in() -> Result<(), Error> {
+fn join_group_returns_group_max_size_reached() -> Result<(), Error> {
     const GROUP_MAX_SIZE_REACHED: i16 = 81;
     let broker = with(&SimDisk::new(1), |config| {
         config.group.initial_rebalance_delay_ms = 0;

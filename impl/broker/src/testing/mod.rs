@@ -232,13 +232,13 @@ mod tests {
 
     /// Most clients are asynchronous, and so are their tests.
     #[tokio::test]
-    async fn it_ends_inside_a_runtime() -> Result<(), Error> {
+    async fn the_broker_can_be_dropped_inside_a_tokio_runtime() -> Result<(), Error> {
         drop(TestBroker::start()?);
         Ok(())
     }
 
     #[test]
-    fn a_lost_answer_leaves_its_work() -> Result<(), Error> {
+    fn a_request_whose_response_is_lost_still_takes_effect() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.create_topic("t", 1)?;
         let mut producer = broker.producer("id")?;
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_coordinates_for_a_while() -> Result<(), Error> {
+    fn a_coordinator_outage_returns_coordinator_not_available() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.coordinator_away()?;
         let mut connection = Connection::open(broker.address())?;
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelt_topic_is_told() -> Result<(), Error> {
+    fn a_misspelt_topic_returns_unknown_topic_or_partition() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.create_topic("orders", 1)?;
         let mut producer = broker.producer("shop")?;
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fenced_producer_hears_of_it_and_leaves_nothing() -> Result<(), Error> {
+    fn a_fenced_producer_fails_and_its_transaction_is_aborted() -> Result<(), Error> {
         for level in [TransactionVersion::V1, TransactionVersion::V2] {
             let broker = TestBroker::start_at(level)?;
             broker.create_topic("t", 1)?;
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn time_ends_a_transaction() -> Result<(), Error> {
+    fn advancing_the_clock_times_out_a_transaction() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.create_topic("t", 1)?;
         let mut idle = broker.producer("idle")?;
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_is_away_is_waited_for() -> Result<(), Error> {
+    fn the_producer_retries_not_leader_or_follower() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.create_topic("t", 2)?;
         let mut producer = broker.producer("id")?;
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_has_ended_is_not_waited_for() -> Result<(), Error> {
+    fn the_producer_fails_with_an_io_error_once_the_broker_has_stopped() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.create_topic("t", 1)?;
         let mut producer = broker.producer("id")?;
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_coordinator_that_moves_keeps_what_it_promised() -> Result<(), Error> {
+    fn an_open_transaction_survives_coordinator_failover() -> Result<(), Error> {
         let broker = TestBroker::start()?;
         broker.create_topic("t", 1)?;
         let mut producer = broker.producer("id")?;

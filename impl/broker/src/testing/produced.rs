@@ -101,7 +101,7 @@ impl Idempotent {
 }
 
 #[test]
-fn a_write_is_told_where_the_log_begins_a_repeated_one_too() -> Result<(), Error> {
+fn produce_returns_the_log_start_offset_also_for_a_duplicate() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut producer = Idempotent::start(&broker, ("cleanup.policy", "delete"))?;
     for sequence in 0..3 {
@@ -120,7 +120,7 @@ fn a_write_is_told_where_the_log_begins_a_repeated_one_too() -> Result<(), Error
 }
 
 #[test]
-fn a_write_is_told_the_time_that_the_log_has_set() -> Result<(), Error> {
+fn produce_returns_the_log_append_time() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let setting = ("message.timestamp.type", "LogAppendTime");
     let mut producer = Idempotent::start(&broker, setting)?;
@@ -133,7 +133,7 @@ fn a_write_is_told_the_time_that_the_log_has_set() -> Result<(), Error> {
 
 /// Such a batch is opened by a thread that may take its time.
 #[test]
-fn compressed_records_are_opened_before_they_are_written() -> Result<(), Error> {
+fn compressed_records_are_validated_before_the_append() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut producer = Idempotent::start(&broker, ("cleanup.policy", "delete"))?;
     let plain = producer.batch(0)?;

@@ -51,7 +51,7 @@ fn open(broker: &TestBroker) -> Result<Connection, Error> {
 }
 
 #[test]
-fn records_of_a_compacted_topic_cannot_be_deleted() -> Result<(), Error> {
+fn delete_records_is_rejected_for_a_compacted_topic() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = open(&broker)?;
     let cases = [
@@ -75,7 +75,7 @@ fn records_of_a_compacted_topic_cannot_be_deleted() -> Result<(), Error> {
 }
 
 #[test]
-fn a_name_that_no_topic_can_have_is_told_from_one_that_none_has() -> Result<(), Error> {
+fn metadata_distinguishes_an_invalid_topic_from_an_unknown_one() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = open(&broker)?;
     for (name, expected) in [("no/name", 17), ("none", 3)] {
@@ -97,7 +97,8 @@ fn a_name_that_no_topic_can_have_is_told_from_one_that_none_has() -> Result<(), 
 }
 
 #[test]
-fn a_time_that_a_later_version_may_know_is_not_supported() -> Result<(), Error> {
+fn list_offsets_with_an_unknown_special_timestamp_returns_unsupported_version() -> Result<(), Error>
+{
     let broker = TestBroker::start()?;
     let asked = ListOffsetsPartition::default().with_timestamp(-9);
     let asked = ListOffsetsTopic::default()
@@ -110,7 +111,7 @@ fn a_time_that_a_later_version_may_know_is_not_supported() -> Result<(), Error> 
 }
 
 #[test]
-fn an_offset_of_no_partition_cannot_be_deleted() -> Result<(), Error> {
+fn offset_delete_returns_unknown_topic_or_partition() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = open(&broker)?;
     let group = GroupId(StrBytes::from_static_str("group"));
@@ -138,7 +139,7 @@ fn an_offset_of_no_partition_cannot_be_deleted() -> Result<(), Error> {
 }
 
 #[test]
-fn a_setting_is_not_set_to_nothing() -> Result<(), Error> {
+fn incremental_alter_configs_rejects_a_null_value() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let change = AlterableConfig::default()
         .with_name(StrBytes::from_static_str("retention.ms"))
@@ -156,7 +157,7 @@ fn a_setting_is_not_set_to_nothing() -> Result<(), Error> {
 }
 
 #[test]
-fn a_batch_that_is_cut_is_none() -> Result<(), Error> {
+fn a_truncated_batch_returns_invalid_record() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let batch = NewBatch {
         base_offset: Offset::ZERO,
@@ -188,7 +189,7 @@ fn a_batch_that_is_cut_is_none() -> Result<(), Error> {
 }
 
 #[test]
-fn a_client_without_a_good_name_is_refused() -> Result<(), Error> {
+fn api_versions_rejects_an_invalid_client_software_name() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
     for (name, code) in [("my-client.rs", 0), ("", 42), ("a b!", 42), ("-a", 42)] {

@@ -42,7 +42,7 @@ fn told(answer: &FetchResponse) -> Vec<(i16, bool)> {
 }
 
 #[test]
-fn a_session_goes_on_with_what_it_was_told() -> Result<(), Error> {
+fn a_fetch_session_keeps_its_partitions_across_requests() -> Result<(), Error> {
     const FETCH_SESSION_ID_NOT_FOUND: i16 = 70;
     const INVALID_FETCH_SESSION_EPOCH: i16 = 71;
     const FETCH_SESSION_TOPIC_ID_ERROR: i16 = 106;

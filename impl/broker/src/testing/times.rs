@@ -55,7 +55,7 @@ pub(super) fn offset_at(connection: &mut Connection, time: i64) -> Result<(i64, 
 }
 
 #[test]
-fn a_record_is_found_by_its_time_without_reading_the_log() -> Result<(), Error> {
+fn list_offsets_finds_a_timestamp_without_scanning_the_log() -> Result<(), Error> {
     let disk = SimDisk::new(1);
     let broker = on(&disk)?;
     let mut connection = Connection::open(broker.address())?;

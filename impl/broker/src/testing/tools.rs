@@ -24,7 +24,7 @@ fn text(value: &'static str) -> StrBytes {
 }
 
 #[test]
-fn what_a_single_node_lacks_is_said() -> Result<(), Error> {
+fn sasl_acl_reassignment_and_election_apis_respond_on_a_plain_single_node() -> Result<(), Error> {
     const ILLEGAL_SASL_STATE: i16 = 34;
     const SECURITY_DISABLED: i16 = 54;
     const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
@@ -51,7 +51,8 @@ fn what_a_single_node_lacks_is_said() -> Result<(), Error> {
 }
 
 #[test]
-fn the_room_that_a_partition_takes_is_known_at_once_and_after_a_checkpoint() -> Result<(), Error> {
+fn describe_log_dirs_reports_the_partition_size_before_and_after_a_checkpoint() -> Result<(), Error>
+{
     let disk = SimDisk::new(1);
     let sizes = |address| -> Result<BTreeMap<String, i64>, Error> {
         let request = DescribeLogDirsRequest::default().with_topics(None);
@@ -88,7 +89,7 @@ fn the_room_that_a_partition_takes_is_known_at_once_and_after_a_checkpoint() -> 
 
 /// Java's admin client sends an empty name beside the id.
 #[test]
-fn a_topic_is_described_by_its_id_with_what_may_be_done() -> Result<(), Error> {
+fn metadata_by_topic_id_includes_authorized_operations() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 1)?;
     let mut connection = Connection::open(broker.address())?;
@@ -111,7 +112,7 @@ fn a_topic_is_described_by_its_id_with_what_may_be_done() -> Result<(), Error> {
 
 /// The older of the two requests names all settings that a topic is to have.
 #[test]
-fn older_clients_replace_the_settings_of_a_topic() -> Result<(), Error> {
+fn alter_configs_replaces_all_configs_of_a_topic() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 1)?;
     let mut connection = Connection::open(broker.address())?;

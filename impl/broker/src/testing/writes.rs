@@ -66,7 +66,7 @@ fn write(connection: &mut Connection, acks: i16, batches: Vec<Bytes>) -> Result<
 }
 
 #[test]
-fn a_request_is_of_one_producer() -> Result<(), Error> {
+fn produce_with_two_producer_ids_returns_invalid_producer_id_mapping() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 2)?;
     let producer = broker.producer("id")?;
@@ -83,7 +83,7 @@ fn a_request_is_of_one_producer() -> Result<(), Error> {
 
 /// KIP-890: a leader asks once for all partitions that a Produce writes to, and one marker's answers are taken in together.
 #[test]
-fn a_transaction_is_logged_once_for_all_partitions_of_a_write() -> Result<(), Error> {
+fn one_produce_adds_all_its_partitions_in_one_transaction_log_record() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 9)?;
     let producer = broker.producer("id")?;
@@ -129,7 +129,7 @@ fn an_old_record_format_is_an_invalid_record() -> Result<(), Error> {
 
 /// Its client hears of it by no other way, and would go on.
 #[test]
-fn a_failed_write_that_wants_no_answer_ends_the_connection() -> Result<(), Error> {
+fn a_failed_produce_with_acks_0_closes_the_connection() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
     let ended = write(&mut connection, 0, vec![batch(0)?]);
@@ -142,7 +142,7 @@ fn a_failed_write_that_wants_no_answer_ends_the_connection() -> Result<(), Error
 }
 
 #[test]
-fn offsets_come_back_with_their_leadership_and_need_a_group_that_there_is() -> Result<(), Error> {
+fn offset_commit_stores_the_leader_epoch_and_needs_a_group_for_a_generation() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 1)?;
     let mut connection = Connection::open(broker.address())?;
@@ -178,7 +178,7 @@ fn offsets_come_back_with_their_leadership_and_need_a_group_that_there_is() -> R
 }
 
 #[test]
-fn a_client_adds_no_partition_of_the_coordinators() -> Result<(), Error> {
+fn add_partitions_to_txn_from_a_client_rejects_internal_topics() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let producer = broker.producer("id")?;
     let own = producer.identity().map_or(0, |it| it.producer_id.get());
@@ -198,7 +198,7 @@ fn a_client_adds_no_partition_of_the_coordinators() -> Result<(), Error> {
 
 /// KAFKA-17011: Java clients up to 3.8 cannot read a feature whose lowest level is 0.
 #[test]
-fn a_feature_that_old_clients_cannot_read_is_left_out() -> Result<(), Error> {
+fn api_versions_omits_features_that_old_clients_cannot_parse() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
     for (version, supported) in [(3, 0), (4, 2)] {
@@ -214,7 +214,8 @@ fn a_feature_that_old_clients_cannot_read_is_left_out() -> Result<(), Error> {
 
 /// kafka-python's `admin transactions abort` names no coordinator.
 #[test]
-fn an_operator_ends_a_transaction_that_no_coordinator_has_marked() -> Result<(), Error> {
+fn write_txn_markers_with_coordinator_epoch_minus_1_works_until_a_coordinator_writes_one()
+-> Result<(), Error> {
     let broker = TestBroker::start()?;
     broker.create_topic("t", 1)?;
     let mut producer = broker.producer("id")?;
@@ -246,7 +247,7 @@ fn an_operator_ends_a_transaction_that_no_coordinator_has_marked() -> Result<(),
 }
 
 #[test]
-fn a_refused_batch_names_the_records_that_are_to_blame() -> Result<(), Error> {
+fn a_rejected_batch_lists_its_record_errors() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let mut connection = Connection::open(broker.address())?;
     let compacted = CreatableTopicConfig::default()

@@ -101,12 +101,12 @@ group audit orders-0 300 by hand
 group billing orders-0 111 by a transaction";
 
 #[test]
-fn format_1_opens_whole() {
+fn format_1_opens_without_data_loss() {
     opens_whole(1, FORMAT_1);
 }
 
 #[test]
-fn format_2_opens_whole() {
+fn format_2_opens_without_data_loss() {
     // The same data, but its internal topics were created with Kafka's configs.
     let offsets = "c90b cleanup.policy=compact";
     let states = "0280 cleanup.policy=compact";

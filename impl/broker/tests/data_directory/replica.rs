@@ -99,7 +99,7 @@ fn write_member_sample() {
 }
 
 #[test]
-fn a_member_of_format_2_opens_whole() {
+fn a_member_of_format_2_opens_without_data_loss() {
     let dir = tempfile::tempdir().unwrap();
     copy(&member_sample(), dir.path());
     let expected = FORMAT_1

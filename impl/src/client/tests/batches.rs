@@ -7,7 +7,7 @@ use crate::error_code::ErrorCode::{
 use TransactionVersion::V1;
 
 #[test]
-fn b82_batches_are_sent_again_in_their_order_with_their_numbers() {
+fn b82_retries_keep_their_order_and_sequence_numbers() {
     let mut client = Client::started(V1);
     client.sequences();
     for batch in 2..9 {
@@ -55,7 +55,7 @@ fn acknowledgements_may_come_out_of_order() {
 }
 
 #[test]
-fn late_answers_say_nothing() {
+fn late_responses_are_ignored() {
     let mut client = Client::started(V1);
     let before = client.manager.clone();
     client.acked(0, 1);
@@ -66,7 +66,7 @@ fn late_answers_say_nothing() {
 }
 
 #[test]
-fn a_batch_that_is_too_large_goes_again_in_parts_with_its_sequences() {
+fn an_oversized_batch_is_split_and_keeps_its_sequences() {
     let mut client = Client::started(V1);
     let (large, next) = (BatchId(2), BatchId(3));
     for (batch, count) in [(large, 5), (next, 1)] {

@@ -60,7 +60,7 @@ fn kept(consumed: &Consumed) -> Vec<i64> {
 }
 
 #[test]
-fn producers_are_hidden_from_their_first_offset_to_their_abort_marker() {
+fn aborted_records_are_filtered_from_the_first_offset_to_the_abort_marker() {
     let batches = [
         data(0, 1, true),
         data(1, 2, true),
@@ -77,7 +77,7 @@ fn producers_are_hidden_from_their_first_offset_to_their_abort_marker() {
 }
 
 #[test]
-fn the_list_may_be_in_any_order_and_name_more_than_the_data_holds() {
+fn aborted_transactions_may_be_unsorted_and_exceed_the_fetched_range() {
     let batches = [
         data(5, 1, true),
         marker(6, 1, TransactionResult::Abort),
@@ -89,7 +89,7 @@ fn the_list_may_be_in_any_order_and_name_more_than_the_data_holds() {
 }
 
 #[test]
-fn b92_the_position_moves_past_what_is_not_delivered() {
+fn b92_the_position_advances_past_filtered_records() {
     let batches = [data(0, 1, true), marker(1, 1, TransactionResult::Abort)];
     let consumed = read_committed(Offset::ZERO, &batches, &[aborted(1, 0, 1)]).unwrap();
     assert_eq!(
@@ -101,7 +101,7 @@ fn b92_the_position_moves_past_what_is_not_delivered() {
 }
 
 #[test]
-fn a_commit_marker_does_not_end_hiding_and_a_new_transaction_hides_again() {
+fn a_commit_marker_does_not_end_filtering_and_a_new_abort_restarts_it() {
     let batches = [
         data(0, 1, true),
         marker(1, 1, TransactionResult::Abort),

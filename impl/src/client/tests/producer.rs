@@ -11,7 +11,7 @@ use TransactionResult::Commit;
 use TransactionVersion::{V1, V2};
 
 #[test]
-fn a_tv1_transaction_registers_sends_and_ends() {
+fn a_tv1_transaction_sends_add_partitions_produce_and_end_txn() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -52,7 +52,7 @@ fn a_tv1_transaction_registers_sends_and_ends() {
 }
 
 #[test]
-fn a_tv2_transaction_registers_nothing_and_goes_on_with_the_answers_identity() {
+fn a_tv2_transaction_skips_add_partitions_and_adopts_the_epoch_from_end_txn() {
     let mut client = Client::ready(V2);
     client.begin();
     client.send(0, 1).unwrap();
@@ -78,7 +78,7 @@ fn a_tv2_transaction_registers_nothing_and_goes_on_with_the_answers_identity() {
 }
 
 #[test]
-fn calls_out_of_turn_are_refused_and_change_nothing() {
+fn calls_in_the_wrong_state_are_rejected_and_change_nothing() {
     type Make = fn() -> Client;
     type Made = fn(&mut Client) -> Result<(), CallError>;
     let fresh: Make = || Client::new(V1);
@@ -152,7 +152,7 @@ fn errors_name_their_reason() {
 }
 
 #[test]
-fn b75_a_call_without_an_answer_may_be_made_again() {
+fn b75_a_pending_call_can_be_repeated() {
     // KAFKA-13412: the caller gave up waiting; the answer still comes, once.
     let mut client = Client::started(V1);
     client.commit().unwrap();
@@ -167,7 +167,7 @@ fn b75_a_call_without_an_answer_may_be_made_again() {
 }
 
 #[test]
-fn the_coordinator_is_found_first_and_again_when_it_has_moved() {
+fn find_coordinator_is_sent_first_and_after_a_coordinator_change() {
     let mut client = Client::new(V1);
     client.call(Call::InitTransactions).unwrap();
     client.code(CoordinatorNotAvailable);
@@ -188,7 +188,7 @@ fn the_coordinator_is_found_first_and_again_when_it_has_moved() {
 }
 
 #[test]
-fn the_first_registration_comes_back_soon_when_the_last_transaction_is_not_done() {
+fn the_first_add_partitions_uses_a_short_backoff_on_concurrent_transactions() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -204,7 +204,7 @@ fn the_first_registration_comes_back_soon_when_the_last_transaction_is_not_done(
 }
 
 #[test]
-fn registrations_can_fail() {
+fn add_partitions_to_txn_error_handling() {
     let cases = [
         (
             vec![(0, TopicAuthorizationFailed), (1, OperationNotAttempted)],
@@ -246,7 +246,7 @@ fn registrations_can_fail() {
 }
 
 #[test]
-fn offsets_go_with_the_transaction() {
+fn offsets_are_committed_with_the_transaction() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send_offsets().unwrap();
@@ -294,7 +294,7 @@ fn offsets_go_with_the_transaction() {
 }
 
 #[test]
-fn offsets_can_fail() {
+fn txn_offset_commit_error_handling() {
     let abortable = [
         UnknownMemberId,
         FencedInstanceId,

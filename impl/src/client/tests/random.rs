@@ -64,7 +64,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn nothing_is_numbered_twice_and_no_end_overtakes_its_batches(
+    fn sequences_are_never_reused_and_end_txn_never_overtakes_batches(
         steps in proptest::collection::vec(any_step(), 0..150),
         tv2: bool,
         can_bump: bool,

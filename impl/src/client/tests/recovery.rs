@@ -9,7 +9,7 @@ use TransactionResult::{Abort, Commit};
 use TransactionVersion::{V0, V1, V2};
 
 #[test]
-fn tv1_recovery_raises_the_epoch_after_the_abort() {
+fn tv1_recovery_bumps_the_epoch_after_the_abort() {
     let mut client = Client::started(V1);
     client.send(0, 2).unwrap();
     client.answered(0, 2, MessageTooLarge);
@@ -34,7 +34,7 @@ fn tv1_recovery_raises_the_epoch_after_the_abort() {
 }
 
 #[test]
-fn without_a_bump_sequences_go_on_after_what_was_acknowledged() {
+fn without_an_epoch_bump_sequences_resume_after_the_last_acknowledged_batch() {
     let mut client = Client::with(ProducerConfig {
         features: V0,
         coordinator_can_bump: false,
@@ -76,7 +76,7 @@ fn tv2_recovery_needs_no_request_of_its_own() {
 }
 
 #[test]
-fn b50_turning_to_tv2_ends_the_old_transaction_in_tv1_and_raises_the_epoch() {
+fn b50_upgrading_to_tv2_ends_the_open_transaction_in_tv1_and_bumps_the_epoch() {
     for end in [Commit, Abort] {
         let mut client = Client::started(V1);
         client.step(Input::Features(V2)).unwrap();
@@ -114,7 +114,7 @@ fn b50_turning_to_tv2_ends_the_old_transaction_in_tv1_and_raises_the_epoch() {
 }
 
 #[test]
-fn a_turn_to_tv2_that_a_failed_commit_began_ends_with_the_abort_of_an_untold_transaction() {
+fn a_tv2_upgrade_begun_by_a_failed_commit_is_cancelled_by_an_abort_without_end_txn() {
     let mut client = Client::ready(V1);
     client.step(Input::Features(V2)).unwrap();
     client.begin();
@@ -129,7 +129,7 @@ fn a_turn_to_tv2_that_a_failed_commit_began_ends_with_the_abort_of_an_untold_tra
 
 /// KAFKA-18019: a bump for an id that the coordinator has forgotten would give a fresh identity to a fenced instance.
 #[test]
-fn turning_to_tv2_waits_for_a_transaction_that_the_coordinator_knows_of() {
+fn upgrading_to_tv2_waits_for_a_transaction_known_to_the_coordinator() {
     let mut client = Client::ready(V1);
     client.step(Input::Features(V2)).unwrap();
     client.apis();
@@ -151,7 +151,7 @@ fn turning_to_tv2_waits_for_a_transaction_that_the_coordinator_knows_of() {
 }
 
 #[test]
-fn a_producer_that_was_denied_may_ask_again() {
+fn init_producer_id_can_be_retried_after_an_authorization_error() {
     for denied in [
         TransactionalIdAuthorizationFailed,
         ClusterAuthorizationFailed,
@@ -174,7 +174,7 @@ fn a_producer_that_was_denied_may_ask_again() {
 }
 
 #[test]
-fn an_abort_that_can_only_be_aborted_is_the_end() {
+fn transaction_abortable_on_abort_is_fatal() {
     for (end, expected) in [(Commit, State::AbortableError), (Abort, State::FatalError)] {
         let mut client = Client::started(V2);
         match end {
@@ -188,7 +188,7 @@ fn an_abort_that_can_only_be_aborted_is_the_end() {
 }
 
 #[test]
-fn an_error_while_aborting_is_no_news() {
+fn an_add_partitions_error_while_aborting_does_not_fail_the_abort() {
     let mut client = Client::started(V1);
     client.send(1, 2).unwrap();
     client.abort().unwrap();
@@ -200,7 +200,7 @@ fn an_error_while_aborting_is_no_news() {
 }
 
 #[test]
-fn a_fatal_error_ends_everything() {
+fn a_fatal_error_fails_all_pending_work() {
     let mut client = Client::started(V2);
     client.send(0, 2).unwrap();
     client.send(1, 3).unwrap();

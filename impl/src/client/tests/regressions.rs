@@ -7,7 +7,7 @@ use crate::error_code::ErrorCode::{
 use TransactionVersion::{V1, V2};
 
 #[test]
-fn b22_a_forgotten_transactional_id_is_not_initialized_again() {
+fn b22_an_expired_transactional_id_is_not_reinitialized() {
     let mut client = Client::started(V1);
     client.commit().unwrap();
     client.code(InvalidProducerIdMapping);
@@ -17,7 +17,7 @@ fn b22_a_forgotten_transactional_id_is_not_initialized_again() {
 }
 
 #[test]
-fn b41_a_batch_of_unknown_fate_keeps_its_number_and_its_epoch() {
+fn b41_a_batch_with_an_unknown_outcome_keeps_its_sequence_and_epoch() {
     // b2 is written and its answer lost, b3 fails hard: nothing is numbered afresh, and the epoch rises only after all
     // is done.
     let mut client = Client::started(V1);
@@ -37,7 +37,7 @@ fn b41_a_batch_of_unknown_fate_keeps_its_number_and_its_epoch() {
 }
 
 #[test]
-fn b41_a_new_epoch_begins_every_partition_again() {
+fn b41_an_epoch_bump_resets_the_sequence_of_every_partition() {
     let mut client = Client::started(V1);
     client.send(1, 2).unwrap();
     client.lines(&[(1, ErrorCode::None)]);
@@ -55,7 +55,7 @@ fn b41_a_new_epoch_begins_every_partition_again() {
 }
 
 #[test]
-fn b41_a_batch_that_is_given_up_costs_the_epoch_whenever_that_happens() {
+fn b41_an_expired_batch_always_forces_an_epoch_bump() {
     // Before the end, during a commit, and during an abort.
     type Before = fn(&mut Client);
     let moments: [Before; 3] = [|_| {}, |it| it.commit().unwrap(), |it| it.abort().unwrap()];
@@ -79,7 +79,7 @@ fn b41_a_batch_that_is_given_up_costs_the_epoch_whenever_that_happens() {
 }
 
 #[test]
-fn b42_counters_live_as_long_as_their_epoch() {
+fn b42_sequences_continue_across_transactions_in_one_epoch() {
     let mut client = Client::started(V1);
     for batch in 2..5 {
         client.commit().unwrap();
@@ -127,7 +127,7 @@ fn b44_a_transaction_with_a_failed_send_is_never_committed() {
 }
 
 #[test]
-fn b45_the_end_overtakes_neither_data_nor_registration() {
+fn b45_end_txn_waits_for_produce_and_add_partitions() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -142,7 +142,7 @@ fn b45_the_end_overtakes_neither_data_nor_registration() {
 }
 
 #[test]
-fn b45_an_abort_does_not_skip_the_end_while_a_registration_is_on_its_way() {
+fn b45_an_abort_sends_end_txn_if_add_partitions_is_in_flight() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -153,7 +153,7 @@ fn b45_an_abort_does_not_skip_the_end_while_a_registration_is_on_its_way() {
 }
 
 #[test]
-fn b45_an_abort_registers_nothing_any_more() {
+fn b45_an_abort_drops_unsent_add_partitions() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -164,7 +164,7 @@ fn b45_an_abort_registers_nothing_any_more() {
 }
 
 #[test]
-fn b46_an_end_that_was_refused_is_not_reported_as_done() {
+fn b46_a_rejected_end_txn_is_not_reported_as_success() {
     for version in [V1, V2] {
         let mut client = Client::started(version);
         client.commit().unwrap();
@@ -181,7 +181,7 @@ fn b46_an_end_that_was_refused_is_not_reported_as_done() {
 }
 
 #[test]
-fn b54_an_empty_transaction_ends_without_a_word() {
+fn b54_an_empty_transaction_sends_no_end_txn() {
     for version in [V1, V2] {
         for end in [Call::CommitTransaction, Call::AbortTransaction] {
             let mut client = Client::ready(version);
@@ -195,7 +195,7 @@ fn b54_an_empty_transaction_ends_without_a_word() {
 }
 
 #[test]
-fn b77_the_identity_is_that_of_the_last_answer() {
+fn b77_the_epoch_comes_from_the_last_init_producer_id_response() {
     // The first answer was lost together with its connection; the coordinator has bumped twice.
     let mut client = Client::new(V1);
     client.call(Call::InitTransactions).unwrap();
@@ -208,7 +208,7 @@ fn b77_the_identity_is_that_of_the_last_answer() {
 }
 
 #[test]
-fn a_retried_end_is_the_same_request() {
+fn a_retried_end_txn_is_the_same_request() {
     // The coordinator knows a retry by its old epoch.
     let mut client = Client::started(V2);
     client.commit().unwrap();

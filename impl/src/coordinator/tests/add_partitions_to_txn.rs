@@ -9,7 +9,7 @@ use TransactionState::{
 const CLIENT: AddPartitionsToTxnForm = AddPartitionsToTxnForm::Client { version: 3 };
 
 #[test]
-fn the_tables() {
+fn add_and_verify_decision_tables() {
     let retry = ErrorCode::ConcurrentTransactions;
     let (unreachable, abortable) = (
         ErrorCode::UnknownServerError,
@@ -71,7 +71,7 @@ fn the_tables() {
 }
 
 #[test]
-fn an_unknown_id_has_no_producer() {
+fn an_unknown_transactional_id_returns_invalid_producer_id_mapping() {
     let mut desk = Desk::new(TV2);
     for form in [CLIENT, Broker, VerifyOnly] {
         assert_eq!(
@@ -86,7 +86,7 @@ fn an_unknown_id_has_no_producer() {
 }
 
 #[test]
-fn another_producer_id_is_no_mapping_and_any_other_epoch_is_fenced() {
+fn a_wrong_producer_id_is_an_invalid_mapping_and_a_wrong_epoch_is_fenced() {
     for state in [Empty, Ongoing, CompleteCommit, CompleteAbort] {
         for form in [CLIENT, Broker, VerifyOnly] {
             let mut desk = Desk::given(TV2, &stored(state, 7, 1));
@@ -110,7 +110,7 @@ fn another_producer_id_is_no_mapping_and_any_other_epoch_is_fenced() {
 }
 
 #[test]
-fn fenced_is_told_as_invalid_epoch_before_version_2() {
+fn producer_fenced_is_invalid_producer_epoch_before_version_2() {
     for (version, error) in [
         (1, ErrorCode::InvalidProducerEpoch),
         (2, ErrorCode::ProducerFenced),
@@ -129,7 +129,7 @@ fn fenced_is_told_as_invalid_epoch_before_version_2() {
 }
 
 #[test]
-fn a_transaction_opens_with_its_first_partition_and_keeps_its_start() {
+fn the_first_partition_opens_the_transaction_and_fixes_its_start_time() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 1));
         assert_eq!(desk.add(add(Broker, claim(7, 1), &[p0()])), ErrorCode::None);
@@ -153,7 +153,7 @@ fn a_transaction_opens_with_its_first_partition_and_keeps_its_start() {
 }
 
 #[test]
-fn a_finished_transactions_partition_is_not_there_already() {
+fn a_partition_of_a_completed_transaction_is_added_again() {
     // KAFKA-5268: the shortcut is for open transactions only.
     let mut desk = Desk::ongoing(TV1);
     assert_eq!(desk.end(end(4, claim(P, 0), COMMIT)), Ok(None));
@@ -165,7 +165,7 @@ fn a_finished_transactions_partition_is_not_there_already() {
 }
 
 #[test]
-fn partitions_that_are_in_the_open_transaction_are_not_written_again() {
+fn adding_partitions_already_in_the_transaction_writes_nothing() {
     let mut desk = Desk::ongoing(TV2);
     let written = desk.log.len();
     assert_eq!(desk.add(add(Broker, claim(P, 0), &[p0()])), ErrorCode::None);
@@ -173,7 +173,7 @@ fn partitions_that_are_in_the_open_transaction_are_not_written_again() {
 }
 
 #[test]
-fn a_pending_change_comes_before_the_identity() {
+fn a_pending_transition_is_checked_before_the_producer_id_and_epoch() {
     for state in [PrepareCommit, PrepareAbort] {
         for asked in [claim(7, 2), claim(8, 2), claim(7, 0)] {
             let mut desk = Desk::given(TV2, &stored(state, 7, 2));
@@ -192,7 +192,7 @@ fn a_pending_change_comes_before_the_identity() {
 }
 
 #[test]
-fn verification_looks_at_the_identity_before_a_decided_transaction() {
+fn verification_checks_the_producer_id_and_epoch_before_a_prepared_state() {
     for state in [PrepareCommit, PrepareAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 2));
         let rows = [
@@ -207,7 +207,7 @@ fn verification_looks_at_the_identity_before_a_decided_transaction() {
 }
 
 #[test]
-fn verification_answers_each_partition_writes_nothing_and_ignores_what_is_pending() {
+fn verification_is_per_partition_writes_nothing_and_ignores_pending_transitions() {
     let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
     desk.ask(Request::AddPartitionsToTxn(add(
         CLIENT,
@@ -228,7 +228,7 @@ fn verification_answers_each_partition_writes_nothing_and_ignores_what_is_pendin
 }
 
 #[test]
-fn one_partition_that_cannot_be_added_stops_the_others() {
+fn one_failed_partition_gives_the_others_operation_not_attempted() {
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     let long = TopicPartition::new(&"x".repeat(32_768), 0);
     let partitions = vec![
@@ -258,7 +258,7 @@ fn one_partition_that_cannot_be_added_stops_the_others() {
 }
 
 #[test]
-fn a_caller_without_rights_is_refused_before_anything_else() {
+fn authorization_is_checked_first() {
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     let denied = |form| AddPartitionsToTxn {
         authorization: Authorization::Denied,
@@ -298,7 +298,7 @@ fn a_caller_without_rights_is_refused_before_anything_else() {
 }
 
 #[test]
-fn an_empty_id_is_an_invalid_request() {
+fn an_empty_transactional_id_returns_invalid_request() {
     let mut desk = Desk::new(TV2);
     for form in [CLIENT, Broker, VerifyOnly] {
         let request = AddPartitionsToTxn {
@@ -310,7 +310,7 @@ fn an_empty_id_is_an_invalid_request() {
 }
 
 #[test]
-fn nothing_to_add_still_opens_a_transaction() {
+fn an_empty_partition_list_still_opens_a_transaction() {
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     let answer = desk.answer(Request::AddPartitionsToTxn(add(CLIENT, claim(7, 1), &[])));
     assert_eq!(answer, Answer::AddPartitionsToTxn(Ok(Vec::new())));
@@ -318,7 +318,7 @@ fn nothing_to_add_still_opens_a_transaction() {
 }
 
 #[test]
-fn a_producer_that_was_never_told_its_epoch_cannot_open_a_transaction() {
+fn a_producer_without_an_epoch_cannot_open_a_transaction() {
     let mut desk = Desk::new(TV2);
     desk.ask(Request::InitProducerId(init(None)));
     desk.append(AppendOutcome::Failed(ErrorCode::NotEnoughReplicas));
@@ -331,7 +331,7 @@ fn a_producer_that_was_never_told_its_epoch_cannot_open_a_transaction() {
 }
 
 #[test]
-fn a_groups_offsets_join_by_the_partition_that_owns_the_group() {
+fn add_offsets_to_txn_adds_the_offsets_partition_of_the_group() {
     // Offsets open a transaction as any partition does.
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     assert_eq!(desk.add_offsets(add_offsets(claim(7, 1))), Ok(()));
@@ -371,7 +371,7 @@ fn a_thousand_partitions_fit_in_one_transaction() {
 }
 
 #[test]
-fn a_cluster_at_version_0_has_no_records_for_newer_clients() {
+fn transaction_version_0_returns_unsupported_version_for_tv2_requests() {
     // Kafka 4.4 answers the same and then leaves the id busy; here nothing has begun.
     let mut desk = Desk::new(TransactionVersion::V0);
     assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));

@@ -34,7 +34,7 @@ fn list(desk: &mut Desk, request: ListTransactions) -> Result<Vec<String>, Error
 }
 
 #[test]
-fn a_description_says_what_holds_now() {
+fn describe_transactions_returns_the_durable_state() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     let described = describe(&mut desk, "txn").expect("described");
     assert_eq!((described.state, described.producer_id.get()), (Ongoing, 7));
@@ -66,7 +66,7 @@ fn a_description_says_what_holds_now() {
 }
 
 #[test]
-fn what_cannot_be_described() {
+fn describe_transactions_errors() {
     let mut desk = Desk::new(TV2);
     assert_eq!(describe(&mut desk, ""), Err(ErrorCode::InvalidRequest));
     assert_eq!(
@@ -100,7 +100,7 @@ fn what_cannot_be_described() {
 }
 
 #[test]
-fn a_list_is_filtered_by_state_producer_id_and_duration() {
+fn list_transactions_filters_by_state_producer_id_and_duration() {
     let mut desk = Desk::idle(TV2);
     let rows = [
         ("a", stored(Empty, 1, 0)),

@@ -6,7 +6,7 @@ use TransactionState::{
 };
 
 #[test]
-fn the_table() {
+fn end_txn_tv1_decision_table() {
     let wrong = Row::Refuse(ErrorCode::InvalidTxnState);
     let retry = Row::Refuse(ErrorCode::ConcurrentTransactions);
     let unreachable = Row::Refuse(ErrorCode::UnknownServerError);
@@ -30,7 +30,7 @@ fn the_table() {
 }
 
 #[test]
-fn the_epoch_stays_and_no_identity_is_answered() {
+fn end_txn_keeps_the_epoch_and_returns_no_producer_id() {
     for (result, prepared, complete) in [
         (COMMIT, PrepareCommit, CompleteCommit),
         (ABORT, PrepareAbort, CompleteAbort),
@@ -52,7 +52,7 @@ fn the_epoch_stays_and_no_identity_is_answered() {
 }
 
 #[test]
-fn the_guards_refuse_by_id_then_epoch_then_pending() {
+fn checks_run_in_the_order_producer_id_epoch_pending_transition() {
     let mut desk = Desk::new(TV1);
     assert_eq!(
         desk.end(end(4, claim(7, 1), COMMIT)),
@@ -94,7 +94,7 @@ fn the_guards_refuse_by_id_then_epoch_then_pending() {
 }
 
 #[test]
-fn rights_and_the_id_come_first() {
+fn authorization_and_the_transactional_id_are_checked_first() {
     let mut desk = Desk::new(TV1);
     let nameless = EndTxn {
         transactional_id: "".into(),
@@ -112,7 +112,7 @@ fn rights_and_the_id_come_first() {
 }
 
 #[test]
-fn a_prepared_transaction_with_nothing_pending_follows_its_own_cells() {
+fn a_prepared_state_without_a_pending_transition_follows_the_decision_table() {
     // The completion could not be appended and no retry follows: the state is prepared, nothing is pending.
     for (result, other) in [(COMMIT, ABORT), (ABORT, COMMIT)] {
         let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));

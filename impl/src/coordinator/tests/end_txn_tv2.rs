@@ -6,7 +6,7 @@ use TransactionState::{
 };
 
 #[test]
-fn the_table() {
+fn end_txn_tv2_decision_table() {
     let wrong = Row::Refuse(ErrorCode::InvalidTxnState);
     let retry = Row::Refuse(ErrorCode::ConcurrentTransactions);
     let fenced = Row::Refuse(ErrorCode::ProducerFenced);
@@ -59,7 +59,7 @@ fn the_table() {
 }
 
 #[test]
-fn each_state_by_verb_and_epoch() {
+fn end_txn_response_by_state_result_and_epoch() {
     let (fenced, wrong) = (
         Err(ErrorCode::ProducerFenced),
         Err(ErrorCode::InvalidTxnState),
@@ -94,7 +94,7 @@ fn each_state_by_verb_and_epoch() {
 }
 
 #[test]
-fn a_decided_transaction_is_waited_for_whatever_is_named() {
+fn a_completing_transaction_returns_concurrent_transactions_for_any_request() {
     for state in [PrepareCommit, PrepareAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 2));
         for asked in [claim(7, 1), claim(7, 2), claim(7, 0), claim(8, 1)] {
@@ -109,7 +109,7 @@ fn a_decided_transaction_is_waited_for_whatever_is_named() {
 }
 
 #[test]
-fn a_prepared_transaction_with_nothing_pending_follows_its_own_cells() {
+fn a_prepared_state_without_a_pending_transition_follows_the_decision_table() {
     for (result, other) in [(COMMIT, ABORT), (ABORT, COMMIT)] {
         let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
         assert_eq!(
@@ -141,7 +141,7 @@ fn a_prepared_transaction_with_nothing_pending_follows_its_own_cells() {
 }
 
 #[test]
-fn the_decision_raises_the_epoch_and_the_marker_carries_it() {
+fn end_txn_bumps_the_epoch_and_the_marker_carries_it() {
     for (result, prepared, complete) in [
         (COMMIT, PrepareCommit, CompleteCommit),
         (ABORT, PrepareAbort, CompleteAbort),
@@ -175,7 +175,7 @@ fn the_decision_raises_the_epoch_and_the_marker_carries_it() {
 }
 
 #[test]
-fn an_empty_abort_raises_the_epoch_and_sends_no_marker() {
+fn an_empty_abort_bumps_the_epoch_and_sends_no_marker() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 2));
         assert_eq!(
@@ -197,7 +197,7 @@ fn an_empty_abort_raises_the_epoch_and_sends_no_marker() {
 
 /// Semantics §4 A: a commit at the last epoch.
 #[test]
-fn the_last_epoch_ends_with_a_fresh_producer_id() {
+fn epoch_exhaustion_rotates_the_producer_id() {
     let mut desk = Desk::given(TV2, &stored(Empty, 42, EXH));
     assert_eq!(
         desk.add(add(AddPartitionsToTxnForm::Broker, claim(42, EXH), &[p0()])),
@@ -253,7 +253,7 @@ fn the_last_epoch_ends_with_a_fresh_producer_id() {
 }
 
 #[test]
-fn an_empty_abort_at_the_last_epoch_ends_with_a_fresh_producer_id() {
+fn an_empty_abort_at_epoch_exhaustion_rotates_the_producer_id() {
     let mut desk = Desk::given(TV2, &stored(CompleteCommit, 42, EXH));
     assert_eq!(
         desk.end(end(5, claim(42, EXH), ABORT)),
@@ -269,7 +269,7 @@ fn an_empty_abort_at_the_last_epoch_ends_with_a_fresh_producer_id() {
 }
 
 #[test]
-fn an_id_that_a_fence_left_at_32767_can_still_be_aborted() {
+fn a_transaction_left_at_epoch_32767_by_fencing_can_still_be_aborted() {
     // KAFKA-20090's recovery: the marker stays at 32767 and the id is replaced.
     let mut desk = Desk::given(TV2, &stored(Ongoing, 42, MAX));
     assert_eq!(
@@ -289,7 +289,7 @@ fn an_id_that_a_fence_left_at_32767_can_still_be_aborted() {
 }
 
 #[test]
-fn a_fenced_producer_learns_the_fate_of_its_transaction_by_its_next_request() {
+fn a_fenced_producer_can_abort_but_its_commit_returns_invalid_txn_state() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     assert_eq!(
         desk.init(init(None)),
@@ -308,7 +308,7 @@ fn a_fenced_producer_learns_the_fate_of_its_transaction_by_its_next_request() {
 }
 
 #[test]
-fn a_late_end_of_the_last_transaction_cannot_end_the_next() {
+fn a_delayed_end_txn_cannot_end_the_next_transaction() {
     // KAFKA-17754.
     let mut desk = Desk::ongoing(TV2);
     assert_eq!(
@@ -328,7 +328,7 @@ fn a_late_end_of_the_last_transaction_cannot_end_the_next() {
 }
 
 #[test]
-fn the_version_of_the_request_chooses_the_table_not_the_cluster() {
+fn the_request_version_selects_tv1_or_tv2_regardless_of_the_feature_level() {
     let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
     assert_eq!(
         desk.end(end(5, claim(7, 1), COMMIT)),

@@ -6,7 +6,7 @@ use TransactionState::{
 };
 
 #[test]
-fn the_table() {
+fn init_producer_id_decision_table() {
     let retry = InitRow::Refuse(ErrorCode::ConcurrentTransactions);
     let unreachable = InitRow::Refuse(ErrorCode::UnknownServerError);
     let rows = [
@@ -29,7 +29,7 @@ fn the_table() {
 }
 
 #[test]
-fn the_next_identity_by_epoch_in_use_last_epoch_and_expected_epoch() {
+fn the_next_epoch_by_current_last_and_expected_epoch() {
     use NextIdentity::{Raised, Refuse, Repeated, Rotated};
     let fenced = Refuse(ErrorCode::ProducerFenced);
     let rows = [
@@ -67,7 +67,7 @@ fn the_next_identity_by_epoch_in_use_last_epoch_and_expected_epoch() {
 }
 
 #[test]
-fn a_new_id_gets_epoch_0_and_the_next_sessions_rise() {
+fn a_new_transactional_id_gets_epoch_0_and_each_init_bumps_it() {
     let mut desk = Desk::new(TV2);
     assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
     assert_eq!(desk.brief(), (Empty, P, 0));
@@ -99,13 +99,13 @@ fn a_new_id_gets_epoch_0_and_the_next_sessions_rise() {
 }
 
 #[test]
-fn a_new_id_ignores_what_the_producer_expects() {
+fn a_new_transactional_id_ignores_the_expected_producer_id_and_epoch() {
     let mut desk = Desk::new(TV1);
     assert_eq!(desk.init(init(Some((77, 5)))), Ok(producer(P, 0)));
 }
 
 #[test]
-fn without_an_id_a_fresh_producer_id_is_given_and_nothing_kept() {
+fn an_idempotent_producer_gets_a_new_producer_id_and_no_state() {
     let mut desk = Desk::idle(TV2);
     let request = InitProducerId {
         transactional_id: None,
@@ -118,7 +118,7 @@ fn without_an_id_a_fresh_producer_id_is_given_and_nothing_kept() {
 }
 
 #[test]
-fn the_guards_of_the_request_refuse_in_their_order() {
+fn request_validation_errors_follow_their_precedence() {
     let wrong = InitProducerId {
         transactional_id: Some("".into()),
         transaction_timeout_ms: 0,
@@ -206,7 +206,7 @@ fn the_guards_of_the_request_refuse_in_their_order() {
 }
 
 #[test]
-fn two_phase_commit_needs_the_brokers_consent_and_has_no_timeout() {
+fn two_phase_commit_must_be_enabled_and_has_no_timeout() {
     let request = InitProducerId {
         version: 6,
         enable_2pc: true,
@@ -229,7 +229,7 @@ fn two_phase_commit_needs_the_brokers_consent_and_has_no_timeout() {
 }
 
 #[test]
-fn fenced_is_told_as_invalid_epoch_before_version_4() {
+fn producer_fenced_is_invalid_producer_epoch_before_version_4() {
     for (version, error) in [
         (3, ErrorCode::InvalidProducerEpoch),
         (4, ErrorCode::ProducerFenced),
@@ -246,7 +246,7 @@ fn fenced_is_told_as_invalid_epoch_before_version_4() {
 }
 
 #[test]
-fn an_open_transaction_is_aborted_with_one_rise_and_the_client_comes_again() {
+fn an_open_transaction_is_aborted_with_one_epoch_bump_and_the_client_retries() {
     for level in [TV1, TV2] {
         let mut desk = Desk::given(level, &stored(Ongoing, 7, 1));
         assert_eq!(
@@ -307,7 +307,7 @@ fn an_open_transaction_is_aborted_whatever_epoch_is_expected_but_not_for_another
 }
 
 #[test]
-fn a_decided_transaction_is_waited_for_whoever_asks() {
+fn a_completing_transaction_returns_concurrent_transactions_to_any_producer() {
     for state in [PrepareCommit, PrepareAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 2));
         for expected in [None, Some((7, 2)), Some((7, 0)), Some((8, 2))] {
@@ -320,7 +320,7 @@ fn a_decided_transaction_is_waited_for_whoever_asks() {
 }
 
 #[test]
-fn an_exhausted_producer_id_is_replaced_and_the_retry_is_known() {
+fn epoch_exhaustion_rotates_the_producer_id_and_a_retry_is_recognized() {
     let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, EXH));
     assert_eq!(desk.init(init(Some((7, EXH)))), Ok(producer(P, 0)));
     assert_eq!(
@@ -362,7 +362,7 @@ fn a_tv2_fence_at_the_last_epoch_replaces_the_producer_id() {
 }
 
 #[test]
-fn without_a_producer_id_at_hand_nothing_changes() {
+fn without_a_producer_id_block_init_returns_coordinator_load_in_progress() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, EXH));
     for _ in 0..1000 {
         desk.init(InitProducerId {
@@ -389,7 +389,7 @@ fn without_a_producer_id_at_hand_nothing_changes() {
 }
 
 #[test]
-fn a_new_session_has_its_own_timeout_and_nothing_of_the_last_transaction() {
+fn init_sets_the_new_timeout_and_clears_the_previous_transaction() {
     let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, 1));
     let request = InitProducerId {
         transaction_timeout_ms: 1234,

@@ -36,7 +36,7 @@ fn kept(
 
 /// The KIP's example, tuple by tuple: a crash loop that uses up two producer ids.
 #[test]
-fn the_example_of_the_kip() {
+fn the_kip_939_example() {
     let mut desk = Desk::given(TV2, &stored(Empty, 42, EXH - 1));
     assert_eq!(
         desk.init(InitProducerId {
@@ -84,7 +84,7 @@ fn the_example_of_the_kip() {
 
 /// The identity that wrote a kept transaction cannot end it.
 #[test]
-fn the_ongoing_identity_is_fenced_from_the_end() {
+fn the_original_producer_id_and_epoch_cannot_end_a_kept_transaction() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
     assert_eq!(desk.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
     // At client epoch 0 the retry rule lets the id pass; the epoch then refuses.
@@ -119,7 +119,7 @@ struct Vector {
 }
 
 #[test]
-fn the_vectors_of_the_servers_own_tests() {
+fn keep_prepared_txn_matches_the_vectors_of_kafkas_tests() {
     let vectors = [
         Vector {
             start: (7, 1),
@@ -172,7 +172,7 @@ fn the_vectors_of_the_servers_own_tests() {
 }
 
 #[test]
-fn two_wraps_give_two_fresh_ids_and_leave_the_transaction_alone() {
+fn two_epoch_overflows_rotate_the_producer_id_twice_and_keep_the_transaction() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, EXH - 2));
     let mut session = producer(7, EXH - 2);
     let mut fresh = 0;
@@ -195,7 +195,7 @@ fn two_wraps_give_two_fresh_ids_and_leave_the_transaction_alone() {
 }
 
 #[test]
-fn partitions_join_a_kept_transaction_only_under_its_own_identity() {
+fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_epoch() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     assert_eq!(desk.init_kept(init_kept()), kept(7, 2, (7, 1)));
     let rows = [
@@ -220,7 +220,7 @@ fn partitions_join_a_kept_transaction_only_under_its_own_identity() {
 }
 
 #[test]
-fn nothing_ongoing_nothing_kept() {
+fn keep_prepared_txn_has_no_effect_without_an_ongoing_transaction() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 1));
         assert_eq!(desk.init(init_kept()), Ok(producer(7, 2)), "{state:?}");
@@ -235,7 +235,7 @@ fn nothing_ongoing_nothing_kept() {
 }
 
 #[test]
-fn a_session_that_keeps_nothing_aborts_what_was_kept_and_goes_on_from_the_promised_identity() {
+fn init_without_keep_prepared_txn_aborts_and_continues_from_the_next_producer_epoch() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     assert_eq!(desk.init_kept(init_kept()), kept(7, 2, (7, 1)));
     assert_eq!(
@@ -253,7 +253,7 @@ fn a_session_that_keeps_nothing_aborts_what_was_kept_and_goes_on_from_the_promis
 }
 
 #[test]
-fn a_promised_identity_outlives_a_downgrade_of_the_cluster() {
+fn the_next_producer_epoch_survives_a_transaction_version_downgrade() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     assert_eq!(desk.init_kept(init_kept()), kept(7, 2, (7, 1)));
     desk.step(Input::TransactionVersionChanged(TV1));
@@ -270,7 +270,7 @@ fn a_promised_identity_outlives_a_downgrade_of_the_cluster() {
 }
 
 #[test]
-fn a_kept_transaction_is_in_the_log_with_the_identity_to_end_it() {
+fn a_kept_transaction_is_logged_with_the_next_producer_id_and_epoch() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
     assert_eq!(desk.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
     let (start, timeout) = (desk.now_holds().start_timestamp, desk.now_holds().timeout);

@@ -41,7 +41,7 @@ fn refused(error: ErrorCode) -> [Answer; 5] {
 }
 
 #[test]
-fn nobody_is_served_before_the_log_is_read_or_after_leadership_ends() {
+fn requests_are_rejected_while_loading_and_after_resignation() {
     let mut desk = Desk::idle(TV2);
     assert_eq!(ask_all(&mut desk), refused(ErrorCode::NotCoordinator));
     let (partition, coordinator_epoch) = (0, epoch(3));
@@ -112,7 +112,7 @@ fn loading_reports_what_it_found() {
 }
 
 #[test]
-fn a_damaged_record_never_passes_as_state() {
+fn a_corrupt_record_is_never_loaded_as_state() {
     let good = record(&stored(Ongoing, 7, 1));
     let value = good.value.clone().expect("a value");
     let mut wrong_status = value.to_vec();
@@ -163,7 +163,7 @@ fn a_damaged_record_never_passes_as_state() {
 }
 
 #[test]
-fn a_decided_transaction_gets_every_marker_again_and_an_open_one_is_left_alone() {
+fn loading_resends_the_markers_of_a_prepared_transaction_and_keeps_an_ongoing_one() {
     // KAFKA-19999: markers may have been written before; sending them again must be harmless, forgetting them is not.
     for (state, complete) in [
         (PrepareCommit, CompleteCommit),
@@ -192,7 +192,7 @@ fn a_decided_transaction_gets_every_marker_again_and_an_open_one_is_left_alone()
 }
 
 #[test]
-fn a_decided_transaction_without_partitions_is_completed_at_once() {
+fn loading_completes_a_prepared_transaction_without_partitions() {
     let mut metadata = stored(PrepareAbort, 7, 2);
     metadata.partitions = PartitionSet::default();
     let mut desk = Desk::idle(TV2);
@@ -203,7 +203,7 @@ fn a_decided_transaction_without_partitions_is_completed_at_once() {
 }
 
 #[test]
-fn a_retried_end_is_known_after_an_election_and_a_retried_init_is_not() {
+fn failover_recognizes_an_end_txn_retry_but_not_an_init_producer_id_retry() {
     let mut desk = Desk::ongoing(TV2);
     assert_eq!(
         desk.end(end(5, claim(P, 0), COMMIT)),
@@ -225,7 +225,7 @@ fn a_retried_end_is_known_after_an_election_and_a_retried_init_is_not() {
 }
 
 #[test]
-fn a_retry_after_an_overflow_is_known_after_an_election() {
+fn failover_recognizes_a_retry_after_epoch_overflow() {
     // KAFKA-20310: the previous producer id is in the log.
     let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
     assert_eq!(
@@ -250,7 +250,7 @@ fn a_retry_after_an_overflow_is_known_after_an_election() {
 /// Seeds A7: what the coordinator epoch is for, on the coordinator's side. A coordinator that has not heard of its
 /// successor goes on sending; its appends are refused and what it knows is not changed by answers meant for the other.
 #[test]
-fn a_zombie_coordinator_ends_nothing() {
+fn a_zombie_coordinator_completes_no_transaction() {
     let mut old = Desk::ongoing(TV2);
     old.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
     let log = old.log.clone();
@@ -302,7 +302,7 @@ fn an_older_election_or_resignation_changes_nothing_and_a_newer_one_replaces_eve
 }
 
 #[test]
-fn a_load_for_an_epoch_that_is_over_is_dropped() {
+fn a_load_for_a_stale_coordinator_epoch_is_dropped() {
     let mut desk = Desk::idle(TV2);
     let partition = 0;
     desk.step(Input::Leadership(Leadership::Elected {

@@ -19,7 +19,7 @@ fn prepared(level: TransactionVersion) -> Desk {
 }
 
 #[test]
-fn the_table() {
+fn write_txn_markers_error_table() {
     use ErrorCode::{
         CorruptMessage, InvalidProducerEpoch, InvalidRequiredAcks, KafkaStorageError,
         MessageTooLarge, NotEnoughReplicas, NotEnoughReplicasAfterAppend, NotLeaderOrFollower,
@@ -54,7 +54,7 @@ fn the_table() {
 }
 
 #[test]
-fn the_answer_does_not_wait_for_markers_and_the_completion_does() {
+fn the_end_txn_response_does_not_wait_for_markers_but_completion_does() {
     let mut desk = prepared(TV2);
     assert_eq!(desk.brief(), (PrepareCommit, P, 1));
     desk.marker(WRITTEN);
@@ -73,7 +73,7 @@ fn the_answer_does_not_wait_for_markers_and_the_completion_does() {
 }
 
 #[test]
-fn two_answers_for_the_last_partition_complete_once() {
+fn duplicate_responses_for_the_last_partition_complete_once() {
     // KAFKA-10080.
     let mut desk = prepared(TV1);
     desk.marker(WRITTEN);
@@ -91,7 +91,7 @@ fn two_answers_for_the_last_partition_complete_once() {
 }
 
 #[test]
-fn one_partitions_answer_does_not_count_for_another() {
+fn a_marker_response_counts_only_for_its_partition() {
     // KAFKA-17877.
     let mut desk = prepared(TV2);
     let (ticket, _) = desk.markers[0].clone();
@@ -106,7 +106,7 @@ fn one_partitions_answer_does_not_count_for_another() {
 }
 
 #[test]
-fn a_marker_that_was_not_written_waits_for_the_next_try_and_no_other_is_sent_again() {
+fn only_failed_markers_are_retried() {
     let mut desk = prepared(TV2);
     desk.marker(MarkerOutcome::Answered(ErrorCode::NotLeaderOrFollower));
     assert_eq!(desk.markers.len(), 1, "p1 is on its way");
@@ -124,7 +124,7 @@ fn a_marker_that_was_not_written_waits_for_the_next_try_and_no_other_is_sent_aga
 }
 
 #[test]
-fn a_retriable_answer_that_comes_after_success_queues_nothing() {
+fn a_retriable_error_after_success_queues_no_retry() {
     let mut desk = prepared(TV2);
     let (ticket, _) = desk.markers[0].clone();
     desk.marker(WRITTEN);
@@ -137,7 +137,7 @@ fn a_retriable_answer_that_comes_after_success_queues_nothing() {
 }
 
 #[test]
-fn a_deleted_partition_does_not_hold_up_the_rest() {
+fn a_deleted_partition_does_not_block_completion() {
     // KAFKA-5202.
     let mut desk = prepared(TV2);
     desk.marker(MarkerOutcome::NoSuchPartition);
@@ -147,7 +147,7 @@ fn a_deleted_partition_does_not_hold_up_the_rest() {
 }
 
 #[test]
-fn a_fenced_marker_gives_the_transaction_up_until_the_next_election() {
+fn a_fenced_marker_abandons_completion_until_the_next_election() {
     for error in [
         ErrorCode::InvalidProducerEpoch,
         ErrorCode::TransactionCoordinatorFenced,
@@ -176,7 +176,7 @@ fn a_fenced_marker_gives_the_transaction_up_until_the_next_election() {
 }
 
 #[test]
-fn a_fenced_marker_stops_no_other_partitions() {
+fn a_fenced_marker_does_not_stop_retries_for_other_partitions() {
     let fenced = MarkerOutcome::Answered(ErrorCode::TransactionCoordinatorFenced);
     for first in [fenced, MarkerOutcome::Disconnected] {
         let mut desk = prepared(TV2);
@@ -201,7 +201,7 @@ fn a_fenced_marker_stops_no_other_partitions() {
 }
 
 #[test]
-fn a_senseless_answer_is_reported_too() {
+fn an_unexpected_marker_error_is_reported() {
     let mut desk = prepared(TV2);
     let (ticket, partition) = desk.markers[0].clone();
     desk.marker(MarkerOutcome::Answered(ErrorCode::CorruptMessage));
@@ -214,7 +214,7 @@ fn a_senseless_answer_is_reported_too() {
 }
 
 #[test]
-fn answers_for_another_decision_or_another_leadership_are_ignored() {
+fn responses_for_another_transaction_or_coordinator_epoch_are_ignored() {
     let desk = prepared(TV2);
     let (ticket, _) = desk.markers[0].clone();
     let strangers = [
@@ -251,7 +251,7 @@ fn answers_for_another_decision_or_another_leadership_are_ignored() {
 }
 
 #[test]
-fn a_late_answer_meets_a_first_session_without_harm() {
+fn a_late_marker_response_during_the_first_init_producer_id_is_ignored() {
     let mut desk = Desk::new(TV2);
     desk.ask(Request::InitProducerId(init(None)));
     let ticket = MarkerTicket {
@@ -267,7 +267,7 @@ fn a_late_answer_meets_a_first_session_without_harm() {
 }
 
 #[test]
-fn a_completion_that_cannot_be_appended_keeps_the_id_busy_and_is_tried_again() {
+fn a_failed_completion_append_blocks_the_transactional_id_and_is_retried() {
     // KAFKA-5416 (B13b).
     for error in [
         ErrorCode::NotEnoughReplicas,

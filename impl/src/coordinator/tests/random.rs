@@ -227,7 +227,7 @@ impl Run {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
     #[test]
-    fn a_long_run_keeps_its_orders_and_its_log(steps in prop::collection::vec(moves(), 0..300)) {
+    fn random_runs_keep_the_indexes_and_the_log_consistent(steps in prop::collection::vec(moves(), 0..300)) {
         let mut run = Run { desk: Desk::new(TV2), leader_epoch: 3 };
         for step in steps {
             run.make(step);

@@ -80,7 +80,7 @@ fn history() -> Vec<LogRecord> {
 }
 
 #[test]
-fn b1_the_last_record_of_each_id_wins_and_a_null_value_forgets_it() {
+fn b1_the_last_record_of_each_id_wins_and_a_tombstone_removes_it() {
     let (records, end) = read(&journal(&history()));
     assert_eq!(end, ScanEnd::Clean);
     assert_eq!(records, history());
@@ -107,7 +107,7 @@ fn b1_no_changed_byte_of_a_record_passes_its_checksum() {
 }
 
 #[test]
-fn b2_a_torn_tail_is_cut_at_the_last_whole_record() {
+fn b2_a_torn_tail_is_truncated_at_the_last_complete_record() {
     let history = history();
     let bytes = journal(&history);
     let ends: Vec<usize> = (0..=history.len())
@@ -127,7 +127,7 @@ fn b2_a_torn_tail_is_cut_at_the_last_whole_record() {
 }
 
 #[test]
-fn b2_damage_in_the_middle_is_reported_and_never_passes_as_state() {
+fn b2_corruption_in_the_middle_is_reported_and_never_loaded_as_state() {
     let history = history();
     let bytes = journal(&history);
     let ends: Vec<usize> = (0..=history.len())
@@ -270,14 +270,14 @@ fn check(desk: &mut Desk, decided: bool, result: TransactionResult, at: (usize, 
 }
 
 #[test]
-fn b3_a_commit_that_crashes_at_any_cut_point_ends_as_decided() {
+fn b3_a_commit_ends_as_decided_after_a_crash_at_any_point() {
     for level in [TV1, TV2] {
         every_cut_ends_in_the_decided_outcome(level, COMMIT);
     }
 }
 
 #[test]
-fn b3_an_abort_that_crashes_at_any_cut_point_ends_as_decided() {
+fn b3_an_abort_ends_as_decided_after_a_crash_at_any_point() {
     for level in [TV1, TV2] {
         every_cut_ends_in_the_decided_outcome(level, ABORT);
     }
@@ -334,7 +334,7 @@ fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later
 /// heard of a newer one refuses what a deposed coordinator still sends (its side is
 /// `a7_the_coordinator_epoch_stops_a_zombie_coordinator` of the partition), and the deposed one gives up.
 #[test]
-fn a7_a_coordinator_whose_marker_is_fenced_gives_the_transaction_up() {
+fn a7_a_coordinator_whose_marker_is_fenced_abandons_the_transaction() {
     let mut desk = Desk::ongoing(TV2);
     desk.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
     assert_eq!(desk.markers[0].0.coordinator_epoch, epoch(3));

@@ -4,7 +4,7 @@ use super::TransactionState::{
 };
 
 #[test]
-fn each_state_may_be_entered_from_these_and_no_others() {
+fn each_state_has_exactly_these_valid_previous_states() {
     let rows: [(TransactionState, &[TransactionState]); 8] = [
         (Empty, &[Empty, CompleteCommit, CompleteAbort]),
         (Ongoing, &[Empty, Ongoing, CompleteCommit, CompleteAbort]),
@@ -34,7 +34,7 @@ fn each_state_may_be_entered_from_these_and_no_others() {
 }
 
 #[test]
-fn numbers_names_and_expiry_are_kafkas() {
+fn state_ids_names_and_expirability_match_kafka() {
     let rows = [
         (Empty, 0, "Empty", true, true),
         (Ongoing, 1, "Ongoing", false, true),

@@ -14,7 +14,7 @@ fn at(millis: i64) -> Timestamp {
 }
 
 #[test]
-fn the_deadline_itself_is_not_yet_too_late() {
+fn a_transaction_times_out_only_after_its_deadline() {
     for (now, aborted) in [
         (DEADLINE - 1, false),
         (DEADLINE, false),
@@ -114,7 +114,7 @@ fn an_abort_that_cannot_be_logged_is_tried_again_by_the_next_sweep() {
 }
 
 #[test]
-fn a_change_under_way_holds_the_sweep_off() {
+fn a_pending_transition_defers_the_timeout_abort() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     desk.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     desk.now = at(DEADLINE + 1);
@@ -125,7 +125,7 @@ fn a_change_under_way_holds_the_sweep_off() {
 }
 
 #[test]
-fn a_clock_that_steps_back_stops_nothing() {
+fn a_backward_clock_step_blocks_no_transition() {
     // KAFKA-5415.
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     desk.now = at(10);
@@ -180,7 +180,7 @@ fn many_ids_time_out_in_the_order_of_their_deadlines() {
 }
 
 #[test]
-fn an_unused_id_is_forgotten_after_the_expiration() {
+fn an_unused_transactional_id_expires() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 1));
         desk.now = at(999_500 + WEEK - 1);
@@ -215,7 +215,7 @@ fn an_unused_id_is_forgotten_after_the_expiration() {
 }
 
 #[test]
-fn an_id_with_something_open_is_never_forgotten() {
+fn a_transactional_id_with_an_incomplete_transaction_never_expires() {
     for state in [Ongoing, PrepareCommit, PrepareAbort] {
         let mut desk = Desk::given(TV2, &stored(state, 7, 1));
         desk.now = at(i64::MAX);
@@ -225,7 +225,7 @@ fn an_id_with_something_open_is_never_forgotten() {
 }
 
 #[test]
-fn an_id_that_was_never_logged_is_forgotten_too() {
+fn a_transactional_id_that_was_never_logged_also_expires() {
     // KAFKA-14880.
     let mut desk = Desk::new(TV2);
     desk.ask(Request::InitProducerId(init(None)));
@@ -243,7 +243,7 @@ fn an_id_that_was_never_logged_is_forgotten_too() {
 }
 
 #[test]
-fn tombstones_that_are_not_durable_forget_nothing() {
+fn a_failed_tombstone_append_expires_nothing() {
     let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, 1));
     let before = desk.coordinator.clone();
     desk.now = at(999_500 + WEEK);
@@ -259,7 +259,7 @@ fn tombstones_that_are_not_durable_forget_nothing() {
 }
 
 #[test]
-fn a_tombstone_that_is_reported_twice_does_not_undo_what_came_between() {
+fn a_duplicate_tombstone_result_does_not_undo_later_changes() {
     let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, 1));
     desk.now = at(999_500 + WEEK);
     desk.step(Input::RemoveExpiredTransactionalIds);
@@ -279,7 +279,7 @@ fn a_tombstone_that_is_reported_twice_does_not_undo_what_came_between() {
 }
 
 #[test]
-fn tombstones_of_an_ended_leadership_forget_nothing() {
+fn tombstones_of_a_stale_coordinator_epoch_expire_nothing() {
     let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, 1));
     desk.now = at(999_500 + WEEK);
     desk.step(Input::RemoveExpiredTransactionalIds);

@@ -7,7 +7,7 @@ use TransactionState::{
 const TIMED_OUT: AppendOutcome = AppendOutcome::Failed(ErrorCode::RequestTimedOut);
 
 #[test]
-fn the_errors_of_the_log_as_clients_see_them() {
+fn append_errors_map_to_client_errors() {
     use ErrorCode::{
         CoordinatorNotAvailable, InvalidProducerEpoch, KafkaStorageError, MessageTooLarge,
         NotCoordinator, NotEnoughReplicas, NotEnoughReplicasAfterAppend, NotLeaderOrFollower,
@@ -61,7 +61,7 @@ fn a_failed_append_changes_nothing_and_frees_the_id() {
 }
 
 #[test]
-fn nothing_is_answered_and_nothing_holds_before_the_record_is_durable() {
+fn no_response_or_state_change_before_the_record_is_durable() {
     // An answer that outruns its record is forgotten by a failover.
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     desk.ask(Request::AddPartitionsToTxn(add(
@@ -75,7 +75,7 @@ fn nothing_is_answered_and_nothing_holds_before_the_record_is_durable() {
 }
 
 #[test]
-fn every_request_waits_while_an_append_is_under_way() {
+fn a_pending_append_gives_every_request_concurrent_transactions() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     desk.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     desk.answers.clear();
@@ -92,7 +92,7 @@ fn every_request_waits_while_an_append_is_under_way() {
 }
 
 #[test]
-fn a_tv1_fence_that_is_not_logged_keeps_its_epoch_and_does_not_rise_again() {
+fn a_failed_tv1_fence_append_keeps_its_epoch_and_does_not_bump_again() {
     // KAFKA-9666.
     let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
     for _ in 0..5 {
@@ -124,7 +124,7 @@ fn a_tv1_fence_that_is_not_logged_keeps_its_epoch_and_does_not_rise_again() {
 }
 
 #[test]
-fn a_tv2_fence_that_is_not_logged_never_happened() {
+fn a_failed_tv2_fence_append_has_no_effect() {
     // KAFKA-19367's follow-up.
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     let before = desk.coordinator.owner(&id()).cloned();
@@ -140,7 +140,7 @@ fn a_tv2_fence_that_is_not_logged_never_happened() {
 }
 
 #[test]
-fn a_fence_whose_append_is_refused_answers_the_error_not_that_it_took_place() {
+fn a_failed_fence_append_returns_the_append_error() {
     let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
     desk.ask(Request::InitProducerId(init(None)));
     desk.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
@@ -151,7 +151,7 @@ fn a_fence_whose_append_is_refused_answers_the_error_not_that_it_took_place() {
 }
 
 #[test]
-fn an_append_that_ends_under_another_leadership_changes_nothing() {
+fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     let open = stored(Ongoing, 7, 1);
     let mut ended = Desk::given(TV2, &open);
     ended.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
@@ -205,7 +205,7 @@ fn an_append_that_ends_under_another_leadership_changes_nothing() {
 }
 
 #[test]
-fn a_ticket_that_comes_back_twice_is_refused_the_second_time() {
+fn a_duplicate_append_result_is_ignored() {
     let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
     desk.ask(Request::InitProducerId(init(None)));
     let ticket = desk.appends[0].clone();
@@ -272,7 +272,7 @@ fn the_record_of_a_prepared_overflow_byte_by_byte() {
 }
 
 #[test]
-fn a_cluster_below_version_1_writes_classic_values() {
+fn transaction_version_0_writes_version_0_log_values() {
     let mut desk = Desk::new(TransactionVersion::V0);
     assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
     let value = [

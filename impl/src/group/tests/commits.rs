@@ -22,7 +22,7 @@ fn static_group() -> Host {
 }
 
 #[test]
-fn who_may_commit() {
+fn offset_commit_validates_member_id_instance_id_and_generation() {
     let missing = Host::new;
     let simple = || {
         let mut host = Host::new();
@@ -178,7 +178,7 @@ fn who_may_commit() {
 }
 
 #[test]
-fn what_is_asked_before_the_group() {
+fn txn_offset_commit_rejects_an_empty_group_id_or_transactional_id() {
     let mut host = Host::new();
     let mut send = |edit: &dyn Fn(&mut TxnOffsetCommit)| {
         let mut commit = TxnOffsetCommit {
@@ -210,7 +210,7 @@ fn what_is_asked_before_the_group() {
 }
 
 #[test]
-fn the_first_commit_of_a_transaction_asks_and_later_ones_do_not() {
+fn only_the_first_txn_offset_commit_of_a_transaction_is_verified() {
     for (version, verify_only) in [(3, true), (4, true), (5, false)] {
         let mut host = Host::new();
         host.version = version;
@@ -236,7 +236,7 @@ fn the_first_commit_of_a_transaction_asks_and_later_ones_do_not() {
 }
 
 #[test]
-fn the_coordinators_refusals_are_translated() {
+fn verification_errors_are_translated_by_version() {
     // By version: 1, 3, 4, 5.
     let load = CoordinatorLoadInProgress;
     let gone = CoordinatorNotAvailable;
@@ -273,7 +273,7 @@ fn the_coordinators_refusals_are_translated() {
 }
 
 #[test]
-fn too_much_metadata_is_refused_by_partition() {
+fn offset_metadata_too_large_is_returned_per_partition() {
     let mut host = Host::new();
     let mut offsets = to_commit(&[(0, 1), (1, 2)]);
     offsets[0].metadata = "x".repeat(4097);
@@ -303,7 +303,7 @@ fn too_much_metadata_is_refused_by_partition() {
 }
 
 #[test]
-fn staged_offsets_show_when_their_transaction_commits() {
+fn pending_offsets_become_visible_when_their_transaction_commits() {
     let mut host = Host::new();
     host.commit(&[(0, 1)]);
     host.stage(1, 0, &[(0, 10), (1, 11)]);
@@ -321,7 +321,7 @@ fn staged_offsets_show_when_their_transaction_commits() {
 }
 
 #[test]
-fn everything_is_listed_when_nothing_is_named() {
+fn offset_fetch_without_partitions_returns_all_offsets() {
     let mut host = Host::new();
     host.commit(&[(2, 1), (0, 1)]);
     host.stage(1, 0, &[(1, 10)]);
@@ -346,7 +346,7 @@ fn everything_is_listed_when_nothing_is_named() {
 }
 
 #[test]
-fn the_later_record_wins_whichever_shows_first() {
+fn the_later_offset_record_wins_regardless_of_commit_order() {
     // Staged, then committed plainly, then the transaction commits: the plain one was written later.
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10)]);
@@ -371,7 +371,7 @@ fn the_later_record_wins_whichever_shows_first() {
 }
 
 #[test]
-fn a_producers_epoch_is_checked_where_it_writes() {
+fn txn_offset_commit_checks_the_producer_epoch_on_append() {
     let mut host = Host::new();
     host.stage(1, 3, &[(0, 1)]);
     host.mark(1, 4, Abort).unwrap();
@@ -381,7 +381,7 @@ fn a_producers_epoch_is_checked_where_it_writes() {
 }
 
 #[test]
-fn plain_reads_are_of_what_is_replicated_and_stable_ones_wait() {
+fn offset_fetch_returns_replicated_offsets_and_require_stable_waits() {
     let mut host = Host::new();
     host.commit(&[(0, 1)]);
     let request = host.request();
@@ -412,7 +412,7 @@ fn plain_reads_are_of_what_is_replicated_and_stable_ones_wait() {
 }
 
 #[test]
-fn nothing_is_served_before_the_log_is_read_nor_after_the_lead_is_lost() {
+fn requests_are_rejected_while_loading_and_after_losing_leadership() {
     let mut host = Host::stable();
     host.commit_as(member(Some(1), "a", None), &[(0, 1)])
         .unwrap();

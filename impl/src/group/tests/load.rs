@@ -38,7 +38,7 @@ fn come_back(of: &GroupCoordinator, batches: &[RecordBatch]) -> GroupCoordinator
 }
 
 #[test]
-fn a_log_is_read_in_pieces() {
+fn a_log_is_loaded_in_chunks() {
     let (live, batches) = log();
     for size in 1..=batches.len() {
         let mut group = come_back(&live, &batches);
@@ -93,7 +93,7 @@ fn compressed_batches_are_read() {
 }
 
 #[test]
-fn pieces_for_another_leadership_say_nothing() {
+fn chunks_for_another_leader_epoch_are_ignored() {
     let (live, batches) = log();
     let mut group = come_back(&live, &batches);
     let before = group.clone();
@@ -128,7 +128,7 @@ fn records_of_an_unknown_type_are_skipped_and_counted() {
 }
 
 #[test]
-fn a_damaged_record_is_reported_and_nothing_is_served() {
+fn a_corrupt_record_is_reported_and_nothing_is_served() {
     let offset_key = || key(0).encode().ok();
     let group_key = || Some(Bytes::from_static(&[0, 2, 0, 1, b'g']));
     let damaged = [

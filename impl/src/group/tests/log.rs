@@ -144,7 +144,7 @@ proptest! {
 }
 
 #[test]
-fn b69_a_tombstone_before_its_record_is_followed() {
+fn b69_a_tombstone_without_an_earlier_record_is_replayed() {
     let batch = |base: i64, value: Option<Bytes>| {
         let record = NewRecord::new(
             Timestamp::from_millis(0),
@@ -177,7 +177,7 @@ fn b69_a_tombstone_before_its_record_is_followed() {
 }
 
 #[test]
-fn a_tombstone_takes_staged_offsets_along() {
+fn a_tombstone_also_removes_pending_offsets() {
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 7), (1, 7)]);
     let mut offsets = host.group.offsets().clone();

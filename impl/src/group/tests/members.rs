@@ -60,7 +60,7 @@ fn two_members_join_and_are_assigned() {
 }
 
 #[test]
-fn who_may_not_join() {
+fn join_group_validation_errors() {
     let config = GroupConfig::default();
     type Edit = fn(&mut JoinGroup);
     let cases: [(ErrorCode, Edit); 7] = [
@@ -97,7 +97,7 @@ fn who_may_not_join() {
 }
 
 #[test]
-fn an_id_that_was_given_out_is_waited_for() {
+fn member_id_required_creates_a_pending_member_that_expires() {
     let mut host = Host::stable();
     let request = host.request();
     let mut it = join(request, "", "b");
@@ -121,7 +121,7 @@ fn an_id_that_was_given_out_is_waited_for() {
 }
 
 #[test]
-fn an_empty_group_waits_for_more_members_and_again_where_some_come() {
+fn the_initial_rebalance_delay_is_extended_when_members_join() {
     let mut host = Host::with(GroupConfig::default());
     let quiet = |host: &mut Host, at: i64| {
         host.now = at;
@@ -144,7 +144,7 @@ fn an_empty_group_waits_for_more_members_and_again_where_some_come() {
 }
 
 #[test]
-fn an_empty_group_waits_no_longer_than_its_first_member_lets_it() {
+fn the_initial_rebalance_delay_is_capped_by_the_rebalance_timeout() {
     let mut host = Host::with(GroupConfig::default());
     host.join("", "a");
     // One more in each of 20 delays: together a minute, the rebalance timeout.
@@ -158,7 +158,7 @@ fn an_empty_group_waits_no_longer_than_its_first_member_lets_it() {
 }
 
 #[test]
-fn an_empty_group_waits_for_nobody_who_was_given_an_id() {
+fn the_initial_rebalance_does_not_wait_for_pending_members() {
     let mut host = Host::new();
     let request = host.request();
     let mut it = join(request, "", "a");
@@ -177,7 +177,7 @@ fn an_empty_group_waits_for_nobody_who_was_given_an_id() {
 }
 
 #[test]
-fn who_leaves_a_group_that_still_waits_lets_it_begin() {
+fn leave_group_during_the_initial_delay_completes_the_join() {
     let mut host = Host::with(GroupConfig::default());
     host.join("", "a");
     assert_eq!(host.join("", "b"), []);
@@ -225,19 +225,19 @@ fn dropped_at(host: &mut Host) -> i64 {
 }
 
 #[test]
-fn an_absent_static_member_keeps_its_place_until_it_has_not_asked_for_its_assignment_in_time() {
+fn an_absent_static_member_is_removed_when_sync_group_times_out() {
     assert_eq!(dropped_at(&mut static_member_is_away(300_000)), 120_000);
 }
 
 #[test]
-fn an_absent_static_member_that_asks_for_its_assignment_stays() {
+fn an_absent_static_member_that_sends_sync_group_stays() {
     let mut host = static_member_is_away(300_000);
     assert_eq!(host.sync("s", 2, &[]), [Answer::SyncGroup(Ok("1".into()))]);
     assert_eq!(dropped_at(&mut host), 360_000);
 }
 
 #[test]
-fn a_group_of_absent_static_members_begins_no_generation() {
+fn a_group_of_absent_static_members_starts_no_new_generation() {
     let mut host = Host::new();
     join_static(&mut host, 300_000);
     host.sync("s", 1, &[("s", "all")]);
@@ -259,7 +259,7 @@ fn a_group_of_absent_static_members_begins_no_generation() {
 }
 
 #[test]
-fn during_a_rebalance() {
+fn requests_during_a_rebalance_return_rebalance_in_progress() {
     let mut host = two();
     host.join("", "c");
     assert_eq!(host.phase(), GroupPhase::PreparingRebalance);
@@ -285,7 +285,7 @@ fn during_a_rebalance() {
 }
 
 #[test]
-fn a_join_while_assigning_begins_again() {
+fn join_group_during_completing_rebalance_restarts_the_rebalance() {
     let mut host = Host::stable();
     host.join("", "b");
     host.join("a", "-");
@@ -296,7 +296,7 @@ fn a_join_while_assigning_begins_again() {
 }
 
 #[test]
-fn a_leader_that_never_assigns_is_dropped() {
+fn a_leader_that_never_sends_sync_group_is_removed() {
     let mut host = Host::stable();
     host.join("", "b");
     host.join("a", "-");
@@ -311,7 +311,7 @@ fn a_leader_that_never_assigns_is_dropped() {
 }
 
 #[test]
-fn silent_members_are_dropped_and_the_others_rebalance() {
+fn a_session_timeout_removes_the_member_and_triggers_a_rebalance() {
     let mut host = two();
     host.now = 9_000;
     host.beat("a", 2).unwrap();
@@ -325,7 +325,7 @@ fn silent_members_are_dropped_and_the_others_rebalance() {
 }
 
 #[test]
-fn a_clock_that_is_set_ends_no_session_and_lengthens_none() {
+fn a_clock_jump_neither_expires_nor_extends_a_session() {
     for by_ms in [3_600_000, -3_600_000] {
         let mut host = two();
         host.now = 9_000 + by_ms;
@@ -343,7 +343,7 @@ fn a_clock_that_is_set_ends_no_session_and_lengthens_none() {
 }
 
 #[test]
-fn leaving() {
+fn leave_group_removes_known_members_and_rejects_unknown_ones() {
     let mut host = two();
     assert_eq!(host.leave("x"), [Answer::LeaveGroup(Err(UnknownMemberId))]);
     assert_eq!(host.leave("b"), [Answer::LeaveGroup(Ok(()))]);
@@ -354,7 +354,7 @@ fn leaving() {
 }
 
 #[test]
-fn a_static_member_is_taken_out_by_its_static_id_alone() {
+fn leave_group_removes_a_static_member_by_instance_id_alone() {
     let mut host = Host::new();
     join_static(&mut host, 10_000);
     let mut leave = |member: &str, instance: &str| {
@@ -417,7 +417,7 @@ fn a_static_member_that_restarts_in_a_stable_group_keeps_generation_and_assignme
 }
 
 #[test]
-fn the_protocol_is_one_that_all_know_and_most_prefer() {
+fn the_selected_protocol_is_supported_by_all_and_preferred_by_most() {
     let mut host = Host::with(GroupConfig::default());
     for (id, names) in [("a", "xyz"), ("b", "zy"), ("c", "yz")] {
         let request = host.request();
@@ -437,7 +437,7 @@ fn the_protocol_is_one_that_all_know_and_most_prefer() {
 }
 
 #[test]
-fn a_generation_survives_the_coordinator() {
+fn a_generation_survives_coordinator_failover() {
     let mut host = two();
     host.step(Input::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
@@ -458,7 +458,7 @@ fn a_generation_survives_the_coordinator() {
 }
 
 #[test]
-fn an_assignment_that_cannot_be_written_is_not_given() {
+fn sync_group_fails_if_the_assignment_cannot_be_written() {
     let mut host = Host::new();
     host.join("", "a");
     let request = host.request();

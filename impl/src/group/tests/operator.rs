@@ -53,7 +53,7 @@ fn reloaded(host: &Host) -> Offsets {
 }
 
 #[test]
-fn a_deleted_topic_takes_its_offsets_along() {
+fn deleting_a_topic_deletes_its_offsets() {
     let mut host = Host::new();
     host.group.set_topics(topics(OLD, 3));
     host.commit(&[(0, 5)]);
@@ -72,7 +72,7 @@ fn a_deleted_topic_takes_its_offsets_along() {
 }
 
 #[test]
-fn offsets_of_a_topic_that_was_there_before_are_not_its_namesakes() {
+fn a_recreated_topic_does_not_inherit_offsets() {
     let mut host = Host::new();
     host.commit(&[(1, 4)]);
     host.group.set_topics(topics(OLD, 2));
@@ -96,7 +96,7 @@ fn offsets_of_a_topic_that_was_there_before_are_not_its_namesakes() {
 }
 
 #[test]
-fn an_offset_of_an_unknown_partition_is_refused_and_opens_no_transaction() {
+fn an_offset_of_an_unknown_partition_is_rejected_and_opens_no_transaction() {
     let mut host = Host::new();
     host.group.set_topics(topics(OLD, 1));
     let commit = |host: &mut Host, partitions: &[i32]| {
@@ -201,7 +201,7 @@ fn a_deletion_that_fails_leaves_the_group_as_it_was() {
 }
 
 #[test]
-fn a_group_whose_last_record_is_lost_does_not_come_back_by_an_earlier_one() {
+fn a_deleted_group_is_not_resurrected_after_a_failed_append() {
     let mut host = Host::stable();
     let end = host.group.partition().log().end_offset();
     host.leave("a");
@@ -214,7 +214,7 @@ fn a_group_whose_last_record_is_lost_does_not_come_back_by_an_earlier_one() {
 }
 
 #[test]
-fn offsets_of_a_topic_that_is_read_are_not_deleted() {
+fn offset_delete_rejects_a_subscribed_topic() {
     let mut host = reading();
     let partitions = ["in", "out"].map(|topic| TopicPartition::new(topic, 0));
     let mut offsets = to_commit(&[(0, 1), (0, 2)]);
@@ -302,7 +302,7 @@ fn groups_are_listed_and_described() {
 }
 
 #[test]
-fn a_full_group_takes_its_own_members_and_nobody_else() {
+fn a_full_group_admits_only_existing_members() {
     let mut host = Host::stable();
     let ask = |host: &Host, id: &str, max_size| {
         let join = join(RequestId(99), id, "x");
@@ -318,7 +318,7 @@ fn a_full_group_takes_its_own_members_and_nobody_else() {
 }
 
 #[test]
-fn sessions_end_without_a_look_at_the_offsets() {
+fn session_expiry_does_not_expire_offsets() {
     let mut host = Host::stable();
     host.commit_as(member(Some(1), "a", None), &[(0, 5)])
         .unwrap();
@@ -330,7 +330,7 @@ fn sessions_end_without_a_look_at_the_offsets() {
 }
 
 #[test]
-fn offsets_grow_old_from_when_the_group_was_left() {
+fn offset_retention_starts_when_the_group_becomes_empty() {
     const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
     let mut host = Host::stable();
     host.leave("a");
@@ -346,7 +346,7 @@ fn offsets_grow_old_from_when_the_group_was_left() {
 }
 
 #[test]
-fn a_stable_group_keeps_the_offsets_of_what_it_reads() {
+fn a_stable_group_retains_the_offsets_of_subscribed_topics() {
     const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
     let mut host = reading();
     let mut offsets = to_commit(&[(0, 1), (0, 2)]);
@@ -366,7 +366,7 @@ fn a_stable_group_keeps_the_offsets_of_what_it_reads() {
 }
 
 #[test]
-fn an_offset_keeps_to_the_retention_that_it_was_committed_with() {
+fn an_offset_expires_by_the_retention_time_of_its_commit() {
     let mut host = Host::new();
     let request = host.request();
     let commit = OffsetCommit {

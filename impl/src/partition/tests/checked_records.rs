@@ -39,7 +39,7 @@ fn refused(code: ErrorCode) -> Result<(), RecordsRefused> {
 }
 
 #[test]
-fn times_lie_within_their_bounds() {
+fn out_of_range_timestamps_return_invalid_timestamp() {
     let rules = RecordRules {
         timestamp_before_max_ms: 500,
         ..RecordRules::default()
@@ -55,7 +55,7 @@ fn times_lie_within_their_bounds() {
 }
 
 #[test]
-fn the_log_says_whose_time_it_keeps() {
+fn the_topic_config_determines_the_timestamp_type() {
     let by_log = RecordRules {
         timestamp_type: TimestampType::LogAppendTime,
         ..RecordRules::default()
@@ -87,7 +87,7 @@ fn a_compacted_topic_needs_keys() {
 }
 
 #[test]
-fn a_batch_has_a_largest_size() {
+fn an_oversized_batch_returns_message_too_large() {
     let batch = at(&[0]);
     let rules = |max_message_bytes| RecordRules {
         max_message_bytes,
@@ -100,7 +100,7 @@ fn a_batch_has_a_largest_size() {
 }
 
 #[test]
-fn what_is_no_batch_of_a_client_is_refused() {
+fn malformed_client_batches_are_rejected() {
     let check = |bytes: Bytes, version| {
         let rules = RecordRules::default();
         CheckedRecords::check(bytes, version, &rules, &no_codecs, NOW).map(drop)
@@ -134,7 +134,7 @@ fn what_is_no_batch_of_a_client_is_refused() {
 }
 
 #[test]
-fn checked_records_are_produced_as_others_are() {
+fn prevalidated_records_are_produced_like_others() {
     let (mut checked, mut plain) = (Leader::tv1(), Leader::tv1());
     for data in [Data::txn(1, 0, 0), Data::plain(2, 0, 0).of(3)] {
         let (request, effects) = plain.send(data);
@@ -155,7 +155,7 @@ fn checked_records_are_produced_as_others_are() {
 }
 
 #[test]
-fn a_clients_batch_begins_at_offset_0() {
+fn a_nonzero_base_offset_returns_invalid_record() {
     let batch = NewBatch {
         base_offset: Offset::new(1),
         ..Data::plain(1, 0, 0).batch()
@@ -182,7 +182,7 @@ proptest! {
 }
 
 #[test]
-fn the_records_that_are_to_blame_are_named() {
+fn record_errors_identify_the_invalid_records() {
     let rules = RecordRules {
         is_compacted: true,
         timestamp_after_max_ms: 10,

@@ -7,7 +7,7 @@ use crate::types::TransactionResult::{Abort, Commit};
 const MAX: i16 = i16::MAX;
 
 #[test]
-fn marker_epochs() {
+fn markers_validate_the_producer_epoch() {
     // (what the partition knows: epoch, whether a transaction is open), marker epoch, TV1's answer, TV2's answer.
     let refused = Err(InvalidProducerEpoch);
     let table = [
@@ -50,7 +50,7 @@ fn marker_epochs() {
 }
 
 #[test]
-fn coordinator_epochs() {
+fn markers_validate_the_coordinator_epoch() {
     for (first, second, answer) in [
         (3, 3, Ok(())),
         (3, 4, Ok(())),
@@ -70,7 +70,7 @@ fn coordinator_epochs() {
 }
 
 #[test]
-fn b91_a_marker_ends_the_transaction_and_clears_all_that_was_its() {
+fn b91_a_marker_ends_the_transaction_and_clears_its_state() {
     // Nothing of an aborted transaction is left behind.
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
@@ -100,7 +100,7 @@ fn a_marker_without_an_open_transaction_is_appended_and_only_fences() {
 }
 
 #[test]
-fn b29_a_marker_is_answered_when_it_is_replicated() {
+fn b29_a_marker_is_acknowledged_after_replication() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
@@ -122,7 +122,7 @@ fn b29_a_marker_is_answered_when_it_is_replicated() {
 }
 
 #[test]
-fn only_aborted_transactions_are_indexed_with_the_offset_that_is_then_stable() {
+fn only_aborted_transactions_are_indexed_with_their_last_stable_offset() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.produce(Data::txn(2, 0, 0)).unwrap();
@@ -141,7 +141,7 @@ fn only_aborted_transactions_are_indexed_with_the_offset_that_is_then_stable() {
 }
 
 #[test]
-fn an_operators_marker_is_stored_and_older_than_any_coordinators() {
+fn an_admin_marker_is_accepted_until_a_coordinator_epoch_fences_it() {
     let mut leader = Leader::tv1();
     let operator = CoordinatorEpoch::OPERATOR;
     let results =

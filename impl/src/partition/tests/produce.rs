@@ -12,7 +12,7 @@ use crate::error_code::ErrorCode::{
 use crate::types::TransactionResult::{Abort, Commit};
 
 #[test]
-fn what_is_not_one_batch_of_data_is_refused() {
+fn produce_requires_exactly_one_valid_data_batch() {
     let good = Data::txn(1, 0, 0).bytes();
     let two: Bytes = [good.clone(), good.clone()].concat().into();
     let mut corrupt = good.to_vec();
@@ -47,7 +47,7 @@ fn what_is_not_one_batch_of_data_is_refused() {
 }
 
 #[test]
-fn a_batch_without_a_producer_is_nobodys_transaction() {
+fn a_batch_without_a_producer_id_opens_no_transaction() {
     let mut nobody = Data::txn(1, 0, 0).batch();
     nobody.producer = None;
     let mut leader = Leader::tv1();
@@ -80,7 +80,7 @@ fn a_transaction_needs_a_transactional_id() {
 }
 
 #[test]
-fn a_follower_refuses() {
+fn a_follower_returns_not_leader_or_follower() {
     let mut leader = Leader::tv1();
     leader.step(Input::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
@@ -96,7 +96,7 @@ fn a_follower_refuses() {
 }
 
 #[test]
-fn b14_acks_say_when_to_answer() {
+fn b14_acks_determines_when_the_response_is_sent() {
     let send = |acks| {
         let mut leader = Leader::tv1();
         let effects = leader.step(Input::Produce(Produce {
@@ -115,7 +115,7 @@ fn b14_acks_say_when_to_answer() {
 }
 
 #[test]
-fn the_first_batch_of_a_transaction_asks_and_later_ones_do_not() {
+fn only_the_first_batch_of_a_transaction_is_verified() {
     for (mut leader, verify) in [(Leader::tv1(), true), (Leader::tv2(), false)] {
         let (request, effects) = leader.send(Data::txn(7, 3, 0));
         assert_eq!(
@@ -148,7 +148,7 @@ fn the_first_batch_of_a_transaction_asks_and_later_ones_do_not() {
 }
 
 #[test]
-fn the_coordinators_refusals_are_translated() {
+fn verification_errors_are_translated() {
     use TransactionSupport::{Add, Verify, VerifyOrAbortable};
     let table: [(ErrorCode, [ErrorCode; 3]); 9] = [
         (ProducerFenced, [InvalidProducerEpoch; 3]),
@@ -180,7 +180,7 @@ fn the_coordinators_refusals_are_translated() {
 }
 
 #[test]
-fn an_answer_to_nothing_says_nothing() {
+fn a_duplicate_verification_response_is_ignored() {
     let mut leader = Leader::tv1();
     let (request, _) = leader.send(Data::txn(1, 0, 0));
     leader.answer(request, Ok(()));
@@ -189,7 +189,7 @@ fn an_answer_to_nothing_says_nothing() {
 }
 
 #[test]
-fn b72_a_repeated_batch_is_answered_with_its_first_offsets() {
+fn b72_a_duplicate_batch_returns_its_original_offsets() {
     let mut leader = Leader::unverified();
     for sequence in 0..5 {
         assert_eq!(
@@ -219,7 +219,7 @@ fn b72_a_repeated_batch_is_answered_with_its_first_offsets() {
 }
 
 #[test]
-fn a_repetition_waits_for_the_high_watermark_as_the_first_did() {
+fn a_duplicate_waits_for_the_high_watermark_like_the_original() {
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
     let again = |request, leader: &mut Leader| {
@@ -237,7 +237,7 @@ fn a_repetition_waits_for_the_high_watermark_as_the_first_did() {
 }
 
 #[test]
-fn sequences() {
+fn sequence_validation_table() {
     let max = i32::MAX;
     // What was appended (epoch, first sequence, count), then what comes, then whether it follows.
     let table = [
@@ -295,7 +295,7 @@ fn an_unknown_producer_may_begin_anywhere_in_tv1_and_at_0_in_tv2() {
 }
 
 #[test]
-fn sequences_go_on_after_a_tv1_marker_and_begin_again_after_a_tv2_marker() {
+fn sequences_continue_after_a_tv1_marker_and_reset_after_a_tv2_marker() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Commit)).unwrap();
@@ -324,7 +324,7 @@ fn sequences_go_on_after_a_tv1_marker_and_begin_again_after_a_tv2_marker() {
 }
 
 #[test]
-fn plain_data_inside_an_open_transaction_is_refused() {
+fn a_non_transactional_batch_in_an_open_transaction_returns_invalid_txn_state() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     assert_eq!(leader.produce(Data::plain(1, 0, 1)), Err(InvalidTxnState));
@@ -333,7 +333,7 @@ fn plain_data_inside_an_open_transaction_is_refused() {
 }
 
 #[test]
-fn the_first_refusal_is_the_one_that_is_answered() {
+fn produce_errors_follow_their_precedence() {
     // Of an older epoch, unverified, out of order, inside an open transaction: each fault hides the later ones.
     let mut leader = Leader::tv1();
     let (unverified, _) = leader.send(Data::txn(1, 5, 7));
@@ -360,7 +360,7 @@ fn the_first_refusal_is_the_one_that_is_answered() {
 }
 
 #[test]
-fn a_refused_question_leaves_a_trace_only_where_its_epoch_is_not_old() {
+fn a_failed_verification_keeps_its_lowest_sequence_unless_its_epoch_is_stale() {
     // Kafka 4.4: a newer epoch's sequence 0 stays the lowest until a marker, an older one's is never noted.
     for (epoch, then) in [(2, Ok(1)), (4, Err(OutOfOrderSequenceNumber))] {
         let mut leader = Leader::tv2();
@@ -376,7 +376,7 @@ fn a_refused_question_leaves_a_trace_only_where_its_epoch_is_not_old() {
 }
 
 #[test]
-fn a_new_epoch_over_an_older_open_transaction_goes_on_with_it() {
+fn a_new_epoch_continues_an_open_transaction_of_an_older_epoch() {
     // Kafka 4.4: once the coordinator says yes, the transaction keeps its first offset.
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 1, 0)).unwrap();
@@ -386,7 +386,7 @@ fn a_new_epoch_over_an_older_open_transaction_goes_on_with_it() {
 }
 
 #[test]
-fn what_is_appended_is_what_was_sent() {
+fn the_appended_batch_equals_the_produced_batch() {
     let mut leader = Leader::tv2();
     leader.produce(Data::plain(9, 0, 0)).unwrap();
     leader.produce(Data::txn(1, 0, 0).of(3)).unwrap();

@@ -60,7 +60,7 @@ fn each_isolation_level_has_its_bound() {
 }
 
 #[test]
-fn offsets_outside_the_log_are_refused_and_the_end_is_empty() {
+fn fetch_outside_the_log_is_offset_out_of_range_and_at_the_end_is_empty() {
     let mut leader = aborted_log();
     leader.replicate_all();
     for isolation in [
@@ -87,7 +87,7 @@ fn offsets_outside_the_log_are_refused_and_the_end_is_empty() {
 }
 
 #[test]
-fn a_reader_gets_whole_batches_and_at_least_one() {
+fn fetch_returns_complete_batches_and_at_least_one() {
     let mut leader = aborted_log();
     leader.replicate_all();
     let read = |from, max| {
@@ -120,7 +120,7 @@ fn a_reader_gets_whole_batches_and_at_least_one() {
 }
 
 #[test]
-fn the_aborted_list_is_for_the_data_that_is_sent() {
+fn aborted_transactions_match_the_fetched_range() {
     // M37: neither short nor of another range.
     let mut leader = aborted_log();
     leader.produce(Data::txn(3, 0, 0)).unwrap();

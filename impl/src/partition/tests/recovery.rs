@@ -26,7 +26,7 @@ fn recovered(stored: Stored) -> Partition {
 }
 
 #[test]
-fn a_follower_takes_what_the_leader_sends() {
+fn a_follower_appends_the_batches_of_the_leader() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -72,7 +72,7 @@ fn a_follower_does_not_check_epochs() {
 }
 
 #[test]
-fn losing_the_lead_refuses_all_that_waits() {
+fn losing_leadership_fails_all_waiting_requests() {
     let mut leader = Leader::tv1();
     let (parked, _) = leader.send(Data::txn(1, 0, 0));
     leader.mark(Marker::tv1(2, 0, Commit)).unwrap();
@@ -98,7 +98,7 @@ fn losing_the_lead_refuses_all_that_waits() {
 }
 
 #[test]
-fn b70_news_of_a_leadership_that_is_known_changes_nothing() {
+fn b70_a_leadership_change_with_a_known_epoch_is_ignored() {
     let mut leader = Leader::tv1();
     leader.send(Data::txn(1, 0, 0));
     let before = leader.partition.clone();
@@ -110,7 +110,7 @@ fn b70_news_of_a_leadership_that_is_known_changes_nothing() {
 }
 
 #[test]
-fn a_failed_append_is_taken_back_with_all_that_came_after() {
+fn a_failed_append_is_rolled_back_with_all_later_appends() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.replicate_all();
@@ -167,7 +167,7 @@ fn a_leader_does_not_truncate() {
 }
 
 #[test]
-fn the_snapshots_bytes_are_kafkas() {
+fn the_snapshot_encoding_matches_kafka() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(258, 3, 7).of(2)).unwrap();
     let bytes = leader.partition.snapshot().to_bytes();
@@ -188,7 +188,7 @@ fn the_snapshots_bytes_are_kafkas() {
 
 /// Its answers were lost with the broker.
 #[test]
-fn a_producer_may_send_all_again_that_it_had_in_flight_before_a_restart() {
+fn retries_of_all_in_flight_batches_are_deduplicated_after_a_restart() {
     let mut leader = Leader::unverified();
     for sequence in 0..7 {
         leader.produce(Data::plain(1, 0, sequence)).unwrap();
@@ -223,7 +223,7 @@ fn a_snapshot_with_one_batch_of_each_producer_is_read() {
 }
 
 #[test]
-fn a_bad_snapshot_is_refused() {
+fn an_invalid_snapshot_is_rejected() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     let snapshot = leader.partition.snapshot();
@@ -280,7 +280,7 @@ fn b35_a_snapshot_beyond_the_log_or_the_high_watermark_is_not_used() {
 }
 
 #[test]
-fn recovery_of_a_log_that_goes_back_is_refused() {
+fn recovery_rejects_a_log_with_decreasing_offsets() {
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
     leader.produce(Data::plain(1, 0, 1)).unwrap();
@@ -293,7 +293,7 @@ fn recovery_of_a_log_that_goes_back_is_refused() {
 }
 
 #[test]
-fn silent_producers_expire_unless_their_transaction_is_open() {
+fn idle_producers_expire_unless_their_transaction_is_open() {
     const DAY: i64 = 86_400_000;
     let mut leader = Leader::tv1();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
@@ -315,7 +315,7 @@ fn silent_producers_expire_unless_their_transaction_is_open() {
 }
 
 #[test]
-fn no_damaged_snapshot_is_taken_for_one() {
+fn every_corrupt_snapshot_is_rejected() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.produce(Data::plain(2, 3, 0)).unwrap();

@@ -182,7 +182,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
-    fn readers_see_exactly_what_was_committed(
+    fn consumers_see_exactly_the_committed_records(
         steps in proptest::collection::vec(any_step(), 0..40),
         tv2: bool,
         starts in proptest::collection::vec((any::<u8>(), 0_usize..600), 4),
@@ -201,7 +201,7 @@ proptest! {
     }
 
     #[test]
-    fn the_state_is_what_the_log_says(
+    fn the_state_equals_a_replay_of_the_log(
         steps in proptest::collection::vec(any_step(), 0..40),
         tv2: bool,
         cut: u8,

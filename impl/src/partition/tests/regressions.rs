@@ -16,7 +16,7 @@ fn asked(effects: &[Effect]) -> bool {
 }
 
 #[test]
-fn b02_a_late_produce_after_the_abort_opens_nothing() {
+fn b02_a_late_produce_after_the_abort_opens_no_transaction() {
     // P registers p0 and its Produce is held; it gives up, the abort marker lands; then the Produce arrives.
     let mut leader = Leader::tv1();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -29,7 +29,7 @@ fn b02_a_late_produce_after_the_abort_opens_nothing() {
 }
 
 #[test]
-fn b03_an_answer_from_before_the_marker_is_worth_nothing_after_it() {
+fn b03_a_marker_invalidates_an_earlier_verification() {
     let mut leader = Leader::tv1();
     let (request, _) = leader.send(Data::txn(1, 0, 0));
     // "Ongoing, and this partition is in": but before the append the transaction is aborted here.
@@ -43,7 +43,7 @@ fn b03_an_answer_from_before_the_marker_is_worth_nothing_after_it() {
 }
 
 #[test]
-fn b03_a_second_question_does_not_revive_the_first_answer() {
+fn b03_a_second_verification_does_not_revalidate_the_first() {
     let mut leader = Leader::tv1();
     let (first, _) = leader.send(Data::txn(1, 0, 0));
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -59,7 +59,7 @@ fn b03_a_second_question_does_not_revive_the_first_answer() {
 }
 
 #[test]
-fn b04_an_older_epochs_open_transaction_is_not_the_new_ones() {
+fn b04_an_open_transaction_of_an_older_epoch_does_not_skip_verification() {
     // T1's marker is on its way while T2's first batch, an epoch later, arrives: the coordinator must be asked, and it
     // says that T1 is still completing.
     let mut leader = Leader::tv2();
@@ -76,7 +76,7 @@ fn b04_an_older_epochs_open_transaction_is_not_the_new_ones() {
 }
 
 #[test]
-fn b04_the_marker_before_does_not_wipe_the_question_about_the_next_transaction() {
+fn b04_the_previous_marker_does_not_clear_the_verification_of_the_next_transaction() {
     // T2's first batch waits for the coordinator while T1's marker, which carries T2's epoch, lands (KAFKA-18654).
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
@@ -97,7 +97,7 @@ fn b04_the_marker_before_does_not_wipe_the_question_about_the_next_transaction()
 }
 
 #[test]
-fn without_verification_a_tv2_partition_still_joins_its_transaction() {
+fn with_verification_disabled_tv2_still_adds_the_partition() {
     let mut leader = Leader::unverified();
     assert!(!asked(&leader.send(Data::txn(1, 0, 0)).1));
     leader.support = TransactionSupport::Add;
@@ -120,7 +120,7 @@ fn b05_a_repeated_tv2_marker_does_not_end_the_next_transaction() {
 }
 
 #[test]
-fn b06_a_marker_that_comes_again_is_accepted_when_nothing_is_open() {
+fn b06_a_repeated_marker_is_accepted_without_an_open_transaction() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Abort)).unwrap();
@@ -130,7 +130,7 @@ fn b06_a_marker_that_comes_again_is_accepted_when_nothing_is_open() {
 }
 
 #[test]
-fn b31_a_marker_for_a_forgotten_producer_is_accepted() {
+fn b31_a_marker_for_an_expired_producer_is_accepted() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
@@ -141,7 +141,7 @@ fn b31_a_marker_for_a_forgotten_producer_is_accepted() {
 }
 
 #[test]
-fn b32_a_coordinator_that_lost_its_leadership_decides_nothing() {
+fn b32_a_deposed_coordinator_gets_transaction_coordinator_fenced() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Commit).by(2)).unwrap();
@@ -175,7 +175,7 @@ fn a7_the_coordinator_epoch_stops_a_zombie_coordinator() {
 }
 
 #[test]
-fn b36_a_bound_that_was_taken_stays_the_bound() {
+fn b36_a_fetch_keeps_its_upper_bound_when_the_high_watermark_advances() {
     // KAFKA-9807: the high watermark moves between the bound and the read.
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
@@ -191,7 +191,7 @@ fn b36_a_bound_that_was_taken_stays_the_bound() {
 }
 
 #[test]
-fn b37_an_abort_between_the_read_and_the_list_is_in_the_list() {
+fn b37_an_abort_during_a_fetch_exposes_no_aborted_records() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -212,7 +212,7 @@ fn b37_an_abort_between_the_read_and_the_list_is_in_the_list() {
 }
 
 #[test]
-fn b40_a_later_batch_does_not_overtake_an_earlier_one_that_is_being_asked_about() {
+fn b40_a_later_batch_does_not_overtake_one_awaiting_verification() {
     for mut leader in [Leader::tv1(), Leader::tv2()] {
         let (first, _) = leader.send(Data::txn(1, 0, 0));
         let (second, _) = leader.send(Data::txn(1, 0, 1));
@@ -226,7 +226,7 @@ fn b40_a_later_batch_does_not_overtake_an_earlier_one_that_is_being_asked_about(
 }
 
 #[test]
-fn b47_plain_data_cannot_hide_in_a_transaction() {
+fn b47_a_non_transactional_batch_is_rejected_in_an_open_transaction() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     assert_eq!(leader.produce(Data::plain(1, 0, 1)), Err(InvalidTxnState));
@@ -236,7 +236,7 @@ fn b47_plain_data_cannot_hide_in_a_transaction() {
 }
 
 #[test]
-fn b52_a_marker_counts_as_life() {
+fn b52_a_marker_defers_producer_expiry() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 3, 0)).unwrap();
     leader.now = 86_400_000;
@@ -249,7 +249,7 @@ fn b52_a_marker_counts_as_life() {
 }
 
 #[test]
-fn b33_a_late_marker_of_an_older_epoch_decides_nothing() {
+fn b33_a_late_marker_of_an_older_epoch_returns_invalid_producer_epoch() {
     // The older transaction is closed by the marker that also raises the epoch; its copy comes after the new data.
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();

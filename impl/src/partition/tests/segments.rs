@@ -112,7 +112,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn readers_see_the_same_wherever_the_batches_are(
+    fn consumers_see_the_same_records_from_memory_and_from_segments(
         steps in proptest::collection::vec(any_step(), 0..30),
         tv2: bool,
         part: u8,
@@ -132,7 +132,7 @@ proptest! {
     }
 
     #[test]
-    fn readers_see_the_same_once_compaction_has_taken_aborted_transactions(
+    fn consumers_see_the_same_records_after_compaction_removes_aborted_transactions(
         steps in proptest::collection::vec(any_step(), 0..30),
         tv2: bool,
         part: u8,
@@ -283,7 +283,7 @@ fn stored_range(partition: &Partition, from: i64) -> StoredRange {
 }
 
 #[test]
-fn a_read_below_what_is_held_is_never_answered_with_the_next_batch_that_is() {
+fn a_fetch_of_evicted_offsets_never_skips_to_the_batches_in_memory() {
     let (leader, all) = half_stored();
     let partition = &leader.partition;
     assert_eq!(partition.log().held_from(), Offset::new(4));
@@ -309,7 +309,7 @@ fn a_read_below_what_is_held_is_never_answered_with_the_next_batch_that_is() {
 }
 
 #[test]
-fn what_changes_while_segments_are_read_is_seen() {
+fn a_segment_read_sees_log_start_and_leadership_changes() {
     let (mut leader, all) = half_stored();
     let range = stored_range(&leader.partition, 0);
     let answer = |leader: &Leader| leader.partition.read_stored(&range, vec![all[0].clone()]);
@@ -326,7 +326,7 @@ fn what_changes_while_segments_are_read_is_seen() {
 }
 
 #[test]
-fn what_was_read_before_a_compaction_is_read_again() {
+fn a_segment_read_is_repeated_after_a_concurrent_compaction() {
     let (mut leader, all) = half_stored();
     let range = stored_range(&leader.partition, 0);
     let marker = Offset::new(2);
@@ -345,7 +345,7 @@ fn what_was_read_before_a_compaction_is_read_again() {
 }
 
 #[test]
-fn what_is_not_replicated_is_kept_and_can_be_taken_back() {
+fn unreplicated_batches_are_not_evicted_and_can_be_rolled_back() {
     let mut leader = Leader::unverified();
     for sequence in 0..4 {
         leader.produce(Data::plain(1, 0, sequence)).unwrap();

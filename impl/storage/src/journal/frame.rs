@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn goes_round() {
+    fn frames_round_trip() {
         let bytes = frame();
         let header = Header::read(&bytes).unwrap();
         assert!(header.covers(&bytes));
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn every_changed_byte_is_seen() {
+    fn every_changed_byte_is_detected() {
         let good = frame();
         for at in 0..good.len() {
             let mut bad = good.clone();

@@ -10,7 +10,7 @@ fn read(file: &dyn DiskFile) -> Vec<u8> {
 }
 
 #[test]
-fn what_was_flushed_stays_and_the_rest_is_torn_between_sectors() {
+fn fsynced_data_survives_power_loss_and_the_rest_tears_at_sector_boundaries() {
     let mut ends = [0; 3];
     for seed in 0..200 {
         let disk = SimDisk::new(seed);
@@ -35,7 +35,7 @@ fn what_was_flushed_stays_and_the_rest_is_torn_between_sectors() {
 }
 
 #[test]
-fn names_need_a_flush_of_their_directory() {
+fn directory_entries_need_a_directory_fsync() {
     let mut lost = 0;
     for seed in 0..50 {
         let disk = SimDisk::new(seed);
@@ -52,7 +52,7 @@ fn names_need_a_flush_of_their_directory() {
 }
 
 #[test]
-fn a_flush_that_failed_is_not_made_good_by_the_next() {
+fn a_later_fsync_does_not_repair_a_failed_one() {
     let lost = (0..20).filter(|seed| {
         let disk = SimDisk::new(*seed);
         let file = disk.create("f").unwrap();
@@ -69,7 +69,7 @@ fn a_flush_that_failed_is_not_made_good_by_the_next() {
 }
 
 #[test]
-fn the_power_goes_in_the_middle_of_an_operation() {
+fn power_can_fail_during_an_operation() {
     let disk = SimDisk::new(1);
     disk.cut_power_at(2);
     let file = disk.create("f").unwrap();
@@ -80,7 +80,7 @@ fn the_power_goes_in_the_middle_of_an_operation() {
 }
 
 #[test]
-fn a_full_disk_refuses_to_grow() {
+fn a_full_disk_rejects_file_growth() {
     let disk = SimDisk::new(1);
     disk.set_capacity(1000);
     let file = disk.create("f").unwrap();
@@ -92,7 +92,7 @@ fn a_full_disk_refuses_to_grow() {
 }
 
 #[test]
-fn a_process_that_ends_in_the_middle_of_an_operation_loses_nothing() {
+fn a_process_crash_during_an_operation_loses_nothing() {
     let disk = SimDisk::new(1);
     disk.cut_power_at(2);
     let file = disk.create("f").unwrap();

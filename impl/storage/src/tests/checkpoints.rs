@@ -18,7 +18,7 @@ fn one_batch(disk: &SimDisk) -> Storage {
 }
 
 #[test]
-fn what_compaction_has_stored_is_told_by_the_next_checkpoint() {
+fn the_next_checkpoint_reports_batches_stored_during_compaction() {
     let mut storage = one_batch(&SimDisk::new(1));
     storage.background.compact(NOW).unwrap();
     let stored = storage.background.checkpoint(NOW).unwrap();
@@ -28,7 +28,7 @@ fn what_compaction_has_stored_is_told_by_the_next_checkpoint() {
 }
 
 #[test]
-fn a_deletion_waits_like_a_batch_and_so_does_what_has_failed() {
+fn a_topic_deletion_stays_pending_until_a_checkpoint_succeeds() {
     let disk = SimDisk::new(1);
     let mut storage = one_batch(&disk);
     storage.background.checkpoint(NOW).unwrap();
@@ -46,7 +46,7 @@ fn a_deletion_waits_like_a_batch_and_so_does_what_has_failed() {
 }
 
 #[test]
-fn after_a_name_in_doubt_no_round_is_tried_again() {
+fn no_checkpoint_is_retried_after_a_failed_rename_or_directory_fsync() {
     let mut in_doubt = 0;
     for operation in 1.. {
         let disk = SimDisk::new(1);
@@ -72,7 +72,7 @@ fn after_a_name_in_doubt_no_round_is_tried_again() {
 }
 
 #[test]
-fn files_that_cannot_be_removed_keep_no_others_and_are_tried_again() {
+fn a_failed_file_removal_blocks_no_others_and_is_retried() {
     let topics = [1, 2, 3].map(uuid::Uuid::from_u128);
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();

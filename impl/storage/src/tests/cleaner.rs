@@ -83,7 +83,7 @@ fn has_swap_files(disk: &SimDisk) -> bool {
 }
 
 #[test]
-fn a_log_that_cannot_be_read_is_told_once_and_stops_no_other() {
+fn an_unreadable_log_is_reported_once_and_blocks_no_other() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, 3);
     let before = log_files(&disk, at(2)).len();
@@ -100,7 +100,7 @@ fn a_log_that_cannot_be_read_is_told_once_and_stops_no_other() {
 }
 
 #[test]
-fn a_log_is_compacted_again_once_what_is_damaged_is_deleted() {
+fn compaction_resumes_once_the_corrupt_data_is_deleted() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, 1);
     let files = log_files(&disk, at(0));
@@ -142,7 +142,7 @@ fn compaction_that_fails_leaves_no_files_behind() {
 }
 
 #[test]
-fn compaction_does_not_take_the_last_room() {
+fn compaction_does_not_use_the_last_free_space() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, 1);
     let used: u64 = disk.files().iter().map(|(_, length)| length).sum();
@@ -273,7 +273,7 @@ fn the_journal_does_not_grow_while_a_log_is_compacted() {
 }
 
 #[test]
-fn what_was_learned_of_a_log_does_not_outlive_its_end() {
+fn truncation_discards_the_offset_map() {
     let disk = SimDisk::new(1);
     let Storage {
         mut journal,
@@ -308,7 +308,7 @@ fn what_was_learned_of_a_log_does_not_outlive_its_end() {
 }
 
 #[test]
-fn a_topic_may_go_while_it_is_compacted() {
+fn a_topic_can_be_deleted_during_compaction() {
     let disk = SimDisk::new(1);
     let Storage {
         mut journal,
@@ -330,7 +330,7 @@ fn a_topic_may_go_while_it_is_compacted() {
 }
 
 #[test]
-fn a_checkpoint_that_fails_in_between_ends_the_round_and_loses_nothing() {
+fn a_failed_checkpoint_ends_the_compaction_pass_and_loses_nothing() {
     let mut failed = 0;
     for fails in 1..200 {
         let disk = SimDisk::new(1);
@@ -366,7 +366,7 @@ fn a_checkpoint_that_fails_in_between_ends_the_round_and_loses_nothing() {
 }
 
 #[test]
-fn what_was_broken_off_is_gone_on_with_whenever_the_power_goes() {
+fn interrupted_compaction_resumes_after_power_loss_at_any_point() {
     // The last segment is not compacted.
     let compacted = [14, 15, 16, 17, 18, 19];
     let mut steps = 0;

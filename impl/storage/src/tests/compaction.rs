@@ -101,7 +101,7 @@ fn left(batches: &[RecordBatch]) -> Vec<i64> {
 }
 
 #[test]
-fn keys_are_learned_as_far_as_memory_goes_and_the_next_round_goes_on_there() {
+fn a_full_offset_map_ends_the_pass_and_the_next_pass_resumes_there() {
     let keys = ["a", "b", "c", "a", "b", "c", "d"];
     let batches: Vec<_> = (0..)
         .zip(keys)
@@ -118,7 +118,7 @@ fn keys_are_learned_as_far_as_memory_goes_and_the_next_round_goes_on_there() {
 }
 
 #[test]
-fn a_deletion_goes_no_sooner_than_what_it_deletes() {
+fn a_tombstone_is_never_removed_before_the_value_it_deletes() {
     let batches = [
         record(0, "a", Some("1")),
         record(1, "b", Some("1")),
@@ -131,7 +131,7 @@ fn a_deletion_goes_no_sooner_than_what_it_deletes() {
 }
 
 #[test]
-fn who_has_read_a_value_has_the_time_to_hear_of_its_deletion() {
+fn tombstones_are_retained_until_the_delete_horizon() {
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     let config = [
@@ -165,7 +165,7 @@ fn who_has_read_a_value_has_the_time_to_hear_of_its_deletion() {
 }
 
 #[test]
-fn records_stay_as_they_are_for_as_long_as_their_topic_says() {
+fn min_compaction_lag_delays_compaction() {
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     let config = [
@@ -190,7 +190,7 @@ fn records_stay_as_they_are_for_as_long_as_their_topic_says() {
 }
 
 #[test]
-fn memory_may_end_in_the_middle_of_a_batch() {
+fn the_offset_map_can_fill_up_in_the_middle_of_a_batch() {
     let mut second = NewBatch {
         base_offset: Offset::new(1),
         leader_epoch: Some(LeaderEpoch::new(1)),
@@ -262,7 +262,7 @@ fn the_last_batch_of_a_known_producer_stays_without_its_records() {
 }
 
 #[test]
-fn a_segment_without_records_does_not_keep_what_lies_behind_it_from_retention() {
+fn a_segment_without_records_does_not_block_retention_of_later_ones() {
     let disk = SimDisk::new(1);
     let known = Options {
         producer_expiration_ms: i64::MAX,

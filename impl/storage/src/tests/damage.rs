@@ -23,7 +23,7 @@ fn three_batches(disk: &SimDisk, rests: bool) {
 const FIRST: &str = "journal/0000000001-00000000000000000001.wal";
 
 #[test]
-fn damage_below_what_was_flushed_refuses_to_start() {
+fn corruption_of_fsynced_data_prevents_startup() {
     for (frame, rests) in [(1, false), (2, false), (3, true)] {
         let disk = SimDisk::new(1);
         three_batches(&disk, rests);
@@ -54,7 +54,7 @@ fn cut(disk: &SimDisk, path: &str, offset: u64) {
 }
 
 #[test]
-fn whoever_goes_on_without_the_end_of_the_journal_gives_nothing_out_twice() {
+fn truncating_a_corrupt_journal_reuses_no_producer_id_or_leader_epoch() {
     let disk = SimDisk::new(1);
     let mut next = 0;
     for term in 1..=3 {
@@ -83,7 +83,7 @@ fn whoever_goes_on_without_the_end_of_the_journal_gives_nothing_out_twice() {
 }
 
 #[test]
-fn directories_of_others_are_left_alone() {
+fn foreign_directories_are_not_modified() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("letter.txt"), "dear").unwrap();
     let disk = RealDisk::new(dir.path()).unwrap();
@@ -100,7 +100,7 @@ fn directories_of_others_are_left_alone() {
 }
 
 #[test]
-fn logs_without_a_checkpoint_are_refused_and_left_alone() {
+fn logs_without_a_checkpoint_are_rejected_and_not_modified() {
     for keeps_journal in [false, true] {
         let disk = SimDisk::new(1);
         three_batches(&disk, true);
@@ -148,7 +148,7 @@ fn one_record(disk: &SimDisk, value: Vec<u8>) {
 }
 
 #[test]
-fn a_record_that_looks_like_a_frame_is_none() {
+fn a_record_that_looks_like_a_frame_is_not_replayed_as_one() {
     const FRAME: usize = 4096;
     // What a broker would write in the place of the record below.
     let other = SimDisk::new(2);
@@ -177,7 +177,7 @@ fn a_record_that_looks_like_a_frame_is_none() {
 }
 
 #[test]
-fn a_journal_under_the_format_of_another_directory_is_refused() {
+fn a_journal_from_another_data_directory_is_rejected() {
     let (disk, other) = (SimDisk::new(1), SimDisk::new(2));
     three_batches(&disk, true);
     three_batches(&other, true);
@@ -189,7 +189,7 @@ fn a_journal_under_the_format_of_another_directory_is_refused() {
 }
 
 #[test]
-fn an_empty_frame_that_is_lost_hides_nothing_that_a_checkpoint_has_in_part() {
+fn a_lost_empty_frame_hides_no_partially_checkpointed_entries() {
     let disk = SimDisk::new(1);
     three_batches(&disk, false);
     disk.kill();
@@ -223,7 +223,7 @@ fn an_empty_frame_that_is_lost_hides_nothing_that_a_checkpoint_has_in_part() {
 }
 
 #[test]
-fn a_bad_sector_behind_the_end_of_the_journal_prevents_no_start() {
+fn a_bad_sector_after_the_end_of_the_journal_does_not_prevent_startup() {
     let disk = SimDisk::new(1);
     three_batches(&disk, false);
     disk.kill();
@@ -235,7 +235,7 @@ fn a_bad_sector_behind_the_end_of_the_journal_prevents_no_start() {
 }
 
 #[test]
-fn a_bad_sector_that_may_say_what_was_durable_is_no_end() {
+fn a_bad_sector_after_a_corrupt_frame_is_not_treated_as_a_torn_tail() {
     let disk = SimDisk::new(1);
     three_batches(&disk, false);
     disk.kill();

@@ -78,7 +78,7 @@ fn unread(reader: &Reader, batches: &[RecordBatch]) -> Vec<usize> {
 }
 
 #[test]
-fn all_but_the_damaged_batch_is_read() {
+fn all_but_the_corrupt_batch_is_readable() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     let places = places(&disk, &batches);
@@ -96,7 +96,7 @@ fn all_but_the_damaged_batch_is_read() {
 }
 
 #[test]
-fn behind_a_damaged_header_the_index_leads_on() {
+fn reads_resume_at_the_next_index_entry_after_a_corrupt_header() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     let places = places(&disk, &batches);
@@ -123,7 +123,7 @@ fn behind_a_damaged_header_the_index_leads_on() {
 
 /// Or every fetch there would read a gigabyte.
 #[test]
-fn no_more_is_read_than_a_batch_can_have() {
+fn a_corrupt_batch_length_is_rejected_before_reading() {
     let disk = SimDisk::new(1);
     let options = Options {
         segment_bytes: 100 << 20,
@@ -150,7 +150,7 @@ fn no_more_is_read_than_a_batch_can_have() {
 }
 
 #[test]
-fn however_much_is_damaged_no_other_batch_is_read() {
+fn random_corruption_never_returns_a_wrong_batch() {
     for seed in 0..30 {
         let disk = SimDisk::new(seed);
         let (storage, batches) = many_batches(&disk);
@@ -183,7 +183,7 @@ fn however_much_is_damaged_no_other_batch_is_read() {
 
 /// A disk that cannot read a sector refuses whatever would touch it.
 #[test]
-fn all_around_a_bad_sector_is_read() {
+fn batches_around_a_bad_sector_are_readable() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     let places = places(&disk, &batches);
@@ -198,7 +198,7 @@ fn all_around_a_bad_sector_is_read() {
 }
 
 #[test]
-fn what_is_left_of_a_segment_is_read() {
+fn the_rest_of_a_truncated_segment_is_readable() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     let places = places(&disk, &batches);
@@ -209,7 +209,7 @@ fn what_is_left_of_a_segment_is_read() {
 }
 
 #[test]
-fn a_damaged_index_hides_nothing() {
+fn a_corrupt_index_hides_no_batch() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     for (path, length) in files(&disk, ".index") {
@@ -238,7 +238,7 @@ fn a_damaged_index_hides_nothing() {
 }
 
 #[test]
-fn a_time_is_found_behind_what_is_damaged() {
+fn timestamp_lookup_continues_past_corruption() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     let (path, position) = &places(&disk, &batches)[66];

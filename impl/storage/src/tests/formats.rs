@@ -41,7 +41,7 @@ fn bytes(record: &Metadata) -> Vec<u8> {
 }
 
 #[test]
-fn records_go_round_and_need_every_byte() {
+fn metadata_records_round_trip_and_need_every_byte() {
     for record in every_kind() {
         let bytes = Bytes::from(bytes(&record));
         assert_eq!(Metadata::take(bytes.clone()), Ok(record));
@@ -54,7 +54,7 @@ fn records_go_round_and_need_every_byte() {
 }
 
 #[test]
-fn a_length_never_asks_for_more_than_is_there() {
+fn a_corrupt_length_never_allocates_beyond_the_input() {
     for record in every_kind() {
         let good = bytes(&record);
         for at in 2..good.len() {
@@ -67,7 +67,7 @@ fn a_length_never_asks_for_more_than_is_there() {
 }
 
 #[test]
-fn what_a_later_release_wrote_is_named() {
+fn an_unknown_kind_or_version_is_reported() {
     let later = FormatError::Unknown {
         kind: 77,
         version: 0,

@@ -34,7 +34,7 @@ fn full(disk: &SimDisk) -> i64 {
 }
 
 #[test]
-fn a_topic_can_be_deleted() {
+fn a_topic_can_be_deleted_on_a_full_disk() {
     let disk = SimDisk::new(1);
     let end = full(&disk);
     let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
@@ -51,7 +51,7 @@ fn a_topic_can_be_deleted() {
 }
 
 #[test]
-fn records_can_be_deleted() {
+fn records_can_be_deleted_on_a_full_disk() {
     let disk = SimDisk::new(2);
     let end = full(&disk);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
@@ -85,7 +85,7 @@ fn filled(disk: &SimDisk, waiting: usize) {
 }
 
 #[test]
-fn a_full_disk_starts_again_and_again_until_something_is_deleted() {
+fn a_full_disk_allows_repeated_restarts_until_space_is_freed() {
     // Without a checkpoint each start takes a page of the reserve, which is small here.
     for (waiting, has_time, starts) in [
         (1, true, 20),
@@ -119,7 +119,7 @@ fn a_full_disk_starts_again_and_again_until_something_is_deleted() {
 }
 
 #[test]
-fn a_disk_that_fills_up_while_a_checkpoint_is_written_is_told() {
+fn low_space_is_detected_early_enough_to_write_a_checkpoint() {
     let disk = SimDisk::new(1);
     disk.set_capacity(200_000);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
@@ -136,7 +136,7 @@ fn a_disk_that_fills_up_while_a_checkpoint_is_written_is_told() {
 }
 
 #[test]
-fn a_checkpoint_that_finds_no_room_gives_back_what_it_has_taken() {
+fn a_checkpoint_that_runs_out_of_space_releases_what_it_wrote() {
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(2));

@@ -99,7 +99,7 @@ fn run(disk: &SimDisk, history: &mut History, fsync: Fsync, random: &mut Random)
 }
 
 #[test]
-fn nothing_answered_is_lost_by_a_power_cut_at_any_moment() {
+fn acknowledged_writes_survive_power_loss_at_any_point() {
     let mut cuts = 0;
     for seed in 0..2000 {
         let mut random = Random::new(seed);
@@ -122,7 +122,7 @@ fn nothing_answered_is_lost_by_a_power_cut_at_any_moment() {
 }
 
 #[test]
-fn without_flushes_nothing_answered_is_lost_by_a_kill() {
+fn with_fsync_never_acknowledged_writes_survive_a_kill() {
     for seed in 0..500 {
         let mut random = Random::new(seed);
         let disk = SimDisk::new(seed);
@@ -137,7 +137,7 @@ fn without_flushes_nothing_answered_is_lost_by_a_kill() {
 }
 
 #[test]
-fn a_failed_flush_ends_the_journal_and_its_restart_is_durable() {
+fn a_failed_fsync_stops_the_journal_and_the_recovered_state_is_durable() {
     let mut failures = 0;
     for seed in 0..500 {
         let mut random = Random::new(seed);
@@ -220,7 +220,7 @@ fn real_files_keep_what_was_written() {
 }
 
 #[test]
-fn what_no_flush_has_covered_is_flushed_once_at_the_start() {
+fn recovery_rewrites_each_frame_that_was_not_fsynced_once() {
     let operations = |frames| {
         let disk = SimDisk::new(1);
         let (mut storage, _) = open(&disk, small(Fsync::Never)).unwrap();
@@ -251,7 +251,7 @@ fn append_batches(storage: &mut Storage, offsets: std::ops::Range<i64>) {
 }
 
 #[test]
-fn without_flushes_no_file_stays_open_that_a_checkpoint_has_passed() {
+fn with_fsync_never_checkpointed_journal_files_are_closed() {
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Never)).unwrap();
     storage.journal.append(create_topic(1));
@@ -267,7 +267,7 @@ fn without_flushes_no_file_stays_open_that_a_checkpoint_has_passed() {
 }
 
 #[test]
-fn without_flushes_metadata_is_durable_with_all_that_lies_before_it() {
+fn with_fsync_never_metadata_and_all_earlier_entries_are_durable() {
     for seed in 0..200 {
         let mut random = Random::new(seed);
         let disk = SimDisk::new(seed);

@@ -40,7 +40,7 @@ fn journal_bytes(disk: &SimDisk) -> u64 {
 }
 
 #[test]
-fn a_log_that_cannot_be_written_keeps_no_other_from_its_segments() {
+fn an_unwritable_log_does_not_block_segment_writes_of_others() {
     let disk = SimDisk::new(1);
     let mut storage = stuck(&disk);
     write_elsewhere(&mut storage, 0..100);
@@ -62,7 +62,7 @@ fn a_log_that_cannot_be_written_keeps_no_other_from_its_segments() {
 }
 
 #[test]
-fn a_start_takes_from_the_journal_what_that_log_lacks_and_no_more() {
+fn recovery_replays_only_the_entries_that_the_lagging_log_lacks() {
     let disk = SimDisk::new(1);
     let mut storage = stuck(&disk);
     write_elsewhere(&mut storage, 0..100);
@@ -85,7 +85,7 @@ fn a_start_takes_from_the_journal_what_that_log_lacks_and_no_more() {
 }
 
 #[test]
-fn clients_wait_where_segments_do_not_keep_up() {
+fn backpressure_applies_while_segment_writes_lag() {
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));

@@ -18,7 +18,7 @@ fn bytes(disk: &SimDisk, path: &str) -> Vec<u8> {
 }
 
 #[test]
-fn snapshots_are_made_anew_from_the_records() {
+fn producer_snapshots_are_rebuilt_from_the_records() {
     let damage: [fn(&SimDisk, &str); 3] = [
         |disk, path| disk.remove(path).unwrap(),
         |disk, path| disk.corrupt(path, 20),
@@ -66,7 +66,7 @@ fn remove_snapshots(disk: &SimDisk) {
 }
 
 #[test]
-fn checkpoints_and_compaction_go_on_without_snapshots() {
+fn checkpoints_and_compaction_continue_without_snapshots() {
     let disk = SimDisk::new(1);
     stored(&disk);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
@@ -89,7 +89,7 @@ fn checkpoints_and_compaction_go_on_without_snapshots() {
 }
 
 #[test]
-fn indexes_are_made_anew_and_gone_on_with() {
+fn indexes_are_rebuilt_and_then_appended_to() {
     let damage: [fn(&SimDisk, &str); 2] = [
         |disk, path| disk.remove(path).unwrap(),
         |disk, path| disk.open(path).unwrap().set_len(4).unwrap(),
@@ -145,7 +145,7 @@ fn aborted(storage: &mut Storage, base: i64) {
 }
 
 #[test]
-fn aborted_transactions_are_indexed_anew() {
+fn the_transaction_index_is_rebuilt() {
     let disk = SimDisk::new(1);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
@@ -187,7 +187,7 @@ fn without_its_beginning(disk: &SimDisk) -> String {
 }
 
 #[test]
-fn producers_that_no_record_tells_of_are_not_forgotten_before_their_time() {
+fn a_snapshot_is_not_rebuilt_while_deleted_records_may_hold_unexpired_producers() {
     let disk = SimDisk::new(1);
     let last = without_its_beginning(&disk);
     let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();

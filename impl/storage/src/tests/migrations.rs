@@ -36,7 +36,7 @@ const TWO: [Step; 2] = [
 ];
 
 #[test]
-fn each_step_is_taken_once_whenever_the_power_goes() {
+fn each_migration_step_applies_once_despite_power_loss_at_any_point() {
     for operation in 1.. {
         let disk = SimDisk::new(operation);
         let format = Format {

@@ -67,7 +67,7 @@ pub(super) fn told(storage: &Storage) -> Vec<String> {
 }
 
 #[test]
-fn what_others_leave_beside_the_logs_stays() {
+fn foreign_files_beside_the_logs_are_kept() {
     let disk = SimDisk::new(1);
     let before = stored(&disk);
     let aside = format!("topics/{}-0.bad", at(0).topic);
@@ -106,7 +106,7 @@ fn what_others_leave_beside_the_logs_stays() {
 }
 
 #[test]
-fn a_log_that_lacks_records_is_refused_by_its_name() {
+fn a_log_with_missing_records_fails_recovery_with_its_partition_name() {
     let removed: fn(&SimDisk, &str) = |disk, path| disk.remove(path).unwrap();
     let cut: fn(&SimDisk, &str) = |disk, path| disk.open(path).unwrap().set_len(900).unwrap();
     for damage in [removed, cut] {
@@ -154,7 +154,7 @@ fn taken_away(disk: &SimDisk) -> Vec<RecordBatch> {
 }
 
 #[test]
-fn a_partition_whose_folder_was_taken_away_goes_on_behind_its_records() {
+fn a_partition_whose_directory_was_removed_resumes_at_its_log_end_offset() {
     let disk = SimDisk::new(1);
     let left = taken_away(&disk);
     for _ in 0..2 {
@@ -186,7 +186,7 @@ fn a_partition_whose_folder_was_taken_away_goes_on_behind_its_records() {
 }
 
 #[test]
-fn offsets_are_not_given_twice_whenever_that_start_is_broken_off() {
+fn offsets_are_not_reused_if_that_recovery_is_interrupted() {
     for kills in [false, true] {
         let mut operation = 1;
         loop {
@@ -239,7 +239,7 @@ fn unmount(disk: &SimDisk) {
 }
 
 #[test]
-fn where_the_disk_of_all_topics_is_not_mounted_nothing_is_taken_for_deleted() {
+fn an_unmounted_topics_volume_is_not_treated_as_deleted_data() {
     let unmounted: [fn(&SimDisk); 2] = [unmount, |disk| disk.remove_dir("topics").unwrap()];
     for unmount in unmounted {
         let disk = SimDisk::new(1);
@@ -269,7 +269,7 @@ fn where_the_disk_of_all_topics_is_not_mounted_nothing_is_taken_for_deleted() {
 }
 
 #[test]
-fn a_directory_without_the_marker_gets_it_from_a_start_that_finds_partitions() {
+fn startup_creates_a_missing_mount_marker_if_it_finds_partitions() {
     let disk = SimDisk::new(1);
     let before = stored(&disk);
     disk.remove("topics/mounted").unwrap();
@@ -283,7 +283,7 @@ fn a_directory_without_the_marker_gets_it_from_a_start_that_finds_partitions() {
 }
 
 #[test]
-fn a_directory_without_the_marker_may_have_lost_what_the_journal_deletes() {
+fn without_the_mount_marker_topics_deleted_in_the_journal_may_be_missing() {
     let disk = SimDisk::new(1);
     stored(&disk);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
@@ -300,7 +300,7 @@ fn a_directory_without_the_marker_may_have_lost_what_the_journal_deletes() {
 }
 
 #[test]
-fn a_folder_of_a_deleted_topic_that_cannot_be_removed_prevents_no_start() {
+fn an_unremovable_directory_of_a_deleted_topic_does_not_prevent_startup() {
     let dir = format!("{}-0", uuid::Uuid::from_u128(0xde));
     let mut stayed = 0;
     for operation in 1..20 {

@@ -49,7 +49,7 @@ fn expired(config: &[(&str, &str)], now: i64) -> Option<i64> {
 }
 
 #[test]
-fn segments_go_by_time_and_by_size() {
+fn retention_deletes_segments_by_time_and_by_size() {
     let by_time = [("retention.ms", "100")];
     assert_eq!(expired(&by_time, 101), None);
     assert_eq!(expired(&by_time, 102), Some(2));
@@ -89,7 +89,7 @@ fn expired_of(times: &[i64], stored: i64, now: i64) -> Option<i64> {
 }
 
 #[test]
-fn records_without_a_time_are_as_old_as_their_last_write() {
+fn records_without_timestamps_expire_by_their_last_write_time() {
     assert_eq!(expired_of(&[-1, -1], 15, 115), None);
     assert_eq!(expired_of(&[-1, -1], 15, 116), Some(2));
     assert_eq!(expired_of(&[-1, 10, 20], 15, 116), Some(2));
@@ -99,7 +99,7 @@ fn records_without_a_time_are_as_old_as_their_last_write() {
 }
 
 #[test]
-fn an_emptied_log_goes_on_where_it_was() {
+fn an_emptied_log_keeps_its_log_end_offset() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, &[]);
     let (at, offset) = (at(0), Offset::new(10));
@@ -134,7 +134,7 @@ fn an_emptied_log_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_time_finds_the_first_batch_that_has_it() {
+fn timestamp_lookup_finds_the_first_matching_batch() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, &[]);
     // One more that is in no segment yet.

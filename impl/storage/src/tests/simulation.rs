@@ -401,7 +401,7 @@ fn next_batch(
 }
 
 #[test]
-fn whatever_breaks_off_nothing_answered_is_lost() {
+fn acknowledged_writes_survive_any_crash() {
     let (mut left_behind, mut deferred) = (0, 0);
     for seed in 0..1500 {
         let mut life = Life::new(seed, Fsync::Group);
@@ -417,7 +417,7 @@ fn whatever_breaks_off_nothing_answered_is_lost() {
 
 /// So long that compaction comes several times.
 #[test]
-fn readers_of_a_long_life_miss_nothing() {
+fn consumers_miss_nothing_across_repeated_compactions() {
     for seed in 0..100 {
         let mut life = Life::new(seed, Fsync::Group);
         if let Err(what) = life.run(80) {

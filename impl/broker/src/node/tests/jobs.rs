@@ -148,7 +148,7 @@ fn fetched_from(broker: Behind, meanwhile: Meanwhile, is_read_before: bool) -> (
 }
 
 #[test]
-fn a_reader_is_never_given_records_of_a_log_that_is_gone() {
+fn fetch_never_returns_records_deleted_during_the_read() {
     let out_of_range = ErrorCode::OffsetOutOfRange.code();
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     for is_read_before in [true, false] {
@@ -184,7 +184,7 @@ fn fetch_from(broker: &mut Behind, offset: i64) -> (i16, usize) {
 
 /// Of three batches the second one is damaged.
 #[test]
-fn a_damaged_batch_is_refused_and_told_once_and_those_around_it_are_served() {
+fn a_corrupt_batch_returns_corrupt_message_is_reported_once_and_hides_no_other() {
     let disk = SimDisk::new(1);
     let mut broker = Behind::on(&disk);
     assert_eq!(fetch_from(&mut broker, 0), (0, 3));
@@ -224,7 +224,7 @@ fn a_damaged_batch_is_refused_and_told_once_and_those_around_it_are_served() {
 }
 
 #[test]
-fn a_fetch_brings_one_batch_where_clients_take_no_answers() {
+fn fetch_returns_one_batch_when_response_memory_is_exhausted() {
     for is_read_before in [true, false] {
         let mut broker = Behind::new();
         broker.node.limit_fetches(0);
@@ -234,7 +234,7 @@ fn a_fetch_brings_one_batch_where_clients_take_no_answers() {
 }
 
 #[test]
-fn an_offset_is_found_in_the_log_that_there_is() {
+fn list_offsets_sees_deletions_during_the_read() {
     let asked = ListOffsetsPartition::default().with_timestamp(0);
     let asked = ListOffsetsTopic::default()
         .with_name(topic())
@@ -270,7 +270,7 @@ fn produce(value: &'static str) -> Bytes {
 
 /// A client need not wait for its topic before it writes to it, and what reads ahead looks at both requests at once.
 #[test]
-fn records_are_checked_again_where_their_topic_came_after_them() {
+fn records_are_revalidated_if_the_topic_is_created_after_validation() {
     let (mut node, _writer, _background) = open(&SimDisk::new(1));
     let unchecked = Unchecked::read(produce("1")).unwrap();
     let checked = node.checks().check(unchecked, NOW);
@@ -306,7 +306,7 @@ fn write(node: &mut Node, value: &'static str) -> i16 {
 const KAFKA_STORAGE_ERROR: i16 = 56;
 
 #[test]
-fn nobody_writes_to_a_log_whose_files_cannot_be_written() {
+fn produce_to_an_unwritable_log_returns_kafka_storage_error() {
     let disk = SimDisk::new(1);
     let mut broker = Behind::on(&disk);
     let mut files = disk.files().into_iter().map(|(path, _)| path);
@@ -321,7 +321,7 @@ fn nobody_writes_to_a_log_whose_files_cannot_be_written() {
 }
 
 #[test]
-fn clients_wait_while_segments_do_not_keep_up() {
+fn produce_is_rejected_while_segment_writes_lag() {
     let options = Options {
         journal_file_bytes: 16 << 10,
         ..Options::default()
@@ -351,7 +351,7 @@ fn clients_wait_while_segments_do_not_keep_up() {
 }
 
 #[test]
-fn clients_wait_as_soon_as_a_file_of_the_journal_begins_on_a_disk_that_is_nearly_full() {
+fn produce_is_rejected_when_the_journal_rolls_on_a_nearly_full_disk() {
     let options = Options {
         journal_file_bytes: 16 << 10,
         ..Options::default()

@@ -65,7 +65,7 @@ fn node_with_member() -> Node {
 
 /// A process may be stopped for as long as a session: what its members sent meanwhile comes after this step.
 #[test]
-fn members_outlive_a_node_that_stood_still() {
+fn a_broker_pause_does_not_expire_member_sessions() {
     let session = Duration::from_millis(SESSION_MS as u64);
     let mut node = node_with_member();
     node.step(Event::Wake, clock(session * 2, 0));
@@ -76,7 +76,7 @@ fn members_outlive_a_node_that_stood_still() {
 }
 
 #[test]
-fn members_live_by_the_time_that_passes() {
+fn session_timeouts_use_the_monotonic_clock() {
     let session = SESSION_MS as u32 / TICK.as_millis() as u32;
     for set_by_ms in [0, 86_400_000, -86_400_000] {
         let mut node = node_with_member();

@@ -31,7 +31,7 @@ fn a_deleted_topic_keeps_no_batch_in_memory() {
 }
 
 #[test]
-fn a_log_that_cannot_be_written_keeps_no_batch_of_others_in_memory() {
+fn an_unwritable_log_does_not_block_eviction_of_other_logs() {
     let disk = SimDisk::new(1);
     let (mut node, mut writer, mut background) = open(&disk);
     let mut store = |node: &mut Node| {
@@ -54,7 +54,7 @@ fn a_log_that_cannot_be_written_keeps_no_batch_of_others_in_memory() {
 }
 
 #[test]
-fn compacted_logs_are_read_from_segments_even_where_memory_has_room() {
+fn compacted_logs_are_evicted_even_if_the_cache_has_capacity() {
     let (mut node, mut writer, mut background) =
         open_with_cache(&SimDisk::new(1), Options::default(), usize::MAX);
     for name in ["compacted", "other"] {
@@ -72,7 +72,7 @@ fn compacted_logs_are_read_from_segments_even_where_memory_has_room() {
 }
 
 #[test]
-fn a_coordinator_that_cannot_be_read_is_reported() {
+fn an_unreadable_coordinator_log_is_reported() {
     let disk = SimDisk::new(1);
     let (mut node, mut writer, mut background) = open(&disk);
     let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
@@ -96,7 +96,7 @@ fn a_coordinator_that_cannot_be_read_is_reported() {
 }
 
 #[test]
-fn whose_records_were_taken_away_is_told_by_name() {
+fn a_missing_partition_directory_is_reported_by_partition_name() {
     let disk = SimDisk::new(1);
     let (mut node, mut writer, mut background) = open(&disk);
     node.create("t");
@@ -134,7 +134,7 @@ fn whose_records_were_taken_away_is_told_by_name() {
 }
 
 #[test]
-fn coordinators_begin_anew_where_their_records_were_taken_away() {
+fn coordinators_start_empty_if_their_partition_directories_are_missing() {
     let disk = SimDisk::new(1);
     let (mut node, mut writer, mut background) = open(&disk);
     let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
@@ -178,7 +178,7 @@ fn aborted() -> [NewBatch; 3] {
 }
 
 #[test]
-fn what_compaction_has_emptied_is_not_told_any_more() {
+fn compaction_removes_emptied_transactions_from_the_aborted_index() {
     let disk = SimDisk::new(1);
     let options = Options {
         segment_bytes: 1,

@@ -202,7 +202,7 @@ proptest! {
 }
 
 #[test]
-fn the_sessions_do_commit_and_abort() {
+fn random_sessions_cover_commits_and_aborts() {
     for version in [TransactionVersion::V1, TransactionVersion::V2] {
         let mut world = World::new(version);
         world.settle();

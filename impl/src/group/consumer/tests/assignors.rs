@@ -55,7 +55,7 @@ fn load(target: &TopicPartitions) -> usize {
 
 proptest! {
     #[test]
-    fn uniform_is_even_and_keeps_what_it_can(members in members(), counts in counts(), leaver in 0..7_usize) {
+    fn the_uniform_assignor_is_balanced_and_sticky(members in members(), counts in counts(), leaver in 0..7_usize) {
         let targets = uniform::assign(&members, &counts);
         check_complete(&members, &counts, &targets);
         // No partition could go to somebody with two fewer.
@@ -83,7 +83,7 @@ proptest! {
     }
 
     #[test]
-    fn ranges_are_ranges(members in members(), counts in counts()) {
+    fn the_range_assignor_assigns_contiguous_partitions(members in members(), counts in counts()) {
         let targets = range::assign(&members, &counts);
         check_complete(&members, &counts, &targets);
         for partitions in targets.iter().flat_map(BTreeMap::values) {
@@ -94,7 +94,7 @@ proptest! {
 }
 
 #[test]
-fn ranges_go_by_static_ids_first() {
+fn the_range_assignor_orders_by_instance_id_first() {
     let member = |id: &str, instance_id: Option<&str>| Candidate {
         id: MemberId::new(id),
         instance_id: instance_id.map(GroupInstanceId::new),

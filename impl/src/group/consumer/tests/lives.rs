@@ -149,7 +149,7 @@ fn check(host: &Host) {
 
 proptest! {
     #[test]
-    fn no_partition_has_two_members(acts in prop::collection::vec(act(), 1..60)) {
+    fn no_partition_has_two_owners(acts in prop::collection::vec(act(), 1..60)) {
         let mut host = Host::new(&[('a', 3), ('b', 2)]);
         let mut clients = Clients::new();
         for act in &acts {

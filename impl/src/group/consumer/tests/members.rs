@@ -10,7 +10,7 @@ fn code(result: Result<HeartbeatAnswer, ConsumerGroupError>) -> i16 {
 }
 
 #[test]
-fn the_first_member_has_everything() {
+fn the_first_member_is_assigned_all_partitions() {
     let mut host = Host::new(&[('a', 2), ('b', 1)]);
     assert_eq!(
         host.join("m", "ab"),
@@ -25,7 +25,7 @@ fn the_first_member_has_everything() {
 }
 
 #[test]
-fn a_partition_is_given_up_before_another_has_it() {
+fn a_partition_is_revoked_before_it_is_reassigned() {
     let mut host = Host::new(&[('a', 2)]);
     host.join("m", "a");
     assert_eq!(host.join("n", "a"), (3, partitions(&[])));
@@ -45,7 +45,7 @@ fn a_partition_is_given_up_before_another_has_it() {
 }
 
 #[test]
-fn who_leaves_makes_room() {
+fn the_partitions_of_a_leaving_member_are_reassigned() {
     let mut host = Host::new(&[('a', 2)]);
     host.join("m", "a");
     host.join("n", "a");
@@ -62,7 +62,7 @@ fn who_leaves_makes_room() {
 }
 
 #[test]
-fn epochs_fence() {
+fn a_wrong_epoch_returns_fenced_member_epoch_unless_a_response_was_lost() {
     let mut host = Host::new(&[('a', 2)]);
     host.join("m", "a");
     host.join("n", "a");
@@ -84,7 +84,7 @@ fn epochs_fence() {
 }
 
 #[test]
-fn a_static_member_comes_back_to_its_place() {
+fn a_rejoining_static_member_keeps_its_assignment() {
     let mut host = Host::new(&[('a', 3)]);
     let static_join = |member: &str| {
         let mut join = joining(member, "a");
@@ -126,7 +126,7 @@ fn a_static_member_comes_back_to_its_place() {
 }
 
 #[test]
-fn silence_and_kept_partitions_end_a_membership() {
+fn session_and_rebalance_timeouts_remove_a_member() {
     let mut host = Host::new(&[('a', 2)]);
     host.join("m", "a");
     host.now = 45_000;
@@ -161,7 +161,7 @@ fn silence_and_kept_partitions_end_a_membership() {
 }
 
 #[test]
-fn topics_that_come_and_grow_are_assigned() {
+fn new_topics_and_partitions_are_assigned() {
     let mut host = Host::new(&[('a', 1)]);
     assert_eq!(host.join("m", "ab"), (2, partitions(&[(b'a', &[0])])));
     host.set_topic('b', 1);
@@ -178,7 +178,7 @@ fn topics_that_come_and_grow_are_assigned() {
 }
 
 #[test]
-fn an_expression_is_looked_at_whenever_topics_change() {
+fn a_regex_is_resolved_again_when_topics_change() {
     let mut host = Host::new(&[('a', 1)]);
     let mut join = joining("m", "");
     join.topic_regex = Some("b".to_owned());
@@ -192,7 +192,7 @@ fn an_expression_is_looked_at_whenever_topics_change() {
 }
 
 #[test]
-fn assignments_keep_their_distance() {
+fn the_assignment_interval_delays_the_next_assignment() {
     let mut host = Host::new(&[('a', 2)]);
     host.configure(|config| config.assignment_interval_ms = 1000);
     host.join("m", "a");
@@ -206,7 +206,7 @@ fn assignments_keep_their_distance() {
 }
 
 #[test]
-fn most_votes_choose_the_assignor() {
+fn the_assignor_preferred_by_most_members_is_used() {
     let mut host = Host::new(&[('a', 2)]);
     host.join("m", "a");
     let mut beat = beating("m", 2);
@@ -222,7 +222,7 @@ fn most_votes_choose_the_assignor() {
 }
 
 #[test]
-fn a_full_group_takes_nobody() {
+fn a_full_group_returns_group_max_size_reached() {
     let mut host = Host::new(&[('a', 2)]);
     host.configure(|config| config.max_size = 1);
     host.join("m", "a");
@@ -231,7 +231,7 @@ fn a_full_group_takes_nobody() {
 }
 
 #[test]
-fn first_heartbeats_say_everything() {
+fn a_joining_heartbeat_must_have_all_required_fields() {
     let mut host = Host::new(&[('a', 1)]);
     let check = |change: fn(&mut ConsumerHeartbeat)| {
         let mut join = joining("m", "a");
@@ -265,7 +265,7 @@ fn first_heartbeats_say_everything() {
 }
 
 #[test]
-fn operators_take_members_out() {
+fn leave_group_removes_consumer_protocol_members() {
     let mut host = Host::new(&[('a', 1)]);
     let mut join = joining("m", "a");
     join.instance_id = Some(GroupInstanceId::new("i"));
@@ -326,7 +326,7 @@ fn join_classic(host: &mut Host, member: &str) -> Option<ErrorCode> {
 }
 
 #[test]
-fn a_group_without_members_changes_its_protocol() {
+fn an_empty_group_can_change_its_protocol() {
     let mut host = Host::new(&[('a', 1)]);
     host.configure(|config| config.migration = MigrationPolicy::Disabled);
     host.join("m", "a");

@@ -51,7 +51,7 @@ fn members_of_both_protocols_share_the_partitions() {
 
 /// KIP-429: it reads on while it joins, and gives up only what it is to.
 #[test]
-fn a_member_that_cooperates_gives_up_what_it_is_to() {
+fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
     let mut party = Party::new(2);
     let [mut old] = <[Classic; 1]>::try_from(party.classic(&[&[0, 1]])).expect("one");
     old.cooperates = true;
@@ -69,7 +69,7 @@ fn a_member_that_cooperates_gives_up_what_it_is_to() {
 }
 
 #[test]
-fn the_group_goes_back_with_the_last_member_of_kip_848() {
+fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
     let mut party = Party::new(2);
     let mut old = party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
@@ -92,7 +92,7 @@ fn the_group_goes_back_with_the_last_member_of_kip_848() {
 
 /// Whoever was silent for too long, or did not come when it was called, goes; the group goes back for that too.
 #[test]
-fn silent_members_go() {
+fn timed_out_members_are_removed_and_can_trigger_a_downgrade() {
     let mut party = Party::new(2);
     let mut old = party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
@@ -120,7 +120,7 @@ fn silent_members_go() {
 }
 
 #[test]
-fn each_policy_does_what_it_says() {
+fn each_migration_policy_is_enforced() {
     for policy in MigrationPolicy::ALL {
         let (upgrades, downgrades) = match policy {
             MigrationPolicy::Bidirectional => (true, true),
@@ -168,7 +168,7 @@ fn each_policy_does_what_it_says() {
 }
 
 #[test]
-fn a_group_that_stays_classic_says_why() {
+fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
     let refused = |change: fn(&mut Party)| {
         let mut party = Party::new(2);
         party.classic(&[&[0, 1], &[]]);
@@ -238,7 +238,7 @@ fn a_static_member_changes_its_protocol() {
 
 /// The last member of KIP-848 comes back by the classic protocol: the group is of that before the member joins it.
 #[test]
-fn the_last_static_member_takes_the_group_along() {
+fn the_last_static_kip_848_member_rejoining_as_classic_downgrades_the_group() {
     let mut party = Party::new(1);
     let mut first = joining("new", "a");
     first.instance_id = Some(GroupInstanceId::new("i"));
@@ -255,7 +255,7 @@ fn the_last_static_member_takes_the_group_along() {
 }
 
 #[test]
-fn a_classic_member_commits_by_its_generation() {
+fn a_classic_member_commits_with_its_generation_id() {
     let mut party = Party::new(2);
     let [mut old] = <[Classic; 1]>::try_from(party.classic(&[&[0, 1]])).expect("one");
     party.send(&joining("new", "a")).expect("joins");
@@ -308,7 +308,7 @@ pub(super) fn read_again(party: &Party) -> GroupCoordinator {
 }
 
 #[test]
-fn a_restart_finds_the_group_as_it_was() {
+fn a_migrated_group_survives_a_restart() {
     let mut party = Party::new(2);
     let mut old = party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
@@ -337,7 +337,7 @@ fn a_restart_finds_the_group_as_it_was() {
 
 /// What the disk has refused has not been: the group has the protocol that it had.
 #[test]
-fn a_change_that_is_not_written_is_none() {
+fn a_failed_append_rolls_back_the_migration() {
     let mut party = Party::new(2);
     let old = party.classic(&[&[0], &[1]]);
     let from = party.host.group.partition().log().end_offset();

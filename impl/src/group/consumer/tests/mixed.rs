@@ -255,7 +255,7 @@ fn check(party: &Party, clients: &Clients) {
 
 proptest! {
     #[test]
-    fn a_partition_has_one_reader_whatever_its_members_speak(acts in prop::collection::vec(act(), 1..120)) {
+    fn a_partition_has_one_owner_in_a_mixed_protocol_group(acts in prop::collection::vec(act(), 1..120)) {
         let mut party = Party::new(PARTITIONS);
         let mut clients = Clients::new();
         for (turn, act) in acts.iter().enumerate() {

@@ -35,7 +35,7 @@ fn commit(host: &mut Host, member: &str, epoch: i32, partition: i32) -> Result<(
 }
 
 #[test]
-fn a_member_commits_what_it_has_had_since_that_epoch() {
+fn an_older_member_epoch_can_commit_only_partitions_owned_since_then() {
     let mut host = Host::new(&[('a', 2)]);
     host.join("m", "a");
     host.join("n", "a");
@@ -67,7 +67,7 @@ fn a_member_commits_what_it_has_had_since_that_epoch() {
 }
 
 #[test]
-fn members_fetch_with_their_epoch() {
+fn offset_fetch_validates_the_member_epoch() {
     let mut host = Host::new(&[('a', 1)]);
     host.join("m", "a");
     let group = GroupId::new(G);
@@ -106,7 +106,7 @@ fn a_group_is_deleted_with_its_offsets() {
 }
 
 #[test]
-fn offsets_grow_old_once_nobody_reads_them() {
+fn offsets_expire_once_no_member_subscribes_to_their_topic() {
     let mut host = Host::new(&[('a', 1)]);
     host.join("m", "a");
     assert_eq!(commit(&mut host, "m", 2, 0), Ok(()));

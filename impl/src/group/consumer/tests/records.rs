@@ -7,7 +7,7 @@ use crate::records::consumer_group::*;
 use crate::types::{GroupId, MemberId, Timestamp, TopicName};
 
 #[test]
-fn the_bytes_are_kafkas() {
+fn the_encoding_matches_kafka() {
     let key = ConsumerGroupKey::Current(GroupId::new("g"), MemberId::new("m"));
     let bytes = key.encode().expect("fits");
     assert_eq!(&bytes[..], [0, 8, 0, 1, b'g', 0, 1, b'm']);
@@ -40,7 +40,7 @@ fn the_bytes_are_kafkas() {
 }
 
 #[test]
-fn every_value_is_read_again() {
+fn every_value_round_trips() {
     let group = || GroupId::new("g");
     let member = || MemberId::new("m");
     let values = [

@@ -75,7 +75,7 @@ fn reported(response: &SessionResponse) -> Vec<i32> {
 }
 
 #[test]
-fn a_response_tells_what_has_changed_and_full_partitions_go_last() {
+fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
     let mut sessions = Sessions::new(1);
     let id = open(&mut sessions, 4, NOW);
     let mut epoch = 0;
@@ -113,7 +113,7 @@ fn a_response_tells_what_has_changed_and_full_partitions_go_last() {
 }
 
 #[test]
-fn a_session_that_is_not_that_of_the_request_is_refused() {
+fn a_wrong_session_id_epoch_or_topic_id_mode_is_rejected() {
     let mut sessions = Sessions::new(9);
     let id = open(&mut sessions, 1, NOW);
     let mut ask = |metadata| {
@@ -138,7 +138,7 @@ fn a_session_that_is_not_that_of_the_request_is_refused() {
 }
 
 #[test]
-fn a_response_that_the_session_has_overtaken_says_so() {
+fn a_superseded_fetch_returns_invalid_fetch_session_epoch() {
     let mut sessions = Sessions::new(9);
     let id = open(&mut sessions, 1, NOW);
     let first = sessions.begin(request(id, 1), wanted(&[]), &[], NOW);
@@ -161,7 +161,7 @@ fn a_session_without_partitions_ends() {
 }
 
 #[test]
-fn an_idle_session_makes_room_and_an_old_one_for_a_larger() {
+fn a_full_cache_evicts_an_idle_session_or_an_old_smaller_one() {
     let mut none = Sessions::new(0);
     assert_eq!(open(&mut none, 1, NOW), 0);
     let mut sessions = Sessions::new(1);
@@ -179,7 +179,7 @@ fn an_idle_session_makes_room_and_an_old_one_for_a_larger() {
 }
 
 #[test]
-fn ids_are_positive_and_nobody_elses() {
+fn session_ids_are_positive_and_unique_and_epochs_wrap() {
     let mut sessions = Sessions::new(9);
     let ids = [7, 7, u64::MAX, i32::MAX as u64 - 1].map(|random| {
         let begun = sessions.begin(request(0, 0), wanted(&[]), &[], NOW);
@@ -239,7 +239,7 @@ impl Client {
 }
 
 #[test]
-fn a_session_shows_what_full_fetches_would() {
+fn incremental_fetches_are_equivalent_to_full_fetches() {
     for seed in 0..300 {
         let mut random = Random::new(seed);
         let mut sessions = Sessions::new(1);
