@@ -72,15 +72,15 @@ fn add_and_verify_decision_tables() {
 
 #[test]
 fn an_unknown_transactional_id_returns_invalid_producer_id_mapping() {
-    let mut desk = Desk::new(TV2);
+    let mut fixture = Fixture::new(TV2);
     for form in [CLIENT, Broker, VerifyOnly] {
         assert_eq!(
-            desk.add(add(form, claim(P, 0), &[p0()])),
+            fixture.add(add(form, claim(P, 0), &[p0()])),
             ErrorCode::InvalidProducerIdMapping
         );
     }
     assert_eq!(
-        desk.add_offsets(add_offsets(claim(P, 0))),
+        fixture.add_offsets(add_offsets(claim(P, 0))),
         Err(ErrorCode::InvalidProducerIdMapping)
     );
 }
@@ -89,22 +89,22 @@ fn an_unknown_transactional_id_returns_invalid_producer_id_mapping() {
 fn a_wrong_producer_id_is_an_invalid_mapping_and_a_wrong_epoch_is_fenced() {
     for state in [Empty, Ongoing, CompleteCommit, CompleteAbort] {
         for form in [CLIENT, Broker, VerifyOnly] {
-            let mut desk = Desk::given(TV2, &stored(state, 7, 1));
+            let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
             assert_eq!(
-                desk.add(add(form, claim(8, 1), &[p0()])),
+                fixture.add(add(form, claim(8, 1), &[p0()])),
                 ErrorCode::InvalidProducerIdMapping
             );
             assert_eq!(
-                desk.add(add(form, claim(-1, 1), &[p0()])),
+                fixture.add(add(form, claim(-1, 1), &[p0()])),
                 ErrorCode::InvalidProducerIdMapping
             );
             for epoch in [-1, 0, 2] {
                 assert_eq!(
-                    desk.add(add(form, claim(7, epoch), &[p0()])),
+                    fixture.add(add(form, claim(7, epoch), &[p0()])),
                     ErrorCode::ProducerFenced
                 );
             }
-            assert_eq!(desk.log, []);
+            assert_eq!(fixture.log, []);
         }
     }
 }
@@ -115,11 +115,11 @@ fn producer_fenced_is_invalid_producer_epoch_before_version_2() {
         (1, ErrorCode::InvalidProducerEpoch),
         (2, ErrorCode::ProducerFenced),
     ] {
-        let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
+        let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
         let form = AddPartitionsToTxnForm::Client { version };
-        assert_eq!(desk.add(add(form, claim(7, 0), &[p1()])), error);
+        assert_eq!(fixture.add(add(form, claim(7, 0), &[p1()])), error);
         assert_eq!(
-            desk.add_offsets(AddOffsetsToTxn {
+            fixture.add_offsets(AddOffsetsToTxn {
                 version,
                 ..add_offsets(claim(7, 0))
             }),
@@ -131,18 +131,21 @@ fn producer_fenced_is_invalid_producer_epoch_before_version_2() {
 #[test]
 fn the_first_partition_opens_the_transaction_and_fixes_its_start_time() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 1));
-        assert_eq!(desk.add(add(Broker, claim(7, 1), &[p0()])), ErrorCode::None);
-        assert_eq!(desk.brief(), (Ongoing, 7, 1));
-        let start = desk.now;
-        desk.now = desk.now.plus_millis(5);
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
         assert_eq!(
-            desk.add(add(CLIENT, claim(7, 1), &[p1(), p0()])),
+            fixture.add(add(Broker, claim(7, 1), &[p0()])),
             ErrorCode::None
         );
-        let holds = desk.now_holds();
+        assert_eq!(fixture.brief(), (Ongoing, 7, 1));
+        let start = fixture.now;
+        fixture.now = fixture.now.plus_millis(5);
+        assert_eq!(
+            fixture.add(add(CLIENT, claim(7, 1), &[p1(), p0()])),
+            ErrorCode::None
+        );
+        let holds = fixture.now_holds();
         assert_eq!(holds.start_timestamp, Some(start));
-        assert_eq!(holds.last_update_timestamp, desk.now);
+        assert_eq!(holds.last_update_timestamp, fixture.now);
         assert_eq!(holds.partitions.as_slice(), [p0(), p1()]);
         assert_eq!(
             holds.client_transaction_version,
@@ -155,36 +158,42 @@ fn the_first_partition_opens_the_transaction_and_fixes_its_start_time() {
 #[test]
 fn a_partition_of_a_completed_transaction_is_added_again() {
     // KAFKA-5268: the shortcut is for open transactions only.
-    let mut desk = Desk::ongoing(TV1);
-    assert_eq!(desk.end(end(4, claim(P, 0), COMMIT)), Ok(None));
-    desk.settle();
-    let written = desk.log.len();
-    assert_eq!(desk.add(add(CLIENT, claim(P, 0), &[p0()])), ErrorCode::None);
-    assert_eq!(desk.brief(), (Ongoing, P, 0));
-    assert_eq!(desk.log.len(), written + 1);
+    let mut fixture = Fixture::ongoing(TV1);
+    assert_eq!(fixture.end(end(4, claim(P, 0), COMMIT)), Ok(None));
+    fixture.settle();
+    let written = fixture.log.len();
+    assert_eq!(
+        fixture.add(add(CLIENT, claim(P, 0), &[p0()])),
+        ErrorCode::None
+    );
+    assert_eq!(fixture.brief(), (Ongoing, P, 0));
+    assert_eq!(fixture.log.len(), written + 1);
 }
 
 #[test]
 fn adding_partitions_already_in_the_transaction_writes_nothing() {
-    let mut desk = Desk::ongoing(TV2);
-    let written = desk.log.len();
-    assert_eq!(desk.add(add(Broker, claim(P, 0), &[p0()])), ErrorCode::None);
-    assert_eq!(desk.log.len(), written);
+    let mut fixture = Fixture::ongoing(TV2);
+    let written = fixture.log.len();
+    assert_eq!(
+        fixture.add(add(Broker, claim(P, 0), &[p0()])),
+        ErrorCode::None
+    );
+    assert_eq!(fixture.log.len(), written);
 }
 
 #[test]
 fn a_pending_transition_is_checked_before_the_producer_id_and_epoch() {
     for state in [PrepareCommit, PrepareAbort] {
         for asked in [claim(7, 2), claim(8, 2), claim(7, 0)] {
-            let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+            let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
             for form in [CLIENT, Broker] {
                 assert_eq!(
-                    desk.add(add(form, asked, &[p0()])),
+                    fixture.add(add(form, asked, &[p0()])),
                     ErrorCode::ConcurrentTransactions
                 );
             }
             assert_eq!(
-                desk.add_offsets(add_offsets(asked)),
+                fixture.add_offsets(add_offsets(asked)),
                 Err(ErrorCode::ConcurrentTransactions)
             );
         }
@@ -194,27 +203,27 @@ fn a_pending_transition_is_checked_before_the_producer_id_and_epoch() {
 #[test]
 fn verification_checks_the_producer_id_and_epoch_before_a_prepared_state() {
     for state in [PrepareCommit, PrepareAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
         let rows = [
             (claim(7, 2), ErrorCode::ConcurrentTransactions),
             (claim(8, 2), ErrorCode::InvalidProducerIdMapping),
             (claim(7, 0), ErrorCode::ProducerFenced),
         ];
         for (asked, error) in rows {
-            assert_eq!(desk.add(add(VerifyOnly, asked, &[p0()])), error);
+            assert_eq!(fixture.add(add(VerifyOnly, asked, &[p0()])), error);
         }
     }
 }
 
 #[test]
 fn verification_is_per_partition_writes_nothing_and_ignores_pending_transitions() {
-    let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
-    desk.ask(Request::AddPartitionsToTxn(add(
+    let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
+    fixture.ask(Request::AddPartitionsToTxn(add(
         CLIENT,
         claim(7, 1),
         &[p1()],
     )));
-    let answer = desk.answer(Request::AddPartitionsToTxn(add(
+    let answer = fixture.answer(Request::AddPartitionsToTxn(add(
         VerifyOnly,
         claim(7, 1),
         &[p0(), p1()],
@@ -224,12 +233,12 @@ fn verification_is_per_partition_writes_nothing_and_ignores_pending_transitions(
         (p1(), ErrorCode::TransactionAbortable),
     ];
     assert_eq!(answer, Answer::AddPartitionsToTxn(Ok(outcomes)));
-    assert_eq!(desk.appends.len(), 1);
+    assert_eq!(fixture.appends.len(), 1);
 }
 
 #[test]
 fn one_failed_partition_gives_the_others_operation_not_attempted() {
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
     let long = TopicPartition::new(&"x".repeat(32_768), 0);
     let partitions = vec![
         (p0(), PartitionAccess::Allowed),
@@ -251,25 +260,25 @@ fn one_failed_partition_gives_the_others_operation_not_attempted() {
         (long, ErrorCode::UnknownTopicOrPartition),
     ];
     assert_eq!(
-        desk.answer(Request::AddPartitionsToTxn(request)),
+        fixture.answer(Request::AddPartitionsToTxn(request)),
         Answer::AddPartitionsToTxn(Ok(outcomes))
     );
-    assert_eq!(desk.brief(), (Empty, 7, 1));
+    assert_eq!(fixture.brief(), (Empty, 7, 1));
 }
 
 #[test]
 fn authorization_is_checked_first() {
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
     let denied = |form| AddPartitionsToTxn {
         authorization: Authorization::Denied,
         ..add(form, claim(7, 1), &[p0()])
     };
     assert_eq!(
-        desk.add(denied(CLIENT)),
+        fixture.add(denied(CLIENT)),
         ErrorCode::TransactionalIdAuthorizationFailed
     );
     for form in [Broker, VerifyOnly] {
-        let answer = desk.answer(Request::AddPartitionsToTxn(denied(form)));
+        let answer = fixture.answer(Request::AddPartitionsToTxn(denied(form)));
         assert_eq!(
             answer,
             Answer::AddPartitionsToTxn(Err(ErrorCode::ClusterAuthorizationFailed))
@@ -293,54 +302,58 @@ fn authorization_is_checked_first() {
             group_authorization,
             ..add_offsets(claim(7, 1))
         };
-        assert_eq!(desk.add_offsets(request), Err(error));
+        assert_eq!(fixture.add_offsets(request), Err(error));
     }
 }
 
 #[test]
 fn an_empty_transactional_id_returns_invalid_request() {
-    let mut desk = Desk::new(TV2);
+    let mut fixture = Fixture::new(TV2);
     for form in [CLIENT, Broker, VerifyOnly] {
         let request = AddPartitionsToTxn {
             transactional_id: "".into(),
             ..add(form, claim(7, 1), &[p0()])
         };
-        assert_eq!(desk.add(request), ErrorCode::InvalidRequest);
+        assert_eq!(fixture.add(request), ErrorCode::InvalidRequest);
     }
 }
 
 #[test]
 fn an_empty_partition_list_still_opens_a_transaction() {
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
-    let answer = desk.answer(Request::AddPartitionsToTxn(add(CLIENT, claim(7, 1), &[])));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
+    let answer = fixture.answer(Request::AddPartitionsToTxn(add(CLIENT, claim(7, 1), &[])));
     assert_eq!(answer, Answer::AddPartitionsToTxn(Ok(Vec::new())));
-    assert_eq!(desk.brief(), (Ongoing, 7, 1));
+    assert_eq!(fixture.brief(), (Ongoing, 7, 1));
 }
 
 #[test]
 fn a_producer_without_an_epoch_cannot_open_a_transaction() {
-    let mut desk = Desk::new(TV2);
-    desk.ask(Request::InitProducerId(init(None)));
-    desk.append(AppendOutcome::Failed(ErrorCode::NotEnoughReplicas));
-    assert_eq!(desk.brief(), (Empty, P, -1));
+    let mut fixture = Fixture::new(TV2);
+    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.append(AppendOutcome::Failed(ErrorCode::NotEnoughReplicas));
+    assert_eq!(fixture.brief(), (Empty, P, -1));
     assert_eq!(
-        desk.add(add(CLIENT, claim(P, -1), &[p0()])),
+        fixture.add(add(CLIENT, claim(P, -1), &[p0()])),
         ErrorCode::UnknownServerError
     );
-    assert_eq!(desk.brief(), (Empty, P, -1));
+    assert_eq!(fixture.brief(), (Empty, P, -1));
 }
 
 #[test]
 fn add_offsets_to_txn_adds_the_offsets_partition_of_the_group() {
     // Offsets open a transaction as any partition does.
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
-    assert_eq!(desk.add_offsets(add_offsets(claim(7, 1))), Ok(()));
-    assert_eq!(desk.brief(), (Ongoing, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
+    assert_eq!(fixture.add_offsets(add_offsets(claim(7, 1))), Ok(()));
+    assert_eq!(fixture.brief(), (Ongoing, 7, 1));
     let offsets = TopicPartition::new("__consumer_offsets", 46);
-    assert!(desk.now_holds().partitions.contains(&offsets));
-    let written = desk.log.len();
-    assert_eq!(desk.add_offsets(add_offsets(claim(7, 1))), Ok(()), "again");
-    assert_eq!(desk.log.len(), written);
+    assert!(fixture.now_holds().partitions.contains(&offsets));
+    let written = fixture.log.len();
+    assert_eq!(
+        fixture.add_offsets(add_offsets(claim(7, 1))),
+        Ok(()),
+        "again"
+    );
+    assert_eq!(fixture.log.len(), written);
 }
 
 #[test]
@@ -348,41 +361,45 @@ fn a_thousand_partitions_fit_in_one_transaction() {
     let many: Vec<TopicPartition> = (0..1000)
         .map(|partition| TopicPartition::new("t", partition))
         .collect();
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
     for partition in &many {
         assert_eq!(
-            desk.add(add(Broker, claim(7, 1), std::slice::from_ref(partition))),
+            fixture.add(add(Broker, claim(7, 1), std::slice::from_ref(partition))),
             ErrorCode::None
         );
     }
     assert_eq!(
-        desk.end(end(5, claim(7, 1), COMMIT)),
+        fixture.end(end(5, claim(7, 1), COMMIT)),
         Ok(Some(producer(7, 2)))
     );
     assert_eq!(
-        desk.markers
+        fixture
+            .markers
             .iter()
             .map(|(_, partition)| partition.clone())
             .collect::<Vec<_>>(),
         many
     );
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteCommit, 7, 2));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteCommit, 7, 2));
 }
 
 #[test]
 fn transaction_version_0_returns_unsupported_version_for_tv2_requests() {
     // Kafka 4.4 answers the same and then leaves the id busy; here nothing has begun.
-    let mut desk = Desk::new(TransactionVersion::V0);
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
+    let mut fixture = Fixture::new(TransactionVersion::V0);
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
     let whole = Answer::AddPartitionsToTxn(Err(ErrorCode::UnsupportedVersion));
     for _ in 0..2 {
         let asked = add(Broker, claim(P, 0), &[p0()]);
-        assert_eq!(desk.answer(Request::AddPartitionsToTxn(asked)), whole);
-        assert_eq!(desk.brief(), (Empty, P, 0));
+        assert_eq!(fixture.answer(Request::AddPartitionsToTxn(asked)), whole);
+        assert_eq!(fixture.brief(), (Empty, P, 0));
     }
-    assert_eq!(desk.add(add(CLIENT, claim(P, 0), &[p0()])), ErrorCode::None);
+    assert_eq!(
+        fixture.add(add(CLIENT, claim(P, 0), &[p0()])),
+        ErrorCode::None
+    );
     let unsupported = Err(ErrorCode::UnsupportedVersion);
-    assert_eq!(desk.end(end(5, claim(P, 0), COMMIT)), unsupported);
-    assert_eq!(desk.end(end(4, claim(P, 0), COMMIT)), Ok(None));
+    assert_eq!(fixture.end(end(5, claim(P, 0), COMMIT)), unsupported);
+    assert_eq!(fixture.end(end(4, claim(P, 0), COMMIT)), Ok(None));
 }

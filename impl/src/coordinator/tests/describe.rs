@@ -4,12 +4,12 @@ use crate::coordinator::{
 };
 use TransactionState::{CompleteCommit, Empty, Ongoing, PrepareCommit};
 
-fn describe(desk: &mut Desk, id: &str) -> Result<TransactionDescription, ErrorCode> {
+fn describe(fixture: &mut Fixture, id: &str) -> Result<TransactionDescription, ErrorCode> {
     let request = DescribeTransactions {
         transactional_id: id.into(),
         authorization: Authorization::Allowed,
     };
-    match desk.answer(Request::DescribeTransactions(request)) {
+    match fixture.answer(Request::DescribeTransactions(request)) {
         Answer::DescribeTransactions(answer) => answer,
         other => panic!("{other:?}"),
     }
@@ -21,8 +21,8 @@ const ALL: ListTransactions = ListTransactions {
     longer_than_ms: None,
 };
 
-fn list(desk: &mut Desk, request: ListTransactions) -> Result<Vec<String>, ErrorCode> {
-    match desk.answer(Request::ListTransactions(request)) {
+fn list(fixture: &mut Fixture, request: ListTransactions) -> Result<Vec<String>, ErrorCode> {
+    match fixture.answer(Request::ListTransactions(request)) {
         Answer::ListTransactions(answer) => answer.map(|listed| {
             listed
                 .iter()
@@ -35,8 +35,8 @@ fn list(desk: &mut Desk, request: ListTransactions) -> Result<Vec<String>, Error
 
 #[test]
 fn describe_transactions_returns_the_durable_state() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    let described = describe(&mut desk, "txn").expect("described");
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    let described = describe(&mut fixture, "txn").expect("described");
     assert_eq!((described.state, described.producer_id.get()), (Ongoing, 7));
     assert_eq!(described.producer_epoch, Some(ProducerEpoch::new(1)));
     assert_eq!(described.timeout.to_record(), 60_000);
@@ -45,19 +45,19 @@ fn describe_transactions_returns_the_durable_state() {
         Some(Timestamp::from_millis(999_000))
     );
     assert_eq!(described.partitions.as_slice(), [p0()]);
-    desk.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
+    fixture.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     assert_eq!(
-        describe(&mut desk, "txn").map(|described| described.state),
+        describe(&mut fixture, "txn").map(|described| described.state),
         Ok(Ongoing),
         "not durable yet"
     );
-    desk.append(AppendOutcome::Written);
+    fixture.append(AppendOutcome::Written);
     assert_eq!(
-        describe(&mut desk, "txn").map(|described| described.state),
+        describe(&mut fixture, "txn").map(|described| described.state),
         Ok(PrepareCommit)
     );
-    desk.marker(MarkerOutcome::Answered(ErrorCode::None));
-    let described = describe(&mut desk, "txn").expect("described");
+    fixture.marker(MarkerOutcome::Answered(ErrorCode::None));
+    let described = describe(&mut fixture, "txn").expect("described");
     assert_eq!(
         (described.state, described.partitions.as_slice().len()),
         (PrepareCommit, 0),
@@ -67,10 +67,10 @@ fn describe_transactions_returns_the_durable_state() {
 
 #[test]
 fn describe_transactions_errors() {
-    let mut desk = Desk::new(TV2);
-    assert_eq!(describe(&mut desk, ""), Err(ErrorCode::InvalidRequest));
+    let mut fixture = Fixture::new(TV2);
+    assert_eq!(describe(&mut fixture, ""), Err(ErrorCode::InvalidRequest));
     assert_eq!(
-        describe(&mut desk, "txn"),
+        describe(&mut fixture, "txn"),
         Err(ErrorCode::TransactionalIdNotFound)
     );
     let denied = DescribeTransactions {
@@ -78,30 +78,36 @@ fn describe_transactions_errors() {
         authorization: Authorization::Denied,
     };
     let refused = Answer::DescribeTransactions(Err(ErrorCode::TransactionalIdAuthorizationFailed));
-    assert_eq!(desk.answer(Request::DescribeTransactions(denied)), refused);
-    desk.step(Input::Leadership(Leadership::Elected {
+    assert_eq!(
+        fixture.answer(Request::DescribeTransactions(denied)),
+        refused
+    );
+    fixture.step(Input::Leadership(Leadership::Elected {
         partition: 0,
         coordinator_epoch: epoch(4),
     }));
     assert_eq!(
-        describe(&mut desk, "txn"),
+        describe(&mut fixture, "txn"),
         Err(ErrorCode::CoordinatorLoadInProgress)
     );
     assert_eq!(
-        list(&mut desk, ALL),
+        list(&mut fixture, ALL),
         Err(ErrorCode::CoordinatorLoadInProgress)
     );
-    desk.step(Input::Leadership(Leadership::Resigned {
+    fixture.step(Input::Leadership(Leadership::Resigned {
         partition: 0,
         coordinator_epoch: epoch(5),
     }));
-    assert_eq!(describe(&mut desk, "txn"), Err(ErrorCode::NotCoordinator));
-    assert_eq!(list(&mut desk, ALL), Ok(Vec::new()));
+    assert_eq!(
+        describe(&mut fixture, "txn"),
+        Err(ErrorCode::NotCoordinator)
+    );
+    assert_eq!(list(&mut fixture, ALL), Ok(Vec::new()));
 }
 
 #[test]
 fn list_transactions_filters_by_state_producer_id_and_duration() {
-    let mut desk = Desk::idle(TV2);
+    let mut fixture = Fixture::idle(TV2);
     let rows = [
         ("a", stored(Empty, 1, 0)),
         ("b", stored(Ongoing, 2, 0)),
@@ -113,7 +119,7 @@ fn list_transactions_filters_by_state_producer_id_and_duration() {
             crate::coordinator::txn_log::record(&TransactionalId::new(id), metadata, TV2)
         })
         .collect();
-    desk.load(3, &records);
+    fixture.load(3, &records);
     let cases: [(ListTransactions, &[&str]); 7] = [
         (ALL, &["a", "b", "c"]),
         (
@@ -161,7 +167,7 @@ fn list_transactions_filters_by_state_producer_id_and_duration() {
         ),
     ];
     for (request, ids) in cases {
-        let listed = list(&mut desk, request.clone()).expect("listed");
+        let listed = list(&mut fixture, request.clone()).expect("listed");
         assert_eq!(listed, ids, "{request:?}");
     }
     let listing = TransactionListing {
@@ -174,7 +180,7 @@ fn list_transactions_filters_by_state_producer_id_and_duration() {
         ..ALL
     };
     assert_eq!(
-        desk.answer(Request::ListTransactions(request)),
+        fixture.answer(Request::ListTransactions(request)),
         Answer::ListTransactions(Ok(vec![listing]))
     );
 }

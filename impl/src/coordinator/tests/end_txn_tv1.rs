@@ -36,26 +36,30 @@ fn end_txn_keeps_the_epoch_and_returns_no_producer_id() {
         (ABORT, PrepareAbort, CompleteAbort),
     ] {
         for level in [TV1, TV2] {
-            let mut desk = Desk::given(level, &stored(Ongoing, 7, 1));
-            assert_eq!(desk.end(end(4, claim(7, 1), result)), Ok(None));
-            assert_eq!(desk.brief(), (prepared, 7, 1));
-            assert_eq!(desk.markers[0].0.producer, producer(7, 1));
+            let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 1));
+            assert_eq!(fixture.end(end(4, claim(7, 1), result)), Ok(None));
+            assert_eq!(fixture.brief(), (prepared, 7, 1));
+            assert_eq!(fixture.markers[0].0.producer, producer(7, 1));
             assert_eq!(
-                desk.markers[0].0.transaction_version,
+                fixture.markers[0].0.transaction_version,
                 TransactionVersion::V0
             );
-            desk.settle();
-            assert_eq!(desk.brief(), (complete, 7, 1));
-            assert_eq!(desk.end(end(4, claim(7, 1), result)), Ok(None), "a retry");
+            fixture.settle();
+            assert_eq!(fixture.brief(), (complete, 7, 1));
+            assert_eq!(
+                fixture.end(end(4, claim(7, 1), result)),
+                Ok(None),
+                "a retry"
+            );
         }
     }
 }
 
 #[test]
 fn checks_run_in_the_order_producer_id_epoch_pending_transition() {
-    let mut desk = Desk::new(TV1);
+    let mut fixture = Fixture::new(TV1);
     assert_eq!(
-        desk.end(end(4, claim(7, 1), COMMIT)),
+        fixture.end(end(4, claim(7, 1), COMMIT)),
         Err(ErrorCode::InvalidProducerIdMapping),
         "unknown"
     );
@@ -68,24 +72,24 @@ fn checks_run_in_the_order_producer_id_epoch_pending_transition() {
         CompleteAbort,
     ] {
         for result in [COMMIT, ABORT] {
-            let mut desk = Desk::given(TV1, &stored(state, 7, 1));
+            let mut fixture = Fixture::given(TV1, &stored(state, 7, 1));
             assert_eq!(
-                desk.end(end(4, claim(8, 0), result)),
+                fixture.end(end(4, claim(8, 0), result)),
                 Err(ErrorCode::InvalidProducerIdMapping)
             );
             for epoch in [-1, 0, 2] {
                 assert_eq!(
-                    desk.end(end(4, claim(7, epoch), result)),
+                    fixture.end(end(4, claim(7, epoch), result)),
                     Err(ErrorCode::ProducerFenced)
                 );
                 assert_eq!(
-                    desk.end(end(1, claim(7, epoch), result)),
+                    fixture.end(end(1, claim(7, epoch), result)),
                     Err(ErrorCode::InvalidProducerEpoch)
                 );
             }
             if state == PrepareCommit || state == PrepareAbort {
                 assert_eq!(
-                    desk.end(end(4, claim(7, 1), result)),
+                    fixture.end(end(4, claim(7, 1), result)),
                     Err(ErrorCode::ConcurrentTransactions)
                 );
             }
@@ -95,7 +99,7 @@ fn checks_run_in_the_order_producer_id_epoch_pending_transition() {
 
 #[test]
 fn authorization_and_the_transactional_id_are_checked_first() {
-    let mut desk = Desk::new(TV1);
+    let mut fixture = Fixture::new(TV1);
     let nameless = EndTxn {
         transactional_id: "".into(),
         ..end(4, claim(7, 1), COMMIT)
@@ -105,35 +109,35 @@ fn authorization_and_the_transactional_id_are_checked_first() {
         ..nameless.clone()
     };
     assert_eq!(
-        desk.end(denied),
+        fixture.end(denied),
         Err(ErrorCode::TransactionalIdAuthorizationFailed)
     );
-    assert_eq!(desk.end(nameless), Err(ErrorCode::InvalidRequest));
+    assert_eq!(fixture.end(nameless), Err(ErrorCode::InvalidRequest));
 }
 
 #[test]
 fn a_prepared_state_without_a_pending_transition_follows_the_decision_table() {
     // The completion could not be appended and no retry follows: the state is prepared, nothing is pending.
     for (result, other) in [(COMMIT, ABORT), (ABORT, COMMIT)] {
-        let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
-        assert_eq!(desk.end(end(4, claim(7, 1), result)), Ok(None));
-        desk.marker(MarkerOutcome::Answered(ErrorCode::None));
-        desk.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
-        assert!(desk.slot().pending().is_none());
+        let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
+        assert_eq!(fixture.end(end(4, claim(7, 1), result)), Ok(None));
+        fixture.marker(MarkerOutcome::Answered(ErrorCode::None));
+        fixture.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
+        assert!(fixture.slot().pending().is_none());
         assert_eq!(
-            desk.end(end(4, claim(7, 1), result)),
+            fixture.end(end(4, claim(7, 1), result)),
             Err(ErrorCode::ConcurrentTransactions)
         );
         assert_eq!(
-            desk.end(end(4, claim(7, 1), other)),
+            fixture.end(end(4, claim(7, 1), other)),
             Err(ErrorCode::InvalidTxnState)
         );
         assert_eq!(
-            desk.init(init(None)),
+            fixture.init(init(None)),
             Err(ErrorCode::ConcurrentTransactions)
         );
         assert_eq!(
-            desk.add(add(AddPartitionsToTxnForm::Broker, claim(7, 1), &[p0()])),
+            fixture.add(add(AddPartitionsToTxnForm::Broker, claim(7, 1), &[p0()])),
             ErrorCode::ConcurrentTransactions
         );
     }

@@ -79,13 +79,13 @@ fn end_txn_response_by_state_result_and_epoch() {
     ];
     for (state, result, answers) in rows {
         for (epoch, answer) in (0..).zip(answers) {
-            let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+            let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
             assert_eq!(
-                desk.end(end(5, claim(7, epoch), result)),
+                fixture.end(end(5, claim(7, epoch), result)),
                 answer,
                 "{state:?} {result:?} {epoch}"
             );
-            let other = desk.end(end(5, claim(8, epoch), result));
+            let other = fixture.end(end(5, claim(8, epoch), result));
             let refused = other == Err(ErrorCode::InvalidProducerIdMapping)
                 || other == Err(ErrorCode::ConcurrentTransactions);
             assert!(refused, "{other:?}");
@@ -96,11 +96,11 @@ fn end_txn_response_by_state_result_and_epoch() {
 #[test]
 fn a_completing_transaction_returns_concurrent_transactions_for_any_request() {
     for state in [PrepareCommit, PrepareAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
         for asked in [claim(7, 1), claim(7, 2), claim(7, 0), claim(8, 1)] {
             for result in [COMMIT, ABORT] {
                 assert_eq!(
-                    desk.end(end(5, asked, result)),
+                    fixture.end(end(5, asked, result)),
                     Err(ErrorCode::ConcurrentTransactions)
                 );
             }
@@ -111,30 +111,30 @@ fn a_completing_transaction_returns_concurrent_transactions_for_any_request() {
 #[test]
 fn a_prepared_state_without_a_pending_transition_follows_the_decision_table() {
     for (result, other) in [(COMMIT, ABORT), (ABORT, COMMIT)] {
-        let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
+        let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
         assert_eq!(
-            desk.end(end(5, claim(7, 1), result)),
+            fixture.end(end(5, claim(7, 1), result)),
             Ok(Some(producer(7, 2)))
         );
-        desk.marker(MarkerOutcome::Answered(ErrorCode::None));
-        desk.append(AppendOutcome::Failed(ErrorCode::KafkaStorageError));
-        assert!(desk.slot().pending().is_none());
+        fixture.marker(MarkerOutcome::Answered(ErrorCode::None));
+        fixture.append(AppendOutcome::Failed(ErrorCode::KafkaStorageError));
+        assert!(fixture.slot().pending().is_none());
         assert_eq!(
-            desk.end(end(5, claim(7, 1), result)),
+            fixture.end(end(5, claim(7, 1), result)),
             Err(ErrorCode::ConcurrentTransactions)
         );
         assert_eq!(
-            desk.end(end(5, claim(7, 1), other)),
+            fixture.end(end(5, claim(7, 1), other)),
             Err(ErrorCode::InvalidTxnState)
         );
         for epoch in [0, 2, 3] {
             assert_eq!(
-                desk.end(end(5, claim(7, epoch), result)),
+                fixture.end(end(5, claim(7, epoch), result)),
                 Err(ErrorCode::ProducerFenced)
             );
         }
         assert_eq!(
-            desk.end(end(5, claim(8, 1), result)),
+            fixture.end(end(5, claim(8, 1), result)),
             Err(ErrorCode::InvalidProducerIdMapping)
         );
     }
@@ -146,12 +146,12 @@ fn end_txn_bumps_the_epoch_and_the_marker_carries_it() {
         (COMMIT, PrepareCommit, CompleteCommit),
         (ABORT, PrepareAbort, CompleteAbort),
     ] {
-        let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
+        let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
         assert_eq!(
-            desk.end(end(5, claim(7, 1), result)),
+            fixture.end(end(5, claim(7, 1), result)),
             Ok(Some(producer(7, 2)))
         );
-        assert_eq!(desk.brief(), (prepared, 7, 2));
+        assert_eq!(fixture.brief(), (prepared, 7, 2));
         let ticket = MarkerTicket {
             transactional_id: id(),
             partition: 0,
@@ -160,15 +160,15 @@ fn end_txn_bumps_the_epoch_and_the_marker_carries_it() {
             result,
             transaction_version: TV2,
         };
-        assert_eq!(desk.markers, [(ticket, p0())]);
-        desk.settle();
-        assert_eq!(desk.brief(), (complete, 7, 2));
+        assert_eq!(fixture.markers, [(ticket, p0())]);
+        fixture.settle();
+        assert_eq!(fixture.brief(), (complete, 7, 2));
         assert_eq!(
-            desk.now_holds().last_producer_epoch,
+            fixture.now_holds().last_producer_epoch,
             ProducerEpoch::from_wire(1)
         );
         assert_eq!(
-            desk.now_holds().previous_producer_id,
+            fixture.now_holds().previous_producer_id,
             Some(ProducerId::new(7))
         );
     }
@@ -177,18 +177,18 @@ fn end_txn_bumps_the_epoch_and_the_marker_carries_it() {
 #[test]
 fn an_empty_abort_bumps_the_epoch_and_sends_no_marker() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
         assert_eq!(
-            desk.end(end(5, claim(7, 2), ABORT)),
+            fixture.end(end(5, claim(7, 2), ABORT)),
             Ok(Some(producer(7, 3)))
         );
-        assert_eq!(desk.markers, []);
-        assert_eq!(desk.brief(), (PrepareAbort, 7, 3));
-        assert_eq!(desk.now_holds().start_timestamp, Some(desk.now));
-        desk.settle();
-        assert_eq!(desk.brief(), (CompleteAbort, 7, 3));
+        assert_eq!(fixture.markers, []);
+        assert_eq!(fixture.brief(), (PrepareAbort, 7, 3));
+        assert_eq!(fixture.now_holds().start_timestamp, Some(fixture.now));
+        fixture.settle();
+        assert_eq!(fixture.brief(), (CompleteAbort, 7, 3));
         assert_eq!(
-            desk.end(end(5, claim(7, 2), ABORT)),
+            fixture.end(end(5, claim(7, 2), ABORT)),
             Ok(Some(producer(7, 3))),
             "a retry"
         );
@@ -198,71 +198,74 @@ fn an_empty_abort_bumps_the_epoch_and_sends_no_marker() {
 /// Semantics §4 A: a commit at the last epoch.
 #[test]
 fn epoch_exhaustion_rotates_the_producer_id() {
-    let mut desk = Desk::given(TV2, &stored(Empty, 42, EXH));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 42, EXH));
     assert_eq!(
-        desk.add(add(AddPartitionsToTxnForm::Broker, claim(42, EXH), &[p0()])),
+        fixture.add(add(AddPartitionsToTxnForm::Broker, claim(42, EXH), &[p0()])),
         ErrorCode::None
     );
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), COMMIT)),
+        fixture.end(end(5, claim(42, EXH), COMMIT)),
         Ok(Some(producer(P, 0)))
     );
-    assert_eq!(desk.brief(), (PrepareCommit, 42, MAX));
-    assert_eq!(desk.now_holds().next_producer_id, Some(ProducerId::new(P)));
+    assert_eq!(fixture.brief(), (PrepareCommit, 42, MAX));
     assert_eq!(
-        desk.now_holds().last_producer_epoch,
+        fixture.now_holds().next_producer_id,
+        Some(ProducerId::new(P))
+    );
+    assert_eq!(
+        fixture.now_holds().last_producer_epoch,
         ProducerEpoch::from_wire(EXH)
     );
-    assert_eq!(desk.markers[0].0.producer, producer(42, MAX));
+    assert_eq!(fixture.markers[0].0.producer, producer(42, MAX));
     // KAFKA-18660: the client has its new id already and must be told to wait.
     assert_eq!(
-        desk.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
+        fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
         ErrorCode::ConcurrentTransactions
     );
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteCommit, P, 0));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteCommit, P, 0));
     assert_eq!(
-        desk.now_holds().previous_producer_id,
+        fixture.now_holds().previous_producer_id,
         Some(ProducerId::new(42))
     );
-    assert_eq!(desk.now_holds().next_producer_id, None);
+    assert_eq!(fixture.now_holds().next_producer_id, None);
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), COMMIT)),
+        fixture.end(end(5, claim(42, EXH), COMMIT)),
         Ok(Some(producer(P, 0))),
         "a retry after the overflow"
     );
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), ABORT)),
+        fixture.end(end(5, claim(42, EXH), ABORT)),
         Err(ErrorCode::InvalidTxnState)
     );
     assert_eq!(
-        desk.end(end(5, claim(42, EXH - 1), COMMIT)),
+        fixture.end(end(5, claim(42, EXH - 1), COMMIT)),
         Err(ErrorCode::InvalidProducerIdMapping)
     );
     assert_eq!(
-        desk.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
+        fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
         ErrorCode::None
     );
     assert_eq!(
-        desk.end(end(5, claim(P, 0), COMMIT)),
+        fixture.end(end(5, claim(P, 0), COMMIT)),
         Ok(Some(producer(P, 1)))
     );
-    assert_eq!(desk.brief(), (PrepareCommit, P, 1));
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteCommit, P, 1));
+    assert_eq!(fixture.brief(), (PrepareCommit, P, 1));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteCommit, P, 1));
 }
 
 #[test]
 fn an_empty_abort_at_epoch_exhaustion_rotates_the_producer_id() {
-    let mut desk = Desk::given(TV2, &stored(CompleteCommit, 42, EXH));
+    let mut fixture = Fixture::given(TV2, &stored(CompleteCommit, 42, EXH));
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), ABORT)),
+        fixture.end(end(5, claim(42, EXH), ABORT)),
         Ok(Some(producer(P, 0)))
     );
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteAbort, P, 0));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteAbort, P, 0));
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), ABORT)),
+        fixture.end(end(5, claim(42, EXH), ABORT)),
         Ok(Some(producer(P, 0))),
         "a retry"
     );
@@ -271,38 +274,38 @@ fn an_empty_abort_at_epoch_exhaustion_rotates_the_producer_id() {
 #[test]
 fn a_transaction_left_at_epoch_32767_by_fencing_can_still_be_aborted() {
     // KAFKA-20090's recovery: the marker stays at 32767 and the id is replaced.
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 42, MAX));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, MAX));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    assert_eq!(desk.markers[0].0.producer, producer(42, MAX));
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteAbort, P, 0));
+    assert_eq!(fixture.markers[0].0.producer, producer(42, MAX));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteAbort, P, 0));
     // Nobody has 32767, so nobody commits with it; Kafka 4.4 has no record for that.
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 42, MAX));
-    let commit = desk.end(end(5, claim(42, MAX), COMMIT));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, MAX));
+    let commit = fixture.end(end(5, claim(42, MAX), COMMIT));
     assert_eq!(commit, Err(ErrorCode::UnknownServerError));
-    assert_eq!(desk.brief(), (Ongoing, 42, MAX));
-    let abort = desk.end(end(5, claim(42, MAX), ABORT));
+    assert_eq!(fixture.brief(), (Ongoing, 42, MAX));
+    let abort = fixture.end(end(5, claim(42, MAX), ABORT));
     assert_eq!(abort, Ok(Some(producer(P + 1, 0))));
 }
 
 #[test]
 fn a_fenced_producer_can_abort_but_its_commit_returns_invalid_txn_state() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    desk.settle();
+    fixture.settle();
     assert_eq!(
-        desk.end(end(5, claim(7, 1), ABORT)),
+        fixture.end(end(5, claim(7, 1), ABORT)),
         Ok(Some(producer(7, 2))),
         "its abort is what happened"
     );
     assert_eq!(
-        desk.end(end(5, claim(7, 1), COMMIT)),
+        fixture.end(end(5, claim(7, 1), COMMIT)),
         Err(ErrorCode::InvalidTxnState)
     );
 }
@@ -310,43 +313,43 @@ fn a_fenced_producer_can_abort_but_its_commit_returns_invalid_txn_state() {
 #[test]
 fn a_delayed_end_txn_cannot_end_the_next_transaction() {
     // KAFKA-17754.
-    let mut desk = Desk::ongoing(TV2);
+    let mut fixture = Fixture::ongoing(TV2);
     assert_eq!(
-        desk.end(end(5, claim(P, 0), COMMIT)),
+        fixture.end(end(5, claim(P, 0), COMMIT)),
         Ok(Some(producer(P, 1)))
     );
-    desk.settle();
+    fixture.settle();
     assert_eq!(
-        desk.add(add(AddPartitionsToTxnForm::Broker, claim(P, 1), &[p1()])),
+        fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 1), &[p1()])),
         ErrorCode::None
     );
     assert_eq!(
-        desk.end(end(5, claim(P, 0), COMMIT)),
+        fixture.end(end(5, claim(P, 0), COMMIT)),
         Err(ErrorCode::ProducerFenced)
     );
-    assert_eq!(desk.brief(), (Ongoing, P, 1));
+    assert_eq!(fixture.brief(), (Ongoing, P, 1));
 }
 
 #[test]
 fn the_request_version_selects_tv1_or_tv2_regardless_of_the_feature_level() {
-    let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
+    let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
     assert_eq!(
-        desk.end(end(5, claim(7, 1), COMMIT)),
+        fixture.end(end(5, claim(7, 1), COMMIT)),
         Ok(Some(producer(7, 2)))
     );
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteCommit, 7, 2));
-    assert_eq!(desk.now_holds().client_transaction_version, TV2);
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteCommit, 7, 2));
+    assert_eq!(fixture.now_holds().client_transaction_version, TV2);
 }
 
 #[test]
 fn a_version_5_abort_before_any_epoch_is_known_gives_epoch_0() {
     // As Kafka reckons: -1 is the current epoch of an id whose first record could not be written.
-    let mut desk = Desk::new(TV2);
-    desk.ask(Request::InitProducerId(init(None)));
-    desk.append(AppendOutcome::Failed(ErrorCode::RequestTimedOut));
+    let mut fixture = Fixture::new(TV2);
+    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.append(AppendOutcome::Failed(ErrorCode::RequestTimedOut));
     assert_eq!(
-        desk.end(end(5, claim(P, -1), ABORT)),
+        fixture.end(end(5, claim(P, -1), ABORT)),
         Ok(Some(producer(P, 0)))
     );
 }

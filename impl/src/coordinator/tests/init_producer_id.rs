@@ -68,31 +68,31 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
 
 #[test]
 fn a_new_transactional_id_gets_epoch_0_and_each_init_bumps_it() {
-    let mut desk = Desk::new(TV2);
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
-    assert_eq!(desk.brief(), (Empty, P, 0));
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 1)));
-    assert_eq!(desk.init(init(Some((P, 1)))), Ok(producer(P, 2)));
+    let mut fixture = Fixture::new(TV2);
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
+    assert_eq!(fixture.brief(), (Empty, P, 0));
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 1)));
+    assert_eq!(fixture.init(init(Some((P, 1)))), Ok(producer(P, 2)));
     assert_eq!(
-        desk.init(init(Some((P, 1)))),
+        fixture.init(init(Some((P, 1)))),
         Ok(producer(P, 2)),
         "a retry gets the same"
     );
     assert_eq!(
-        desk.init(init(Some((P, 0)))),
+        fixture.init(init(Some((P, 0)))),
         Err(ErrorCode::ProducerFenced)
     );
     assert_eq!(
-        desk.init(init(Some((P, 3)))),
+        fixture.init(init(Some((P, 3)))),
         Err(ErrorCode::ProducerFenced)
     );
     assert_eq!(
-        desk.init(init(Some((P + 1, 2)))),
+        fixture.init(init(Some((P + 1, 2)))),
         Err(ErrorCode::ProducerFenced)
     );
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 3)));
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 3)));
     assert_eq!(
-        desk.init(init(Some((P, 2)))),
+        fixture.init(init(Some((P, 2)))),
         Err(ErrorCode::ProducerFenced),
         "no expectation, no retry"
     );
@@ -100,21 +100,21 @@ fn a_new_transactional_id_gets_epoch_0_and_each_init_bumps_it() {
 
 #[test]
 fn a_new_transactional_id_ignores_the_expected_producer_id_and_epoch() {
-    let mut desk = Desk::new(TV1);
-    assert_eq!(desk.init(init(Some((77, 5)))), Ok(producer(P, 0)));
+    let mut fixture = Fixture::new(TV1);
+    assert_eq!(fixture.init(init(Some((77, 5)))), Ok(producer(P, 0)));
 }
 
 #[test]
 fn an_idempotent_producer_gets_a_new_producer_id_and_no_state() {
-    let mut desk = Desk::idle(TV2);
+    let mut fixture = Fixture::idle(TV2);
     let request = InitProducerId {
         transactional_id: None,
         transaction_timeout_ms: 0,
         ..init(None)
     };
-    assert_eq!(desk.init(request.clone()), Ok(producer(P, 0)));
-    assert_eq!(desk.init(request), Ok(producer(P + 1, 0)));
-    assert_eq!(desk.log, []);
+    assert_eq!(fixture.init(request.clone()), Ok(producer(P, 0)));
+    assert_eq!(fixture.init(request), Ok(producer(P + 1, 0)));
+    assert_eq!(fixture.log, []);
 }
 
 #[test]
@@ -129,8 +129,8 @@ fn request_validation_errors_follow_their_precedence() {
         two_phase_commit_authorization: Authorization::Denied,
         ..init(None)
     };
-    let mut desk = Desk::new(TV1);
-    let mut ask = |request: &InitProducerId| desk.init(request.clone()).expect_err("refused");
+    let mut fixture = Fixture::new(TV1);
+    let mut ask = |request: &InitProducerId| fixture.init(request.clone()).expect_err("refused");
     let unauthorized = ErrorCode::TransactionalIdAuthorizationFailed;
     let anonymous = InitProducerId {
         transactional_id: None,
@@ -200,7 +200,7 @@ fn request_validation_errors_follow_their_precedence() {
             transaction_timeout_ms: timeout,
             ..request.clone()
         };
-        let answer = desk.init(request);
+        let answer = fixture.init(request);
         assert_eq!(answer.is_ok(), valid, "{timeout} {answer:?}");
     }
 }
@@ -213,16 +213,16 @@ fn two_phase_commit_must_be_enabled_and_has_no_timeout() {
         transaction_timeout_ms: 0,
         ..init(None)
     };
-    let mut desk = Desk::new(TV2);
-    assert_eq!(desk.init(request.clone()), Ok(producer(P, 0)));
+    let mut fixture = Fixture::new(TV2);
+    assert_eq!(fixture.init(request.clone()), Ok(producer(P, 0)));
     assert_eq!(
-        desk.now_holds().timeout,
+        fixture.now_holds().timeout,
         super::super::TransactionTimeout::Never
     );
     let mut refusing = Coordinator::new(Config::default(), TV2);
     let effects = refusing.step(
         Input::Request(Correlation(1), Request::InitProducerId(request)),
-        desk.now,
+        fixture.now,
     );
     let refused = Answer::InitProducerId(Err(ErrorCode::TransactionalIdAuthorizationFailed));
     assert_eq!(effects, [Effect::Reply(Correlation(1), refused)]);
@@ -234,9 +234,9 @@ fn producer_fenced_is_invalid_producer_epoch_before_version_4() {
         (3, ErrorCode::InvalidProducerEpoch),
         (4, ErrorCode::ProducerFenced),
     ] {
-        let mut desk = Desk::given(TV2, &stored(Empty, P, 4));
+        let mut fixture = Fixture::given(TV2, &stored(Empty, P, 4));
         assert_eq!(
-            desk.init(InitProducerId {
+            fixture.init(InitProducerId {
                 version,
                 ..init(Some((P, 1)))
             }),
@@ -248,26 +248,26 @@ fn producer_fenced_is_invalid_producer_epoch_before_version_4() {
 #[test]
 fn an_open_transaction_is_aborted_with_one_epoch_bump_and_the_client_retries() {
     for level in [TV1, TV2] {
-        let mut desk = Desk::given(level, &stored(Ongoing, 7, 1));
+        let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 1));
         assert_eq!(
-            desk.init(init(None)),
+            fixture.init(init(None)),
             Err(ErrorCode::ConcurrentTransactions)
         );
-        assert_eq!(desk.brief(), (PrepareAbort, 7, 2));
-        let (ticket, _) = desk.markers[0].clone();
+        assert_eq!(fixture.brief(), (PrepareAbort, 7, 2));
+        let (ticket, _) = fixture.markers[0].clone();
         assert_eq!(
             (ticket.producer, ticket.result),
             (producer(7, 2), ABORT),
             "the marker fences"
         );
         assert_eq!(
-            desk.init(init(None)),
+            fixture.init(init(None)),
             Err(ErrorCode::ConcurrentTransactions),
             "markers are on their way"
         );
-        desk.settle();
-        assert_eq!(desk.brief(), (CompleteAbort, 7, 2));
-        assert_eq!(desk.init(init(None)), Ok(producer(7, 3)));
+        fixture.settle();
+        assert_eq!(fixture.brief(), (CompleteAbort, 7, 2));
+        assert_eq!(fixture.init(init(None)), Ok(producer(7, 3)));
     }
 }
 
@@ -278,41 +278,41 @@ fn a_repeated_request_after_the_fence_is_a_retry_in_tv2_only() {
         (TV2, Ok(producer(7, 2))),
     ];
     for (level, answer) in rows {
-        let mut desk = Desk::given(level, &stored(Ongoing, 7, 1));
+        let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 1));
         assert_eq!(
-            desk.init(init(Some((7, 1)))),
+            fixture.init(init(Some((7, 1)))),
             Err(ErrorCode::ConcurrentTransactions)
         );
-        desk.settle();
-        assert_eq!(desk.init(init(Some((7, 1)))), answer, "{level:?}");
+        fixture.settle();
+        assert_eq!(fixture.init(init(Some((7, 1)))), answer, "{level:?}");
     }
 }
 
 #[test]
 fn an_open_transaction_is_aborted_whatever_epoch_is_expected_but_not_for_another_producer_id() {
     for expected in [0, 1, 2, 9] {
-        let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
+        let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
         assert_eq!(
-            desk.init(init(Some((7, expected)))),
+            fixture.init(init(Some((7, expected)))),
             Err(ErrorCode::ConcurrentTransactions)
         );
-        assert_eq!(desk.brief(), (PrepareAbort, 7, 2));
+        assert_eq!(fixture.brief(), (PrepareAbort, 7, 2));
     }
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
     assert_eq!(
-        desk.init(init(Some((8, 1)))),
+        fixture.init(init(Some((8, 1)))),
         Err(ErrorCode::ProducerFenced)
     );
-    assert_eq!(desk.brief(), (Ongoing, 7, 1));
+    assert_eq!(fixture.brief(), (Ongoing, 7, 1));
 }
 
 #[test]
 fn a_completing_transaction_returns_concurrent_transactions_to_any_producer() {
     for state in [PrepareCommit, PrepareAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
         for expected in [None, Some((7, 2)), Some((7, 0)), Some((8, 2))] {
             assert_eq!(
-                desk.init(init(expected)),
+                fixture.init(init(expected)),
                 Err(ErrorCode::ConcurrentTransactions)
             );
         }
@@ -321,59 +321,60 @@ fn a_completing_transaction_returns_concurrent_transactions_to_any_producer() {
 
 #[test]
 fn epoch_exhaustion_rotates_the_producer_id_and_a_retry_is_recognized() {
-    let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, EXH));
-    assert_eq!(desk.init(init(Some((7, EXH)))), Ok(producer(P, 0)));
+    let mut fixture = Fixture::given(TV2, &stored(CompleteCommit, 7, EXH));
+    assert_eq!(fixture.init(init(Some((7, EXH)))), Ok(producer(P, 0)));
     assert_eq!(
-        desk.init(init(Some((7, EXH)))),
+        fixture.init(init(Some((7, EXH)))),
         Ok(producer(P, 0)),
         "the answer was lost"
     );
     assert_eq!(
-        desk.init(init(Some((7, EXH - 1)))),
+        fixture.init(init(Some((7, EXH - 1)))),
         Err(ErrorCode::ProducerFenced)
     );
-    assert_eq!(desk.init(init(Some((P, 0)))), Ok(producer(P, 1)));
+    assert_eq!(fixture.init(init(Some((P, 0)))), Ok(producer(P, 1)));
 }
 
 #[test]
 fn a_tv1_fence_at_the_last_epoch_uses_32767_and_no_client_gets_it() {
-    let mut desk = Desk::given(TV1, &stored(Ongoing, 7, EXH));
+    let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, EXH));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    assert_eq!(desk.markers[0].0.producer, producer(7, MAX));
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteAbort, 7, MAX));
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
+    assert_eq!(fixture.markers[0].0.producer, producer(7, MAX));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteAbort, 7, MAX));
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
 }
 
 #[test]
 fn a_tv2_fence_at_the_last_epoch_replaces_the_producer_id() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, EXH));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, EXH));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    assert_eq!(desk.markers[0].0.producer, producer(7, MAX));
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteAbort, P, 0));
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 1)));
+    assert_eq!(fixture.markers[0].0.producer, producer(7, MAX));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteAbort, P, 0));
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 1)));
 }
 
 #[test]
 fn without_a_producer_id_block_init_returns_coordinator_load_in_progress() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, EXH));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, EXH));
     for _ in 0..1000 {
-        desk.init(InitProducerId {
-            transactional_id: None,
-            ..init(None)
-        })
-        .expect("a producer id");
+        fixture
+            .init(InitProducerId {
+                transactional_id: None,
+                ..init(None)
+            })
+            .expect("a producer id");
     }
-    let before = desk.coordinator.owner(&id()).cloned();
+    let before = fixture.coordinator.owner(&id()).cloned();
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::CoordinatorLoadInProgress)
     );
     let unknown = InitProducerId {
@@ -381,22 +382,22 @@ fn without_a_producer_id_block_init_returns_coordinator_load_in_progress() {
         ..init(None)
     };
     assert_eq!(
-        desk.init(unknown),
+        fixture.init(unknown),
         Err(ErrorCode::CoordinatorLoadInProgress)
     );
-    assert_eq!(desk.coordinator.owner(&id()).cloned(), before);
-    assert_eq!(desk.others, [Effect::AllocateProducerIds]);
+    assert_eq!(fixture.coordinator.owner(&id()).cloned(), before);
+    assert_eq!(fixture.others, [Effect::AllocateProducerIds]);
 }
 
 #[test]
 fn init_sets_the_new_timeout_and_clears_the_previous_transaction() {
-    let mut desk = Desk::given(TV2, &stored(CompleteCommit, 7, 1));
+    let mut fixture = Fixture::given(TV2, &stored(CompleteCommit, 7, 1));
     let request = InitProducerId {
         transaction_timeout_ms: 1234,
         ..init(None)
     };
-    assert_eq!(desk.init(request), Ok(producer(7, 2)));
-    let holds = desk.now_holds();
+    assert_eq!(fixture.init(request), Ok(producer(7, 2)));
+    let holds = fixture.now_holds();
     assert_eq!((holds.state, holds.start_timestamp), (Empty, None));
     assert_eq!(holds.timeout.to_record(), 1234);
     assert!(holds.partitions.is_empty());

@@ -37,47 +37,47 @@ fn kept(
 /// The KIP's example, tuple by tuple: a crash loop that uses up two producer ids.
 #[test]
 fn the_kip_939_example() {
-    let mut desk = Desk::given(TV2, &stored(Empty, 42, EXH - 1));
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 42, EXH - 1));
     assert_eq!(
-        desk.init(InitProducerId {
+        fixture.init(InitProducerId {
             enable_2pc: true,
             ..init(None)
         }),
         Ok(producer(42, EXH))
     );
     assert_eq!(
-        desk.add(add(AddPartitionsToTxnForm::Broker, claim(42, EXH), &[p0()])),
+        fixture.add(add(AddPartitionsToTxnForm::Broker, claim(42, EXH), &[p0()])),
         ErrorCode::None
     );
-    assert_eq!(desk.brief(), (Ongoing, 42, EXH));
+    assert_eq!(fixture.brief(), (Ongoing, 42, EXH));
     for next in 0..=EXH {
-        assert_eq!(desk.init_kept(init_kept()), kept(FIRST, next, (42, EXH)));
-        assert_eq!(identities(desk.now_holds()), (42, EXH, 42, FIRST, next));
+        assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, next, (42, EXH)));
+        assert_eq!(identities(fixture.now_holds()), (42, EXH, 42, FIRST, next));
     }
-    assert_eq!(desk.brief(), (Ongoing, 42, EXH));
+    assert_eq!(fixture.brief(), (Ongoing, 42, EXH));
     assert_eq!(
-        desk.end(end(5, claim(FIRST, EXH), COMMIT)),
+        fixture.end(end(5, claim(FIRST, EXH), COMMIT)),
         Ok(Some(producer(SECOND, 0)))
     );
-    assert_eq!(desk.brief(), (PrepareCommit, 42, MAX));
-    assert_eq!(identities(desk.now_holds()), (42, MAX, FIRST, SECOND, 0));
-    assert_eq!(desk.markers[0].0.producer, producer(42, MAX));
+    assert_eq!(fixture.brief(), (PrepareCommit, 42, MAX));
+    assert_eq!(identities(fixture.now_holds()), (42, MAX, FIRST, SECOND, 0));
+    assert_eq!(fixture.markers[0].0.producer, producer(42, MAX));
     for result in [COMMIT, ABORT] {
         assert_eq!(
-            desk.end(end(5, claim(FIRST, EXH), result)),
+            fixture.end(end(5, claim(FIRST, EXH), result)),
             Err(ErrorCode::ConcurrentTransactions)
         );
     }
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteCommit, SECOND, 0));
-    assert_eq!(identities(desk.now_holds()), (SECOND, 0, FIRST, -1, -1));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteCommit, SECOND, 0));
+    assert_eq!(identities(fixture.now_holds()), (SECOND, 0, FIRST, -1, -1));
     assert_eq!(
-        desk.end(end(5, claim(FIRST, EXH), COMMIT)),
+        fixture.end(end(5, claim(FIRST, EXH), COMMIT)),
         Ok(Some(producer(SECOND, 0))),
         "a retry"
     );
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), COMMIT)),
+        fixture.end(end(5, claim(42, EXH), COMMIT)),
         Err(ErrorCode::InvalidProducerIdMapping)
     );
 }
@@ -85,29 +85,29 @@ fn the_kip_939_example() {
 /// The identity that wrote a kept transaction cannot end it.
 #[test]
 fn the_original_producer_id_and_epoch_cannot_end_a_kept_transaction() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
-    assert_eq!(desk.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, EXH));
+    assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
     // At client epoch 0 the retry rule lets the id pass; the epoch then refuses.
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), COMMIT)),
+        fixture.end(end(5, claim(42, EXH), COMMIT)),
         Err(ErrorCode::ProducerFenced)
     );
-    assert_eq!(desk.init_kept(init_kept()), kept(FIRST, 1, (42, EXH)));
+    assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, 1, (42, EXH)));
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), COMMIT)),
+        fixture.end(end(5, claim(42, EXH), COMMIT)),
         Err(ErrorCode::InvalidProducerIdMapping)
     );
     assert_eq!(
-        desk.end(end(4, claim(42, EXH), COMMIT)),
+        fixture.end(end(4, claim(42, EXH), COMMIT)),
         Err(ErrorCode::InvalidTxnState),
         "nor by version 4"
     );
     assert_eq!(
-        desk.end(end(5, claim(FIRST, 0), COMMIT)),
+        fixture.end(end(5, claim(FIRST, 0), COMMIT)),
         Err(ErrorCode::ProducerFenced),
         "an older session"
     );
-    assert_eq!(desk.brief(), (Ongoing, 42, EXH));
+    assert_eq!(fixture.brief(), (Ongoing, 42, EXH));
 }
 
 /// What happens to a kept transaction: start, answers to two sessions, prepared and complete identities.
@@ -147,37 +147,37 @@ fn keep_prepared_txn_matches_the_vectors_of_kafkas_tests() {
         (ABORT, PrepareAbort, CompleteAbort),
     ] {
         for vector in &vectors {
-            let mut desk = Desk::given(TV2, &stored(Ongoing, vector.start.0, vector.start.1));
+            let mut fixture = Fixture::given(TV2, &stored(Ongoing, vector.start.0, vector.start.1));
             for (producer_id, producer_epoch) in vector.sessions {
                 assert_eq!(
-                    desk.init_kept(init_kept()),
+                    fixture.init_kept(init_kept()),
                     kept(producer_id, producer_epoch, vector.start)
                 );
             }
             let client = claim(vector.sessions[1].0, vector.sessions[1].1);
             let promised = Ok(Some(producer(vector.complete.0, vector.complete.1)));
-            assert_eq!(desk.end(end(5, client, result)), promised);
+            assert_eq!(fixture.end(end(5, client, result)), promised);
             assert_eq!(
-                (desk.now_holds().state, identities(desk.now_holds())),
+                (fixture.now_holds().state, identities(fixture.now_holds())),
                 (prepared, vector.prepared)
             );
-            desk.settle();
+            fixture.settle();
             assert_eq!(
-                (desk.now_holds().state, identities(desk.now_holds())),
+                (fixture.now_holds().state, identities(fixture.now_holds())),
                 (complete, vector.complete)
             );
-            assert_eq!(desk.end(end(5, client, result)), promised, "a retry");
+            assert_eq!(fixture.end(end(5, client, result)), promised, "a retry");
         }
     }
 }
 
 #[test]
 fn two_epoch_overflows_rotate_the_producer_id_twice_and_keep_the_transaction() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, EXH - 2));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, EXH - 2));
     let mut session = producer(7, EXH - 2);
     let mut fresh = 0;
     while fresh < 2 {
-        let answer = desk.init_kept(init_kept()).expect("kept");
+        let answer = fixture.init_kept(init_kept()).expect("kept");
         assert_eq!(answer.ongoing, Some(producer(7, EXH - 2)));
         if session.producer_epoch.is_exhausted() {
             assert_eq!(answer.producer, producer(P + fresh, 0));
@@ -190,14 +190,14 @@ fn two_epoch_overflows_rotate_the_producer_id_twice_and_keep_the_transaction() {
             );
         }
         session = answer.producer;
-        assert_eq!(desk.brief(), (Ongoing, 7, EXH - 2));
+        assert_eq!(fixture.brief(), (Ongoing, 7, EXH - 2));
     }
 }
 
 #[test]
 fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_epoch() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    assert_eq!(desk.init_kept(init_kept()), kept(7, 2, (7, 1)));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    assert_eq!(fixture.init_kept(init_kept()), kept(7, 2, (7, 1)));
     let rows = [
         (claim(7, 1), ErrorCode::None),
         (claim(7, 2), ErrorCode::InvalidTxnState),
@@ -207,13 +207,13 @@ fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_ep
     ];
     for (asked, outcome) in rows {
         assert_eq!(
-            desk.add(add(AddPartitionsToTxnForm::Broker, asked, &[p1()])),
+            fixture.add(add(AddPartitionsToTxnForm::Broker, asked, &[p1()])),
             outcome,
             "{asked:?}"
         );
     }
     assert_eq!(
-        identities(desk.now_holds()),
+        identities(fixture.now_holds()),
         (7, 1, 7, 7, 2),
         "the promise outlives added partitions"
     );
@@ -222,13 +222,13 @@ fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_ep
 #[test]
 fn keep_prepared_txn_has_no_effect_without_an_ongoing_transaction() {
     for state in [Empty, CompleteCommit, CompleteAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 1));
-        assert_eq!(desk.init(init_kept()), Ok(producer(7, 2)), "{state:?}");
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
+        assert_eq!(fixture.init(init_kept()), Ok(producer(7, 2)), "{state:?}");
     }
     for state in [PrepareCommit, PrepareAbort] {
-        let mut desk = Desk::given(TV2, &stored(state, 7, 2));
+        let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
         assert_eq!(
-            desk.init(init_kept()),
+            fixture.init(init_kept()),
             Err(ErrorCode::ConcurrentTransactions)
         );
     }
@@ -236,34 +236,34 @@ fn keep_prepared_txn_has_no_effect_without_an_ongoing_transaction() {
 
 #[test]
 fn init_without_keep_prepared_txn_aborts_and_continues_from_the_next_producer_epoch() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    assert_eq!(desk.init_kept(init_kept()), kept(7, 2, (7, 1)));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    assert_eq!(fixture.init_kept(init_kept()), kept(7, 2, (7, 1)));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
     assert_eq!(
-        desk.markers[0].0.producer,
+        fixture.markers[0].0.producer,
         producer(7, 2),
         "the epoch after the transaction's own"
     );
-    desk.settle();
-    assert_eq!(identities(desk.now_holds()), (7, 3, 7, -1, -1));
-    assert_eq!(desk.init(init(None)), Ok(producer(7, 4)));
+    fixture.settle();
+    assert_eq!(identities(fixture.now_holds()), (7, 3, 7, -1, -1));
+    assert_eq!(fixture.init(init(None)), Ok(producer(7, 4)));
 }
 
 #[test]
 fn the_next_producer_epoch_survives_a_transaction_version_downgrade() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    assert_eq!(desk.init_kept(init_kept()), kept(7, 2, (7, 1)));
-    desk.step(Input::TransactionVersionChanged(TV1));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    assert_eq!(fixture.init_kept(init_kept()), kept(7, 2, (7, 1)));
+    fixture.step(Input::TransactionVersionChanged(TV1));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    desk.settle();
+    fixture.settle();
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Ok(producer(7, 4)),
         "nobody's epoch twice"
     );
@@ -271,21 +271,24 @@ fn the_next_producer_epoch_survives_a_transaction_version_downgrade() {
 
 #[test]
 fn a_kept_transaction_is_logged_with_the_next_producer_id_and_epoch() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
-    assert_eq!(desk.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
-    let (start, timeout) = (desk.now_holds().start_timestamp, desk.now_holds().timeout);
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, EXH));
+    assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
+    let (start, timeout) = (
+        fixture.now_holds().start_timestamp,
+        fixture.now_holds().timeout,
+    );
     assert_eq!(
         start,
         Some(Timestamp::from_millis(999_000)),
         "its clock runs on"
     );
     assert_eq!(timeout.to_record(), 60_000);
-    let before = desk.now_holds().clone();
-    let log = desk.log.clone();
-    desk.load(4, &log);
-    assert_eq!(*desk.now_holds(), before);
+    let before = fixture.now_holds().clone();
+    let log = fixture.log.clone();
+    fixture.load(4, &log);
+    assert_eq!(*fixture.now_holds(), before);
     assert_eq!(
-        desk.end(end(5, claim(FIRST, 0), COMMIT)),
+        fixture.end(end(5, claim(FIRST, 0), COMMIT)),
         Ok(Some(producer(FIRST, 1)))
     );
 }

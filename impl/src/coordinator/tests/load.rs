@@ -11,21 +11,21 @@ fn record(metadata: &TransactionMetadata) -> LogRecord {
     crate::coordinator::txn_log::record(&id(), metadata, TV2)
 }
 
-fn ask_all(desk: &mut Desk) -> [Answer; 5] {
+fn ask_all(fixture: &mut Fixture) -> [Answer; 5] {
     [
-        desk.answer(Request::InitProducerId(init(None))),
-        desk.answer(Request::AddPartitionsToTxn(add(
+        fixture.answer(Request::InitProducerId(init(None))),
+        fixture.answer(Request::AddPartitionsToTxn(add(
             AddPartitionsToTxnForm::Broker,
             claim(7, 1),
             &[p0()],
         ))),
-        desk.answer(Request::AddPartitionsToTxn(add(
+        fixture.answer(Request::AddPartitionsToTxn(add(
             AddPartitionsToTxnForm::VerifyOnly,
             claim(7, 1),
             &[p0()],
         ))),
-        desk.answer(Request::AddOffsetsToTxn(add_offsets(claim(7, 1)))),
-        desk.answer(Request::EndTxn(end(5, claim(7, 1), COMMIT))),
+        fixture.answer(Request::AddOffsetsToTxn(add_offsets(claim(7, 1)))),
+        fixture.answer(Request::EndTxn(end(5, claim(7, 1), COMMIT))),
     ]
 }
 
@@ -42,35 +42,35 @@ fn refused(error: ErrorCode) -> [Answer; 5] {
 
 #[test]
 fn requests_are_rejected_while_loading_and_after_resignation() {
-    let mut desk = Desk::idle(TV2);
-    assert_eq!(ask_all(&mut desk), refused(ErrorCode::NotCoordinator));
+    let mut fixture = Fixture::idle(TV2);
+    assert_eq!(ask_all(&mut fixture), refused(ErrorCode::NotCoordinator));
     let (partition, coordinator_epoch) = (0, epoch(3));
-    desk.step(Input::Leadership(Leadership::Elected {
+    fixture.step(Input::Leadership(Leadership::Elected {
         partition,
         coordinator_epoch,
     }));
     assert_eq!(
-        ask_all(&mut desk),
+        ask_all(&mut fixture),
         refused(ErrorCode::CoordinatorLoadInProgress)
     );
-    desk.load(4, &[record(&stored(Ongoing, 7, 1))]);
-    assert_eq!(desk.brief(), (Ongoing, 7, 1));
-    desk.step(Input::Leadership(Leadership::Resigned {
+    fixture.load(4, &[record(&stored(Ongoing, 7, 1))]);
+    assert_eq!(fixture.brief(), (Ongoing, 7, 1));
+    fixture.step(Input::Leadership(Leadership::Resigned {
         partition,
         coordinator_epoch: epoch(5),
     }));
-    assert_eq!(ask_all(&mut desk), refused(ErrorCode::NotCoordinator));
-    assert!(desk.coordinator.partitions().is_empty());
+    assert_eq!(ask_all(&mut fixture), refused(ErrorCode::NotCoordinator));
+    assert!(fixture.coordinator.partitions().is_empty());
 }
 
 #[test]
 fn the_last_record_of_an_id_wins_and_a_null_value_removes_it() {
-    let mut desk = Desk::idle(TV2);
+    let mut fixture = Fixture::idle(TV2);
     let tombstone = LogRecord {
         value: None,
         ..record(&stored(Empty, 7, 0))
     };
-    desk.load(
+    fixture.load(
         3,
         &[
             record(&stored(Empty, 7, 0)),
@@ -78,17 +78,17 @@ fn the_last_record_of_an_id_wins_and_a_null_value_removes_it() {
             record(&stored(Ongoing, 7, 5)),
         ],
     );
-    assert_eq!(desk.brief(), (Ongoing, 7, 5));
-    desk.load(4, &[record(&stored(Empty, 7, 0)), tombstone]);
+    assert_eq!(fixture.brief(), (Ongoing, 7, 5));
+    fixture.load(4, &[record(&stored(Empty, 7, 0)), tombstone]);
     assert_eq!(
-        desk.end(end(5, claim(7, 0), ABORT)),
+        fixture.end(end(5, claim(7, 0), ABORT)),
         Err(ErrorCode::InvalidProducerIdMapping)
     );
 }
 
 #[test]
 fn loading_reports_what_it_found() {
-    let mut desk = Desk::idle(TV2);
+    let mut fixture = Fixture::idle(TV2);
     let unknown_key = LogRecord {
         key: Bytes::from_static(&[0, 9, 1]),
         value: None,
@@ -97,18 +97,22 @@ fn loading_reports_what_it_found() {
         value: Some(Bytes::from_static(&[0, 9])),
         ..record(&stored(Empty, 7, 0))
     };
-    desk.load(
+    fixture.load(
         3,
         &[unknown_key, record(&stored(Empty, 7, 4)), unknown_value],
     );
-    assert_eq!(desk.brief(), (Empty, 7, 4), "a skipped value hides nothing");
+    assert_eq!(
+        fixture.brief(),
+        (Empty, 7, 4),
+        "a skipped value hides nothing"
+    );
     let loaded = Effect::Loaded {
         partition: 0,
         coordinator_epoch: epoch(3),
         transactional_ids: 1,
         skipped_records: 2,
     };
-    assert_eq!(desk.others, [loaded]);
+    assert_eq!(fixture.others, [loaded]);
 }
 
 #[test]
@@ -136,8 +140,8 @@ fn a_corrupt_record_is_never_loaded_as_state() {
         ([&value[..], &[0]].concat(), RecordError::TrailingBytes(1)),
     ];
     for (damaged, error) in rows {
-        let mut desk = Desk::idle(TV2);
-        desk.load(
+        let mut fixture = Fixture::idle(TV2);
+        fixture.load(
             3,
             &[
                 good.clone(),
@@ -148,7 +152,7 @@ fn a_corrupt_record_is_never_loaded_as_state() {
             ],
         );
         assert_eq!(
-            desk.others,
+            fixture.others,
             [Effect::LoadFailed {
                 partition: 0,
                 coordinator_epoch: epoch(3),
@@ -156,7 +160,7 @@ fn a_corrupt_record_is_never_loaded_as_state() {
             }]
         );
         assert_eq!(
-            desk.end(end(5, claim(7, 1), COMMIT)),
+            fixture.end(end(5, claim(7, 1), COMMIT)),
             Err(ErrorCode::NotCoordinator)
         );
     }
@@ -171,69 +175,69 @@ fn loading_resends_the_markers_of_a_prepared_transaction_and_keeps_an_ongoing_on
     ] {
         let mut metadata = stored(state, 7, 2);
         metadata.partitions = metadata.partitions.with(&[p1()]);
-        let mut desk = Desk::idle(TV2);
-        desk.load(9, &[record(&metadata)]);
-        let sent: Vec<TopicPartition> = desk
+        let mut fixture = Fixture::idle(TV2);
+        fixture.load(9, &[record(&metadata)]);
+        let sent: Vec<TopicPartition> = fixture
             .markers
             .iter()
             .map(|(_, partition)| partition.clone())
             .collect();
         assert_eq!(sent, [p0(), p1()]);
-        assert_eq!(desk.markers[0].0.coordinator_epoch, epoch(9));
+        assert_eq!(fixture.markers[0].0.coordinator_epoch, epoch(9));
         assert_eq!(
-            desk.end(end(5, claim(7, 1), COMMIT)),
+            fixture.end(end(5, claim(7, 1), COMMIT)),
             Err(ErrorCode::ConcurrentTransactions)
         );
-        desk.settle();
-        assert_eq!(desk.brief(), (complete, 7, 2));
+        fixture.settle();
+        assert_eq!(fixture.brief(), (complete, 7, 2));
     }
-    let desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    assert_eq!((desk.markers.len(), desk.appends.len()), (0, 0));
+    let fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    assert_eq!((fixture.markers.len(), fixture.appends.len()), (0, 0));
 }
 
 #[test]
 fn loading_completes_a_prepared_transaction_without_partitions() {
     let mut metadata = stored(PrepareAbort, 7, 2);
     metadata.partitions = PartitionSet::default();
-    let mut desk = Desk::idle(TV2);
-    desk.load(3, &[record(&metadata)]);
-    assert_eq!((desk.markers.len(), desk.appends.len()), (0, 1));
-    desk.append(AppendOutcome::Written);
-    assert_eq!(desk.brief(), (CompleteAbort, 7, 2));
+    let mut fixture = Fixture::idle(TV2);
+    fixture.load(3, &[record(&metadata)]);
+    assert_eq!((fixture.markers.len(), fixture.appends.len()), (0, 1));
+    fixture.append(AppendOutcome::Written);
+    assert_eq!(fixture.brief(), (CompleteAbort, 7, 2));
 }
 
 #[test]
 fn failover_recognizes_an_end_txn_retry_but_not_an_init_producer_id_retry() {
-    let mut desk = Desk::ongoing(TV2);
+    let mut fixture = Fixture::ongoing(TV2);
     assert_eq!(
-        desk.end(end(5, claim(P, 0), COMMIT)),
+        fixture.end(end(5, claim(P, 0), COMMIT)),
         Ok(Some(producer(P, 1)))
     );
-    desk.settle();
-    let log = desk.log.clone();
-    desk.load(4, &log);
+    fixture.settle();
+    let log = fixture.log.clone();
+    fixture.load(4, &log);
     assert_eq!(
-        desk.end(end(5, claim(P, 0), COMMIT)),
+        fixture.end(end(5, claim(P, 0), COMMIT)),
         Ok(Some(producer(P, 1)))
     );
     // Kafka 4.4.0 does not log the last epoch.
     assert_eq!(
-        desk.init(init(Some((P, 0)))),
+        fixture.init(init(Some((P, 0)))),
         Err(ErrorCode::ProducerFenced)
     );
-    assert_eq!(desk.init(init(Some((P, 1)))), Ok(producer(P, 2)));
+    assert_eq!(fixture.init(init(Some((P, 1)))), Ok(producer(P, 2)));
 }
 
 #[test]
 fn failover_recognizes_a_retry_after_epoch_overflow() {
     // KAFKA-20310: the previous producer id is in the log.
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, EXH));
     assert_eq!(
-        desk.end(end(5, claim(42, EXH), COMMIT)),
+        fixture.end(end(5, claim(42, EXH), COMMIT)),
         Ok(Some(producer(P, 0)))
     );
-    let prepared = desk.log.clone();
-    let mut elsewhere = Desk::idle(TV2);
+    let prepared = fixture.log.clone();
+    let mut elsewhere = Fixture::idle(TV2);
     elsewhere.load(4, &prepared);
     elsewhere.settle();
     assert_eq!(
@@ -251,10 +255,10 @@ fn failover_recognizes_a_retry_after_epoch_overflow() {
 /// successor goes on sending; its appends are refused and what it knows is not changed by answers meant for the other.
 #[test]
 fn a_zombie_coordinator_completes_no_transaction() {
-    let mut old = Desk::ongoing(TV2);
+    let mut old = Fixture::ongoing(TV2);
     old.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
     let log = old.log.clone();
-    let mut new = Desk::idle(TV2);
+    let mut new = Fixture::idle(TV2);
     new.load(4, &log);
     let (ticket, partition) = new.markers[0].clone();
     old.step(Input::MarkersAnswered(ticket, vec![(partition, WRITTEN)]));
@@ -280,59 +284,59 @@ fn a_zombie_coordinator_completes_no_transaction() {
 #[test]
 fn an_older_election_or_resignation_changes_nothing_and_a_newer_one_replaces_everything() {
     // KAFKA-9307, KAFKA-15468.
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    let before = desk.coordinator.clone();
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    let before = fixture.coordinator.clone();
     for coordinator_epoch in [epoch(2), epoch(3)] {
-        desk.step(Input::Leadership(Leadership::Elected {
+        fixture.step(Input::Leadership(Leadership::Elected {
             partition: 0,
             coordinator_epoch,
         }));
         assert_eq!(
-            desk.coordinator, before,
+            fixture.coordinator, before,
             "the same or an older epoch reloads nothing"
         );
     }
-    desk.step(Input::Leadership(Leadership::Resigned {
+    fixture.step(Input::Leadership(Leadership::Resigned {
         partition: 0,
         coordinator_epoch: epoch(2),
     }));
-    assert_eq!(desk.coordinator, before, "an old notice");
-    desk.load(4, &[record(&stored(CompleteCommit, 7, 2))]);
-    assert_eq!(desk.brief(), (CompleteCommit, 7, 2));
+    assert_eq!(fixture.coordinator, before, "an old notice");
+    fixture.load(4, &[record(&stored(CompleteCommit, 7, 2))]);
+    assert_eq!(fixture.brief(), (CompleteCommit, 7, 2));
 }
 
 #[test]
 fn a_load_for_a_stale_coordinator_epoch_is_dropped() {
-    let mut desk = Desk::idle(TV2);
+    let mut fixture = Fixture::idle(TV2);
     let partition = 0;
-    desk.step(Input::Leadership(Leadership::Elected {
+    fixture.step(Input::Leadership(Leadership::Elected {
         partition,
         coordinator_epoch: epoch(3),
     }));
-    desk.step(Input::Leadership(Leadership::Elected {
+    fixture.step(Input::Leadership(Leadership::Elected {
         partition,
         coordinator_epoch: epoch(4),
     }));
     let records = vec![record(&stored(Ongoing, 7, 1))];
-    desk.step(Input::Leadership(Leadership::Replayed {
+    fixture.step(Input::Leadership(Leadership::Replayed {
         partition,
         coordinator_epoch: epoch(3),
         records,
     }));
-    desk.step(Input::Leadership(Leadership::Loaded {
+    fixture.step(Input::Leadership(Leadership::Loaded {
         partition,
         coordinator_epoch: epoch(3),
     }));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::CoordinatorLoadInProgress)
     );
-    desk.step(Input::Leadership(Leadership::Loaded {
+    fixture.step(Input::Leadership(Leadership::Loaded {
         partition,
         coordinator_epoch: epoch(4),
     }));
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Ok(producer(P, 0)),
         "nothing of the old load is left"
     );
@@ -342,9 +346,9 @@ fn a_load_for_a_stale_coordinator_epoch_is_dropped() {
 fn every_prefix_of_the_log_leads_to_the_decided_outcome() {
     // Seeds B3, on the coordinator's side: whatever was durable before the crash, the next coordinator ends what was
     // decided and leaves what was not.
-    let mut desk = Desk::ongoing(TV2);
-    desk.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
-    desk.settle();
+    let mut fixture = Fixture::ongoing(TV2);
+    fixture.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
+    fixture.settle();
     let outcomes = [
         (Empty, P, 0),
         (Ongoing, P, 0),
@@ -352,8 +356,8 @@ fn every_prefix_of_the_log_leads_to_the_decided_outcome() {
         (CompleteCommit, P, 1),
     ];
     for (durable, outcome) in (1..).zip(outcomes) {
-        let mut next = Desk::idle(TV2);
-        next.load(4, &desk.log[..durable]);
+        let mut next = Fixture::idle(TV2);
+        next.load(4, &fixture.log[..durable]);
         next.settle();
         assert_eq!(next.brief(), outcome, "after {durable} records");
     }

@@ -131,7 +131,7 @@ fn end(version: i16, claim: Claim, result: TransactionResult) -> EndTxn {
 
 /// A coordinator with a clock, answering its own effects on demand.
 #[derive(Clone)]
-struct Desk {
+struct Fixture {
     coordinator: Coordinator,
     now: Timestamp,
     /// Appends not finished yet.
@@ -147,7 +147,7 @@ struct Desk {
     others: Vec<Effect>,
 }
 
-impl Desk {
+impl Fixture {
     /// A coordinator with a block of producer ids from [`P`] that leads nothing.
     fn idle(level: TransactionVersion) -> Self {
         let config = Config {
@@ -155,7 +155,7 @@ impl Desk {
             two_phase_commit_enable: true,
             ..Config::default()
         };
-        let mut desk = Self {
+        let mut fixture = Self {
             coordinator: Coordinator::new(config, level),
             now: Timestamp::from_millis(1_000_000),
             appends: Vec::new(),
@@ -165,19 +165,19 @@ impl Desk {
             answers: Vec::new(),
             others: Vec::new(),
         };
-        desk.step(Input::ProducerIdBlockArrived(Some(ProducerIdBlock {
+        fixture.step(Input::ProducerIdBlockArrived(Some(ProducerIdBlock {
             first: ProducerId::new(P),
             len: 1000,
         })));
-        desk
+        fixture
     }
 
     /// The same, leading partition 0 at epoch 3.
     fn new(level: TransactionVersion) -> Self {
-        let mut desk = Self::idle(level);
-        desk.load(3, &[]);
-        desk.others.clear();
-        desk
+        let mut fixture = Self::idle(level);
+        fixture.load(3, &[]);
+        fixture.others.clear();
+        fixture
     }
 
     fn load(&mut self, coordinator_epoch: i32, records: &[LogRecord]) {
@@ -200,11 +200,11 @@ impl Desk {
 
     /// A coordinator whose log says this of the id.
     fn given(level: TransactionVersion, metadata: &TransactionMetadata) -> Self {
-        let mut desk = Self::idle(level);
+        let mut fixture = Self::idle(level);
         let record = super::txn_log::record(&id(), metadata, level);
-        desk.load(3, &[record]);
-        desk.others.clear();
-        desk
+        fixture.load(3, &[record]);
+        fixture.others.clear();
+        fixture
     }
 
     fn step(&mut self, input: Input) {
@@ -344,13 +344,13 @@ impl Desk {
 
     /// A transaction of `p0` opened by producer [`P`] at epoch 0.
     fn ongoing(level: TransactionVersion) -> Self {
-        let mut desk = Self::new(level);
-        assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
+        let mut fixture = Self::new(level);
+        assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
         assert_eq!(
-            desk.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
+            fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
             ErrorCode::None
         );
-        desk
+        fixture
     }
 }
 

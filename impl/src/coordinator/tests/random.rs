@@ -81,8 +81,12 @@ fn name(number: u8) -> TransactionalId {
 }
 
 /// The identity that the client of an id would name, `back` epochs ago.
-fn named(desk: &Desk, id: &TransactionalId, back: i16) -> Claim {
-    let known = desk.coordinator.owner(id).ok().and_then(|led| led.get(id));
+fn named(fixture: &Fixture, id: &TransactionalId, back: i16) -> Claim {
+    let known = fixture
+        .coordinator
+        .owner(id)
+        .ok()
+        .and_then(|led| led.get(id));
     known.map_or(claim(P, 0), |slot| {
         let stored = slot.current();
         let epoch = ProducerEpoch::to_wire(stored.client_producer_epoch());
@@ -93,7 +97,7 @@ fn named(desk: &Desk, id: &TransactionalId, back: i16) -> Claim {
     })
 }
 
-impl Desk {
+impl Fixture {
     /// A leadership ends: appends that it has under way never reach the log.
     fn lose_what_is_unwritten(&mut self) {
         self.unwritten.iter_mut().for_each(Vec::clear);
@@ -129,13 +133,13 @@ impl Desk {
 }
 
 struct Run {
-    desk: Desk,
+    fixture: Fixture,
     leader_epoch: i32,
 }
 
 impl Run {
     fn make(&mut self, step: Move) {
-        let desk = &mut self.desk;
+        let fixture = &mut self.fixture;
         match step {
             Move::Init {
                 name: number,
@@ -147,7 +151,7 @@ impl Run {
                     keep_prepared_txn: keep,
                     ..init(expected)
                 };
-                desk.ask(Request::InitProducerId(request));
+                fixture.ask(Request::InitProducerId(request));
             }
             Move::Add {
                 name: number,
@@ -160,13 +164,13 @@ impl Run {
                     AddPartitionsToTxnForm::Broker,
                     AddPartitionsToTxnForm::VerifyOnly,
                 ];
-                let asked = named(desk, &name(number), back);
+                let asked = named(fixture, &name(number), back);
                 let partitions = [TopicPartition::new("t", partition)];
                 let request = AddPartitionsToTxn {
                     transactional_id: name(number),
                     ..add(forms[usize::from(form)], asked, &partitions)
                 };
-                desk.ask(Request::AddPartitionsToTxn(request));
+                fixture.ask(Request::AddPartitionsToTxn(request));
             }
             Move::End {
                 name: number,
@@ -174,52 +178,52 @@ impl Run {
                 back,
                 commit,
             } => {
-                let asked = named(desk, &name(number), back);
+                let asked = named(fixture, &name(number), back);
                 let result = if commit { COMMIT } else { ABORT };
-                desk.ask(Request::EndTxn(EndTxn {
+                fixture.ask(Request::EndTxn(EndTxn {
                     transactional_id: name(number),
                     ..end(version, asked, result)
                 }));
             }
             Move::Append { at, error } => {
-                if !desk.appends.is_empty() {
-                    let at = at % desk.appends.len();
-                    desk.appends.swap(0, at);
-                    desk.unwritten.swap(0, at);
-                    desk.append(error.map_or(AppendOutcome::Written, AppendOutcome::Failed));
+                if !fixture.appends.is_empty() {
+                    let at = at % fixture.appends.len();
+                    fixture.appends.swap(0, at);
+                    fixture.unwritten.swap(0, at);
+                    fixture.append(error.map_or(AppendOutcome::Written, AppendOutcome::Failed));
                 }
             }
             Move::Marker { at, outcome, again } => {
-                if !desk.markers.is_empty() {
-                    let at = at % desk.markers.len();
-                    desk.markers.swap(0, at);
-                    let copy = desk.markers[0].clone();
-                    desk.marker(outcome);
+                if !fixture.markers.is_empty() {
+                    let at = at % fixture.markers.len();
+                    fixture.markers.swap(0, at);
+                    let copy = fixture.markers[0].clone();
+                    fixture.marker(outcome);
                     if again {
-                        desk.markers.push(copy);
+                        fixture.markers.push(copy);
                     }
                 }
             }
-            Move::Abort => desk.step(Input::AbortTimedOutTransactions),
-            Move::Expire => desk.step(Input::RemoveExpiredTransactionalIds),
-            Move::Retry => desk.step(Input::RetryCompletions),
-            Move::Wait { millis } => desk.now = desk.now.plus_millis(millis),
+            Move::Abort => fixture.step(Input::AbortTimedOutTransactions),
+            Move::Expire => fixture.step(Input::RemoveExpiredTransactionalIds),
+            Move::Retry => fixture.step(Input::RetryCompletions),
+            Move::Wait { millis } => fixture.now = fixture.now.plus_millis(millis),
             Move::Elect => {
                 self.leader_epoch += 1;
-                desk.lose_what_is_unwritten();
-                let log = desk.log.clone();
-                desk.load(self.leader_epoch, &log);
+                fixture.lose_what_is_unwritten();
+                let log = fixture.log.clone();
+                fixture.load(self.leader_epoch, &log);
             }
             Move::Resign => {
                 self.leader_epoch += 1;
-                desk.lose_what_is_unwritten();
+                fixture.lose_what_is_unwritten();
                 let coordinator_epoch = epoch(self.leader_epoch);
-                desk.step(Input::Leadership(Leadership::Resigned {
+                fixture.step(Input::Leadership(Leadership::Resigned {
                     partition: 0,
                     coordinator_epoch,
                 }));
             }
-            Move::Version(level) => desk.step(Input::TransactionVersionChanged(level)),
+            Move::Version(level) => fixture.step(Input::TransactionVersionChanged(level)),
         }
     }
 }
@@ -228,10 +232,10 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
     #[test]
     fn random_runs_keep_the_indexes_and_the_log_consistent(steps in prop::collection::vec(moves(), 0..300)) {
-        let mut run = Run { desk: Desk::new(TV2), leader_epoch: 3 };
+        let mut run = Run { fixture: Fixture::new(TV2), leader_epoch: 3 };
         for step in steps {
             run.make(step);
-            let answered = run.desk.answers.iter().all(|answer| match answer {
+            let answered = run.fixture.answers.iter().all(|answer| match answer {
                 Answer::InitProducerId(Ok(answer)) => answer.producer.producer_epoch < ProducerEpoch::MAX,
                 Answer::EndTxn(Ok(Some(producer))) => producer.producer_epoch < ProducerEpoch::MAX,
                 Answer::InitProducerId(Err(_))
@@ -242,10 +246,10 @@ proptest! {
                 | Answer::ListTransactions(_) => true,
             });
             prop_assert!(answered, "no client is handed epoch 32767");
-            if let Ok(led) = run.desk.coordinator.owner(&id()) {
+            if let Ok(led) = run.fixture.coordinator.owner(&id()) {
                 prop_assert!(led.orders_follow_the_ids());
                 for (id, slot) in led.transactions() {
-                    prop_assert!(run.desk.log_tells(id, slot), "{id} {slot:?}");
+                    prop_assert!(run.fixture.log_tells(id, slot), "{id} {slot:?}");
                 }
             }
         }
@@ -259,7 +263,7 @@ proptest! {
         at in 0..80_usize,
         byte in any::<u8>(),
     ) {
-        let mut desk = Desk::idle(TV2);
+        let mut fixture = Fixture::idle(TV2);
         let mut damaged = crate::coordinator::txn_log::record(&id(), &stored(TransactionState::PrepareCommit, 7, 2), TV2);
         let mut bytes = damaged.value.expect("a value").to_vec();
         bytes.truncate(cut);
@@ -267,7 +271,7 @@ proptest! {
             *place = byte;
         }
         damaged.value = Some(bytes.into());
-        desk.load(3, &[damaged, LogRecord { key: key.into(), value: value.map(Into::into) }]);
-        desk.settle();
+        fixture.load(3, &[damaged, LogRecord { key: key.into(), value: value.map(Into::into) }]);
+        fixture.settle();
     }
 }

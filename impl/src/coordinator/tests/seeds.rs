@@ -54,9 +54,9 @@ fn named(name: &str) -> TransactionalId {
 
 /// The ids and their states after a start from these records.
 fn states(records: &[LogRecord]) -> Vec<(String, TransactionState)> {
-    let mut desk = Desk::idle(TV2);
-    desk.load(4, records);
-    let led = desk.coordinator.owner(&id()).expect("loaded");
+    let mut fixture = Fixture::idle(TV2);
+    fixture.load(4, records);
+    let led = fixture.coordinator.owner(&id()).expect("loaded");
     let known = led.transactions().iter();
     known
         .map(|(id, slot)| (id.to_string(), slot.current().state))
@@ -156,23 +156,23 @@ enum Cut {
 }
 
 /// A transaction on two partitions that is to end so; each of its durable steps in turn.
-struct Story {
-    desk: Desk,
+struct Scenario {
+    fixture: Fixture,
     result: TransactionResult,
     steps: usize,
 }
 
-impl Story {
+impl Scenario {
     /// Ready for the five steps: the added partition, the decision, two markers, the completion.
     fn new(level: TransactionVersion, result: TransactionResult) -> Self {
-        let mut desk = Desk::ongoing(level);
-        desk.ask(Request::AddPartitionsToTxn(add(
+        let mut fixture = Fixture::ongoing(level);
+        fixture.ask(Request::AddPartitionsToTxn(add(
             AddPartitionsToTxnForm::Broker,
             claim(P, 0),
             &[p1()],
         )));
         Self {
-            desk,
+            fixture,
             result,
             steps: 0,
         }
@@ -180,7 +180,7 @@ impl Story {
 
     /// What the next step writes to the journal; nothing where it writes a marker. `None` after the last.
     fn next_write(&self) -> Option<Vec<LogRecord>> {
-        match (self.desk.unwritten.first(), self.desk.markers.first()) {
+        match (self.fixture.unwritten.first(), self.fixture.markers.first()) {
             (Some(records), _) => Some(records.clone()),
             (None, Some(_)) => Some(Vec::new()),
             (None, None) => None,
@@ -189,18 +189,18 @@ impl Story {
 
     fn step(&mut self) {
         self.steps += 1;
-        if self.desk.appends.is_empty() {
-            self.desk.marker(WRITTEN);
+        if self.fixture.appends.is_empty() {
+            self.fixture.marker(WRITTEN);
         } else {
-            self.desk.append(AppendOutcome::Written);
+            self.fixture.append(AppendOutcome::Written);
         }
         if self.steps == 1 {
-            let version = if self.desk.coordinator.transaction_version() == TV2 {
+            let version = if self.fixture.coordinator.transaction_version() == TV2 {
                 5
             } else {
                 4
             };
-            self.desk
+            self.fixture
                 .ask(Request::EndTxn(end(version, claim(P, 0), self.result)));
         }
     }
@@ -208,65 +208,66 @@ impl Story {
 
 /// Crashes at every cut point of a transaction and starts again from the journal's bytes alone.
 fn every_cut_ends_in_the_decided_outcome(level: TransactionVersion, result: TransactionResult) {
-    let mut story = Story::new(level, result);
-    while let Some(write) = story.next_write() {
+    let mut scenario = Scenario::new(level, result);
+    while let Some(write) = scenario.next_write() {
         for cut in [Cut::Before, Cut::Torn, Cut::After] {
-            let mut bytes = journal(&story.desk.log);
+            let mut bytes = journal(&scenario.fixture.log);
             if cut != Cut::Before && !write.is_empty() {
-                let all = [story.desk.log.clone(), write.clone()].concat();
+                let all = [scenario.fixture.log.clone(), write.clone()].concat();
                 let whole = journal(&all);
                 let torn = usize::midpoint(bytes.len(), whole.len());
                 bytes = whole[..if cut == Cut::Torn { torn } else { whole.len() }].to_vec();
             }
             let (records, _) = read(&bytes);
-            let mut desk = Desk::idle(level);
-            desk.load(9, &records);
-            let decided = story.steps > 1 || (story.steps == 1 && cut == Cut::After);
-            check(&mut desk, decided, result, (story.steps, cut));
+            let mut fixture = Fixture::idle(level);
+            fixture.load(9, &records);
+            let decided = scenario.steps > 1 || (scenario.steps == 1 && cut == Cut::After);
+            check(&mut fixture, decided, result, (scenario.steps, cut));
         }
-        story.step();
+        scenario.step();
     }
-    assert_eq!(story.steps, 5);
+    assert_eq!(scenario.steps, 5);
     let done = if result == COMMIT {
         CompleteCommit
     } else {
         CompleteAbort
     };
-    assert_eq!(story.desk.brief().0, done);
+    assert_eq!(scenario.fixture.brief().0, done);
 }
 
 /// Where the decision is durable its markers are sent again, to every partition of the record; where it is not, the
 /// transaction is still open, and its timeout aborts it.
-fn check(desk: &mut Desk, decided: bool, result: TransactionResult, at: (usize, Cut)) {
+fn check(fixture: &mut Fixture, decided: bool, result: TransactionResult, at: (usize, Cut)) {
     let (prepared, done) = match result {
         COMMIT => (PrepareCommit, CompleteCommit),
         ABORT => (PrepareAbort, CompleteAbort),
     };
-    let state = desk.brief().0;
+    let state = fixture.brief().0;
     if !decided {
         assert_eq!(state, Ongoing, "{at:?}");
-        desk.now = desk.now.plus_millis(60_001);
-        desk.step(Input::AbortTimedOutTransactions);
-        desk.settle();
-        assert_eq!(desk.brief().0, CompleteAbort, "{at:?}");
+        fixture.now = fixture.now.plus_millis(60_001);
+        fixture.step(Input::AbortTimedOutTransactions);
+        fixture.settle();
+        assert_eq!(fixture.brief().0, CompleteAbort, "{at:?}");
         return;
     }
     if state == done {
-        assert!(desk.markers.is_empty(), "{at:?}");
+        assert!(fixture.markers.is_empty(), "{at:?}");
         return;
     }
     assert_eq!(state, prepared, "{at:?}");
-    let mut sent: Vec<TopicPartition> = desk.markers.iter().map(|(_, p)| p.clone()).collect();
+    let mut sent: Vec<TopicPartition> = fixture.markers.iter().map(|(_, p)| p.clone()).collect();
     sent.sort();
     assert_eq!(sent, [p0(), p1()], "{at:?}");
     assert!(
-        desk.markers
+        fixture
+            .markers
             .iter()
             .all(|(ticket, _)| ticket.result == result && ticket.coordinator_epoch == epoch(9)),
         "{at:?}"
     );
-    desk.settle();
-    assert_eq!(desk.brief().0, done, "{at:?}");
+    fixture.settle();
+    assert_eq!(fixture.brief().0, done, "{at:?}");
 }
 
 #[test]
@@ -287,13 +288,13 @@ fn b3_an_abort_ends_as_decided_after_a_crash_at_any_point() {
 /// marker has to reach it: staged offsets are decided by it like any other data.
 #[test]
 fn a7_add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() {
-    let mut desk = Desk::ongoing(TV1);
-    assert_eq!(desk.add_offsets(add_offsets(claim(P, 0))), Ok(()));
+    let mut fixture = Fixture::ongoing(TV1);
+    assert_eq!(fixture.add_offsets(add_offsets(claim(P, 0))), Ok(()));
     // The group's name falls to partition 46 of 50.
     let offsets = TopicPartition::new("__consumer_offsets", 46);
-    assert!(desk.now_holds().partitions.contains(&offsets));
-    desk.end(end(4, claim(P, 0), COMMIT)).expect("prepared");
-    let sent: Vec<&TopicPartition> = desk
+    assert!(fixture.now_holds().partitions.contains(&offsets));
+    fixture.end(end(4, claim(P, 0), COMMIT)).expect("prepared");
+    let sent: Vec<&TopicPartition> = fixture
         .markers
         .iter()
         .map(|(_, partition)| partition)
@@ -308,22 +309,22 @@ fn a7_add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() 
 /// the markers are sent until they are written, by this coordinator or the next.
 #[test]
 fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later() {
-    let mut desk = Desk::ongoing(TV2);
+    let mut fixture = Fixture::ongoing(TV2);
     assert_eq!(
-        desk.end(end(5, claim(P, 0), COMMIT)),
+        fixture.end(end(5, claim(P, 0), COMMIT)),
         Ok(Some(producer(P, 1)))
     );
     for _ in 0..3 {
-        desk.marker(MarkerOutcome::Answered(ErrorCode::NotEnoughReplicas));
-        assert_eq!(desk.brief().0, PrepareCommit);
-        let refused = desk.add(add(AddPartitionsToTxnForm::Broker, claim(P, 1), &[p0()]));
+        fixture.marker(MarkerOutcome::Answered(ErrorCode::NotEnoughReplicas));
+        assert_eq!(fixture.brief().0, PrepareCommit);
+        let refused = fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 1), &[p0()]));
         assert_eq!(refused, ErrorCode::ConcurrentTransactions);
-        desk.step(Input::RetryCompletions);
-        assert_eq!(desk.markers.len(), 1);
+        fixture.step(Input::RetryCompletions);
+        assert_eq!(fixture.markers.len(), 1);
     }
     // The coordinator fails over, and the next one goes on from the record.
-    let mut next = Desk::idle(TV2);
-    next.load(4, &desk.log);
+    let mut next = Fixture::idle(TV2);
+    next.load(4, &fixture.log);
     assert_eq!(next.markers.len(), 1);
     assert_eq!(next.markers[0].0.result, COMMIT);
     next.settle();
@@ -335,13 +336,13 @@ fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later
 /// `a7_the_coordinator_epoch_stops_a_zombie_coordinator` of the partition), and the deposed one gives up.
 #[test]
 fn a7_a_coordinator_whose_marker_is_fenced_abandons_the_transaction() {
-    let mut desk = Desk::ongoing(TV2);
-    desk.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
-    assert_eq!(desk.markers[0].0.coordinator_epoch, epoch(3));
-    desk.marker(MarkerOutcome::Answered(
+    let mut fixture = Fixture::ongoing(TV2);
+    fixture.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
+    assert_eq!(fixture.markers[0].0.coordinator_epoch, epoch(3));
+    fixture.marker(MarkerOutcome::Answered(
         ErrorCode::TransactionCoordinatorFenced,
     ));
-    desk.step(Input::RetryCompletions);
-    assert!(desk.markers.is_empty() && desk.appends.is_empty());
-    assert_eq!(desk.brief().0, PrepareCommit);
+    fixture.step(Input::RetryCompletions);
+    assert!(fixture.markers.is_empty() && fixture.appends.is_empty());
+    assert_eq!(fixture.brief().0, PrepareCommit);
 }

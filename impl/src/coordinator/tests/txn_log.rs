@@ -48,104 +48,107 @@ fn a_failed_append_changes_nothing_and_frees_the_id() {
         ),
     ];
     for (metadata, request) in requests {
-        let mut desk = Desk::given(TV2, &metadata);
-        let before = desk.coordinator.owner(&id()).cloned();
-        desk.ask(request.clone());
-        assert_ne!(desk.coordinator.owner(&id()).cloned(), before);
-        desk.append(TIMED_OUT);
-        assert_eq!(desk.coordinator.owner(&id()).cloned(), before);
-        let told = format!("{:?}", desk.answers);
+        let mut fixture = Fixture::given(TV2, &metadata);
+        let before = fixture.coordinator.owner(&id()).cloned();
+        fixture.ask(request.clone());
+        assert_ne!(fixture.coordinator.owner(&id()).cloned(), before);
+        fixture.append(TIMED_OUT);
+        assert_eq!(fixture.coordinator.owner(&id()).cloned(), before);
+        let told = format!("{:?}", fixture.answers);
         assert!(told.contains("CoordinatorNotAvailable"), "{told}");
-        desk.answer(request);
+        fixture.answer(request);
     }
 }
 
 #[test]
 fn no_response_or_state_change_before_the_record_is_durable() {
     // An answer that outruns its record is forgotten by a failover.
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
-    desk.ask(Request::AddPartitionsToTxn(add(
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
+    fixture.ask(Request::AddPartitionsToTxn(add(
         AddPartitionsToTxnForm::Broker,
         claim(7, 1),
         &[p0()],
     )));
-    assert_eq!((desk.answers.len(), desk.brief()), (0, (Empty, 7, 1)));
-    desk.append(AppendOutcome::Written);
-    assert_eq!((desk.answers.len(), desk.brief()), (1, (Ongoing, 7, 1)));
+    assert_eq!((fixture.answers.len(), fixture.brief()), (0, (Empty, 7, 1)));
+    fixture.append(AppendOutcome::Written);
+    assert_eq!(
+        (fixture.answers.len(), fixture.brief()),
+        (1, (Ongoing, 7, 1))
+    );
 }
 
 #[test]
 fn a_pending_append_gives_every_request_concurrent_transactions() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    desk.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
-    desk.answers.clear();
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    fixture.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
+    fixture.answers.clear();
     let busy = ErrorCode::ConcurrentTransactions;
-    assert_eq!(desk.init(init(None)), Err(busy));
+    assert_eq!(fixture.init(init(None)), Err(busy));
     assert_eq!(
-        desk.add(add(AddPartitionsToTxnForm::Broker, claim(7, 1), &[p0()])),
+        fixture.add(add(AddPartitionsToTxnForm::Broker, claim(7, 1), &[p0()])),
         busy
     );
-    assert_eq!(desk.add_offsets(add_offsets(claim(7, 1))), Err(busy));
-    assert_eq!(desk.end(end(5, claim(7, 1), COMMIT)), Err(busy));
-    assert_eq!(desk.end(end(4, claim(7, 1), COMMIT)), Err(busy));
-    assert_eq!(desk.appends.len(), 1);
+    assert_eq!(fixture.add_offsets(add_offsets(claim(7, 1))), Err(busy));
+    assert_eq!(fixture.end(end(5, claim(7, 1), COMMIT)), Err(busy));
+    assert_eq!(fixture.end(end(4, claim(7, 1), COMMIT)), Err(busy));
+    assert_eq!(fixture.appends.len(), 1);
 }
 
 #[test]
 fn a_failed_tv1_fence_append_keeps_its_epoch_and_does_not_bump_again() {
     // KAFKA-9666.
-    let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
+    let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
     for _ in 0..5 {
-        desk.answers.clear();
-        desk.ask(Request::InitProducerId(init(None)));
-        desk.append(TIMED_OUT);
+        fixture.answers.clear();
+        fixture.ask(Request::InitProducerId(init(None)));
+        fixture.append(TIMED_OUT);
         assert_eq!(
-            desk.answers,
+            fixture.answers,
             [Answer::InitProducerId(Err(
                 ErrorCode::CoordinatorNotAvailable
             ))]
         );
-        assert_eq!(desk.brief(), (Ongoing, 7, 2));
-        assert!(desk.now_holds().has_failed_epoch_fence);
+        assert_eq!(fixture.brief(), (Ongoing, 7, 2));
+        assert!(fixture.now_holds().has_failed_epoch_fence);
     }
     assert_eq!(
-        desk.end(end(4, claim(7, 1), COMMIT)),
+        fixture.end(end(4, claim(7, 1), COMMIT)),
         Err(ErrorCode::ProducerFenced),
         "the fence counts already"
     );
     assert_eq!(
-        desk.init(init(None)),
+        fixture.init(init(None)),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    desk.settle();
-    assert_eq!(desk.brief(), (CompleteAbort, 7, 2));
-    assert!(!desk.now_holds().has_failed_epoch_fence);
-    assert_eq!(desk.init(init(None)), Ok(producer(7, 3)));
+    fixture.settle();
+    assert_eq!(fixture.brief(), (CompleteAbort, 7, 2));
+    assert!(!fixture.now_holds().has_failed_epoch_fence);
+    assert_eq!(fixture.init(init(None)), Ok(producer(7, 3)));
 }
 
 #[test]
 fn a_failed_tv2_fence_append_has_no_effect() {
     // KAFKA-19367's follow-up.
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    let before = desk.coordinator.owner(&id()).cloned();
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    let before = fixture.coordinator.owner(&id()).cloned();
     for _ in 0..5 {
-        desk.ask(Request::InitProducerId(init(None)));
-        desk.append(TIMED_OUT);
-        assert_eq!(desk.coordinator.owner(&id()).cloned(), before);
+        fixture.ask(Request::InitProducerId(init(None)));
+        fixture.append(TIMED_OUT);
+        assert_eq!(fixture.coordinator.owner(&id()).cloned(), before);
     }
     assert_eq!(
-        desk.end(end(5, claim(7, 1), COMMIT)),
+        fixture.end(end(5, claim(7, 1), COMMIT)),
         Ok(Some(producer(7, 2)))
     );
 }
 
 #[test]
 fn a_failed_fence_append_returns_the_append_error() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 7, 1));
-    desk.ask(Request::InitProducerId(init(None)));
-    desk.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
+    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
     assert_eq!(
-        desk.answers,
+        fixture.answers,
         [Answer::InitProducerId(Err(ErrorCode::NotCoordinator))]
     );
 }
@@ -153,7 +156,7 @@ fn a_failed_fence_append_returns_the_append_error() {
 #[test]
 fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     let open = stored(Ongoing, 7, 1);
-    let mut ended = Desk::given(TV2, &open);
+    let mut ended = Fixture::given(TV2, &open);
     ended.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     let resigned = Leadership::Resigned {
         partition: 0,
@@ -206,28 +209,29 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
 
 #[test]
 fn a_duplicate_append_result_is_ignored() {
-    let mut desk = Desk::given(TV2, &stored(Empty, 7, 1));
-    desk.ask(Request::InitProducerId(init(None)));
-    let ticket = desk.appends[0].clone();
-    desk.append(AppendOutcome::Written);
-    let before = desk.coordinator.clone();
-    desk.step(Input::AppendFinished(
+    let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
+    fixture.ask(Request::InitProducerId(init(None)));
+    let ticket = fixture.appends[0].clone();
+    fixture.append(AppendOutcome::Written);
+    let before = fixture.coordinator.clone();
+    fixture.step(Input::AppendFinished(
         ticket.clone(),
         AppendOutcome::Written,
     ));
-    desk.step(Input::AppendFinished(ticket, TIMED_OUT));
-    assert_eq!(desk.coordinator, before);
+    fixture.step(Input::AppendFinished(ticket, TIMED_OUT));
+    assert_eq!(fixture.coordinator, before);
 }
 
 /// The states that one transaction writes, in order, as the record's own number.
 #[test]
 fn the_records_of_one_transaction_in_order() {
     for (version, level) in [(4, TV1), (5, TV2)] {
-        let mut desk = Desk::ongoing(level);
-        desk.end(end(version, claim(P, 0), COMMIT))
+        let mut fixture = Fixture::ongoing(level);
+        fixture
+            .end(end(version, claim(P, 0), COMMIT))
             .expect("prepared");
-        desk.settle();
-        let states: Vec<i8> = desk
+        fixture.settle();
+        let states: Vec<i8> = fixture
             .log
             .iter()
             .map(|record| {
@@ -245,9 +249,11 @@ fn the_records_of_one_transaction_in_order() {
 
 #[test]
 fn the_record_of_a_prepared_overflow_byte_by_byte() {
-    let mut desk = Desk::given(TV2, &stored(Ongoing, 42, EXH));
-    desk.end(end(5, claim(42, EXH), COMMIT)).expect("prepared");
-    let record = &desk.log[0];
+    let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, EXH));
+    fixture
+        .end(end(5, claim(42, EXH), COMMIT))
+        .expect("prepared");
+    let record = &fixture.log[0];
     assert_eq!(&record.key[..], [0, 0, 0, 3, b't', b'x', b'n']);
     let now = 1_000_000_i64.to_be_bytes();
     let start = 999_000_i64.to_be_bytes();
@@ -273,8 +279,8 @@ fn the_record_of_a_prepared_overflow_byte_by_byte() {
 
 #[test]
 fn transaction_version_0_writes_version_0_log_values() {
-    let mut desk = Desk::new(TransactionVersion::V0);
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 0)));
+    let mut fixture = Fixture::new(TransactionVersion::V0);
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
     let value = [
         &[0, 0][..],
         &P.to_be_bytes(),
@@ -285,18 +291,21 @@ fn transaction_version_0_writes_version_0_log_values() {
         &[0xff; 8],
     ]
     .concat();
-    assert_eq!(desk.log[0].value.as_deref(), Some(&value[..]));
-    desk.step(Input::TransactionVersionChanged(TV2));
-    assert_eq!(desk.coordinator.transaction_version(), TV2);
-    assert_eq!(desk.init(init(None)), Ok(producer(P, 1)));
-    assert_eq!(desk.log[1].value.as_deref().map(|value| value[1]), Some(1));
+    assert_eq!(fixture.log[0].value.as_deref(), Some(&value[..]));
+    fixture.step(Input::TransactionVersionChanged(TV2));
+    assert_eq!(fixture.coordinator.transaction_version(), TV2);
+    assert_eq!(fixture.init(init(None)), Ok(producer(P, 1)));
+    assert_eq!(
+        fixture.log[1].value.as_deref().map(|value| value[1]),
+        Some(1)
+    );
 }
 
 #[test]
 fn prepared_aborts_are_logged_with_the_fence() {
-    let mut desk = Desk::given(TV1, &stored(Ongoing, 7, 1));
-    desk.init(init(None)).expect_err("fenced");
-    let value = TransactionLogValue::decode(desk.log[0].value.as_deref().expect("a value"))
+    let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
+    fixture.init(init(None)).expect_err("fenced");
+    let value = TransactionLogValue::decode(fixture.log[0].value.as_deref().expect("a value"))
         .expect("readable");
     assert_eq!(value.transaction_status, PrepareAbort.status());
     assert_eq!(value.producer_epoch, Some(ProducerEpoch::new(2)));
