@@ -82,7 +82,7 @@ mod tests {
             prop_assert_eq!(records(&after), records(&before));
             prop_assert_eq!(after.header().max_timestamp, before.header().max_timestamp);
             prop_assert_eq!(after.has_append_time(), is_append_time);
-            // Compaction comes again.
+            // A second compaction pass.
             let left = after.retain(|record| record.offset.get() > 10).unwrap();
             prop_assert_eq!(left.delete_horizon(), after.delete_horizon());
         }

@@ -334,7 +334,7 @@ impl GroupCoordinator {
     fn follow(&mut self, batch: &RecordBatch) {
         let mut offsets = self.offsets.latest().clone();
         let followed = load::replay(batch, &no_codecs, &mut offsets, |_, _| {});
-        assert!(followed.is_ok(), "what was written can be read");
+        assert!(followed.is_ok(), "an encoded record can be decoded");
         self.offsets.push(batch.next_offset(), offsets);
     }
 

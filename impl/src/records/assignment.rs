@@ -109,7 +109,11 @@ mod tests {
             Err(RecordError::UnexpectedEnd)
         );
         let newer = encode(9, &ByTopic::new()).expect("fits");
-        assert_eq!(&newer[..2], [0, 3], "the member is told a version that is");
+        assert_eq!(
+            &newer[..2],
+            [0, 3],
+            "the version is capped at the newest known"
+        );
     }
 
     proptest! {

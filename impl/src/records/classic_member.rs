@@ -117,7 +117,7 @@ mod tests {
             record.push(1);
             record.extend(&bytes);
             if let Ok((member, classic)) = MemberValue::decode(&record) {
-                let again = member.encode(classic.as_ref()).expect("what was read fits");
+                let again = member.encode(classic.as_ref()).expect("a decoded value can be encoded");
                 prop_assert_eq!(MemberValue::decode(&again), Ok((member, classic)));
             }
         }

@@ -286,7 +286,7 @@ mod tests {
                 bytes[1] = version;
             }
             if let Ok(value) = GroupMetadataValue::decode(&bytes) {
-                let again = value.encode(i16::from(version)).expect("what was read fits");
+                let again = value.encode(i16::from(version)).expect("a decoded value can be encoded");
                 prop_assert_eq!(GroupMetadataValue::decode(&again), Ok(value));
             }
         }

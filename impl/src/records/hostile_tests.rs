@@ -1,5 +1,5 @@
-//! Every record type against bytes that nobody wrote: noise, flipped bits, cut ends. Nothing panics, and nothing is taken
-//! for the record that it was made from.
+//! Every record type against corrupt input: random bytes, bit flips and truncation. Nothing panics, and no corrupt
+//! record decodes to its original.
 
 use super::RecordError;
 use super::group_metadata::{GroupMetadataKey, GroupMetadataValue, MemberMetadata};
@@ -226,8 +226,8 @@ proptest! {
         let at = at % flipped.len();
         flipped[at] ^= 1 << bit;
         if let Ok(again) = reread(&flipped) {
-            // Two things have more than one form: key type 0 of a committed offset is type 1 in all else, and any
-            // negative number says "none" where -1 does.
+            // Two values have several encodings: offset commit key versions 0 and 1 are equivalent, and any negative
+            // number means "none" wherever -1 does.
             let legacy = name == "OffsetCommitKey" && at < 2;
             let none = bytes[at.saturating_sub(7)..=at].contains(&0xff);
             prop_assert!(again != bytes || legacy || none, "{} byte {} bit {}", name, at, bit);

@@ -247,7 +247,7 @@ mod tests {
                 bytes[1] = version;
             }
             if let Ok(value) = OffsetCommitValue::decode(&bytes) {
-                let again = value.encode(i16::from(version)).expect("what was read fits");
+                let again = value.encode(i16::from(version)).expect("a decoded value can be encoded");
                 prop_assert_eq!(OffsetCommitValue::decode(&again), Ok(value));
             }
         }

@@ -257,7 +257,7 @@ proptest! {
             *byte = to;
         }
         if let Ok(value) = TransactionLogValue::decode(&bytes) {
-            let again = value.encode(Version::V1).expect("what was read fits");
+            let again = value.encode(Version::V1).expect("a decoded value can be encoded");
             prop_assert_eq!(TransactionLogValue::decode(&again), Ok(value));
         }
     }

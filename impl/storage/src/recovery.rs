@@ -84,8 +84,8 @@ impl Background {
                 let dir = self.logs.disk.display(&segments::dir(at));
                 let last = end.get() - 1;
                 let says = format!(
-                    "the files in {dir} are gone, and with them the records from offset {start} to {last}. The partition \
-                     goes on at offset {end}"
+                    "the files in {dir} are missing, so the records from offset {start} to {last} are lost. The partition \
+                     resumes at offset {end}"
                 );
                 self.logs.findings.add(Finding::new(at, says));
             }

@@ -1,4 +1,4 @@
-//! Apache Kafka's own `DumpLogSegments` reads the partitions' directories, and says what was written.
+//! Apache Kafka's own `DumpLogSegments` reads the partition directories, and must report what was written.
 //!
 //! Without java or mvn the test prints a line and passes; with `FENCEPOST_REQUIRE_ALL=1` it fails.
 
@@ -59,7 +59,7 @@ fn has_java() -> bool {
     Command::new("java").arg("-version").output().is_ok()
 }
 
-/// Says that Kafka's tool is missing, past the test runner's capture.
+/// Reports that Kafka's tool is missing, bypassing the test runner's output capture.
 fn skip() {
     let required = std::env::var_os("FENCEPOST_REQUIRE_ALL").is_some_and(|all| all == "1");
     assert!(
@@ -303,7 +303,7 @@ fn dump_log_segments_agrees() {
     }
 }
 
-/// A deletion and the marker of an aborted transaction, in batches that say until when they stay.
+/// A tombstone and an abort marker, in batches with a delete horizon.
 #[test]
 fn dump_log_segments_reads_what_compaction_has_left() {
     let Some(classpath) = classpath().filter(|_| has_java()) else {
@@ -335,7 +335,7 @@ fn dump_log_segments_reads_what_compaction_has_left() {
     broker.append(at, marker, &mut log);
     broker.append(at, data(2, 0, 74), &mut log);
     broker.write();
-    // Producers are forgotten by then.
+    // Producers have expired by then.
     let now = 100 * 86_400_000;
     let disk = &mut broker.storage.background;
     disk.compact(Timestamp::from_millis(now)).unwrap();

@@ -1,4 +1,4 @@
-//! A running broker is asked as Prometheus asks it.
+//! Scrapes a running broker as Prometheus does.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -12,11 +12,11 @@ fn get(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("the broker listens");
     write!(stream, "{request} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("a request");
     let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("an answer");
+    stream.read_to_string(&mut answer).expect("a response");
     answer
 }
 
-/// Every series with its number. Each line must be one of the text format's.
+/// Every series with its value. Each line must be valid in the text format.
 fn scrape(address: SocketAddr) -> BTreeMap<String, f64> {
     let answer = get(address, "GET /metrics");
     let (head, body) = answer.split_once("\r\n\r\n").expect("a head");
@@ -74,7 +74,7 @@ fn labels_are_well_formed(text: &str) -> bool {
     })
 }
 
-/// Metadata 4 for one topic, which comes into being by that.
+/// Metadata v4 for one topic, which auto-creates it.
 const ORDERS: &[u8] = b"\0\0\0\x17\0\x03\0\x04\0\0\0\x01\xff\xff\0\0\0\x01\0\x06orders\x01";
 
 fn create_orders(address: SocketAddr) -> std::io::Result<()> {

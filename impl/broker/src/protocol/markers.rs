@@ -54,8 +54,8 @@ fn read_topics(reader: &mut Reader) -> Result<Vec<(StrBytes, Vec<i32>)>, WireErr
     let mut topics = Vec::new();
     for _ in 0..count(reader)? {
         let length = count(reader)?;
-        let name =
-            StrBytes::from_utf8(reader.take(length)?).map_err(|_| malformed("topic is no text"))?;
+        let name = StrBytes::from_utf8(reader.take(length)?)
+            .map_err(|_| malformed("the topic name is not valid UTF-8"))?;
         let mut indexes = Vec::new();
         for _ in 0..count(reader)? {
             indexes.push(reader.i32()?);

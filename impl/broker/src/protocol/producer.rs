@@ -53,7 +53,7 @@ pub(super) fn text(value: &str) -> StrBytes {
     StrBytes::from_string(value.to_owned())
 }
 
-/// An identity as messages have it: -1 where there is none.
+/// The producer ID and epoch on the wire: -1 if there are none.
 #[must_use]
 pub fn on_wire(identity: Option<ProducerIdAndEpoch>) -> (WireProducerId, i16) {
     let id = ProducerId::to_wire(identity.map(|it| it.producer_id));

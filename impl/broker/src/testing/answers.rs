@@ -1,4 +1,4 @@
-//! What single requests are answered, as a client sees it.
+//! Responses to single requests, as a client sees them.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -38,7 +38,7 @@ pub(super) fn topic(name: &'static str) -> TopicName {
     TopicName(StrBytes::from_static_str(name))
 }
 
-/// A broker that goes on with what the disk holds, with one partition of each coordinator.
+/// A broker that recovers from the disk, with one partition for each coordinator.
 pub(super) fn on(disk: &SimDisk) -> Result<Server, Error> {
     with(disk, |_| {})
 }
@@ -68,7 +68,7 @@ pub(super) fn over(
     })
 }
 
-/// How many bytes a fetch of three partitions with a batch each brings from each of them.
+/// The bytes that a fetch returns from each of three partitions, which hold one batch each.
 fn fetched(
     connection: &mut Connection,
     (min_bytes, max_bytes): (i32, i32),
@@ -111,7 +111,7 @@ fn only_the_first_batch_of_a_fetch_may_be_larger_than_its_limit() -> Result<(), 
         (batch, [all[0], 0, 0]),
         (batch * 2, [all[0], all[1], 0]),
     ] {
-        // More than fits is not waited for.
+        // The fetch does not wait for more than fits.
         let found = fetched(&mut connection, (1 << 20, max_bytes))?;
         assert_eq!(found, expected, "{max_bytes}");
     }
@@ -188,7 +188,7 @@ fn metadata_finds_internal_topics_by_id() -> Result<(), Error> {
     Ok(())
 }
 
-/// A consumer that hears of an earlier end than its position takes its log for cut.
+/// A consumer that sees an end offset below its position assumes that the log was truncated.
 #[test]
 fn a_restart_does_not_lower_the_end_offset_of_consumer_offsets() -> Result<(), Error> {
     let disk = SimDisk::new(1);
@@ -218,7 +218,7 @@ fn a_restart_does_not_lower_the_end_offset_of_consumer_offsets() -> Result<(), E
     Ok(())
 }
 
-/// A running Java client takes features only from a higher epoch than it knows.
+/// A running Java client accepts features only with a higher epoch than it knows.
 #[test]
 fn the_features_epoch_increases_on_update_and_on_restart() -> Result<(), Error> {
     fn told(connection: &mut Connection) -> Result<(i64, i16), Error> {
@@ -330,7 +330,7 @@ fn trailing_bytes_after_a_request_are_ignored() -> Result<(), Error> {
     Ok(())
 }
 
-/// Programs that create what is missing ask for three replicas, and take "already exists" for success.
+/// Programs that create missing topics request three replicas, and treat TOPIC_ALREADY_EXISTS as success.
 #[test]
 fn topic_already_exists_takes_precedence_over_validation_errors() -> Result<(), Error> {
     let broker = TestBroker::start()?;

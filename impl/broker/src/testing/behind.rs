@@ -1,4 +1,4 @@
-//! Readers that lie far behind, on a disk that takes its time.
+//! Lagging consumers on a slow disk.
 
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
@@ -15,12 +15,12 @@ use super::connection::{Connection, Error};
 use super::times::offset_at;
 use super::{Producer, Server, reader};
 
-/// More than there are threads that read.
+/// More than the number of reader threads.
 const READERS: usize = 9;
 /// Longer than a test may take.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Whether segments can be read now, and how many wait for that.
+/// Whether segments can be read now, and how many reads are blocked.
 #[derive(Debug, Default)]
 struct Gate {
     state: Mutex<(bool, usize)>,
@@ -29,7 +29,7 @@ struct Gate {
 
 impl Gate {
     fn state(&self) -> MutexGuard<'_, (bool, usize)> {
-        self.state.lock().expect("nobody panics here")
+        self.state.lock().expect("the lock is not poisoned")
     }
 
     fn set_closed(&self, is_closed: bool) {
@@ -42,21 +42,21 @@ impl Gate {
         state.1 += 1;
         self.changed.notify_all();
         let passed = self.changed.wait_while(state, |it| it.0);
-        passed.expect("nobody panics here").1 -= 1;
+        passed.expect("the lock is not poisoned").1 -= 1;
     }
 
-    /// Waits until somebody waits.
+    /// Waits until a read is blocked.
     fn wait_for_a_reader(&self) {
         let nobody = |it: &mut (bool, usize)| it.1 == 0;
         let waited = self
             .changed
             .wait_timeout_while(self.state(), PATIENCE, nobody);
-        let waited = waited.expect("nobody panics here").1;
+        let waited = waited.expect("the lock is not poisoned").1;
         assert!(!waited.timed_out(), "no segment is read");
     }
 }
 
-/// A closed gate, which opens with the end of this: a server does not end before its readers.
+/// A closed gate that opens on drop, because a server cannot stop while its reads are blocked.
 struct Closed(Arc<Gate>);
 
 impl Closed {
@@ -174,7 +174,7 @@ fn a_commit_is_not_blocked_by_fetches_waiting_for_the_disk() -> Result<(), Error
     commit(&server, "old")?;
     drop(server);
 
-    // Everything is in segments now, and whoever asks for it reads them.
+    // Everything is in segments now, so every fetch reads from the disk.
     let server = disk.serve()?;
     let address = server.address();
     let closed = Closed::new(&disk.gate);

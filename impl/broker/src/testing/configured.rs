@@ -74,7 +74,7 @@ fn try_create(
     Ok(connection.call(7, &request)?.topics[0].error_code)
 }
 
-/// Writes a record from 1970; the error, and the time that the log has set.
+/// Writes a record from 1970. Returns the error code and the log append time.
 fn write(connection: &mut Connection, name: &'static str) -> Result<(i16, i64), Error> {
     let value = Some(Bytes::from_static(&[b'v'; 100]));
     let batch = NewBatch {
@@ -101,7 +101,7 @@ fn write(connection: &mut Connection, name: &'static str) -> Result<(i16, i64), 
     Ok((line.error_code, line.log_append_time_ms))
 }
 
-/// Where a log begins.
+/// The log start offset.
 fn begins(connection: &mut Connection, name: &'static str) -> Result<i64, Error> {
     let partition = ListOffsetsPartition::default().with_timestamp(-2);
     let asked = ListOffsetsTopic::default()
@@ -148,13 +148,13 @@ fn topic_configs_default_to_the_broker_settings() -> Result<(), Error> {
     assert_eq!(error, 0);
     assert!(time > 7, "the broker's clock: {time}");
     drop(broker);
-    // Nothing of that is kept with the topic.
+    // The defaults are not stored with the topic.
     let (_broker, mut connection) = start(data.path(), &[])?;
     assert_eq!(write(&mut connection, "small")?, (0, -1));
     Ok(())
 }
 
-/// How many segments each of the partitions has that clients have made, the most first.
+/// The segment count of each partition of the non-internal topics, in descending order.
 fn segments(directory: &Path) -> Result<Vec<usize>, Error> {
     let mut counts = Vec::new();
     let mut folders = vec![directory.to_owned()];
@@ -182,7 +182,7 @@ fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> 
             assert_eq!(write(&mut connection, name)?.0, 0);
         }
     }
-    // The end of a broker moves everything into segments.
+    // Shutdown moves everything into segments.
     drop(broker);
     assert_eq!(segments(data.path())?[..2], [3, 3]);
     let settings = ["log.retention.hours=1", "log.retention.check.interval.ms=1"];

@@ -13,19 +13,19 @@ use thiserror::Error;
 use crate::protocol::client::{Encoder, decode};
 
 pub(super) const CLIENT: Encoder = Encoder("fencepost");
-/// How long an answer may take.
+/// The request timeout.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What went wrong in a test's story.
+/// An error from the test broker or its built-in clients.
 #[derive(Debug, Error)]
 pub enum Error {
-    /// The connection ended, or the broker has.
+    /// The connection closed, or the broker has stopped.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// The broker refused.
+    /// The broker rejected the request.
     #[error("{0:?}")]
     Refused(ErrorCode),
-    /// The producer's own state refuses the call, or the transaction has failed.
+    /// The producer's state does not allow the call, or the transaction has failed.
     #[error(transparent)]
     Producer(#[from] CallError),
     /// A record could not be written.
@@ -58,7 +58,7 @@ impl Connection {
         Ok(Self { stream })
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     pub(super) fn call<R: Request>(
         &mut self,
         version: i16,

@@ -1,4 +1,4 @@
-//! What Kafka's admin tools ask of a group of KIP-848, with a member and without.
+//! Requests of Kafka's admin tools for a KIP-848 group, with and without a member.
 
 use kafka_protocol::messages::consumer_group_describe_response::DescribedGroup;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
@@ -31,7 +31,7 @@ fn group() -> GroupId {
     GroupId(text("g"))
 }
 
-/// A member that reads `t`, with a static id.
+/// A static member that subscribes to `t`.
 fn join(connection: &mut Connection) -> Result<(), Error> {
     let request = ConsumerGroupHeartbeatRequest::default()
         .with_group_id(group())
@@ -44,7 +44,7 @@ fn join(connection: &mut Connection) -> Result<(), Error> {
     Ok(())
 }
 
-/// Names, states and types of the groups that a filter leaves.
+/// Names, states and types of the groups that match a filter.
 fn listed(
     connection: &mut Connection,
     kind: &'static str,
@@ -65,7 +65,7 @@ fn described(connection: &mut Connection) -> Result<DescribedGroup, Error> {
     Ok(connection.call(1, &request)?.groups.remove(0))
 }
 
-/// As `alterConsumerGroupOffsets` does it: in no member's name.
+/// Like `alterConsumerGroupOffsets`: without a member ID.
 fn set_offset(connection: &mut Connection) -> Result<i16, Error> {
     let partition = OffsetCommitRequestPartition::default().with_committed_offset(0);
     let of_topic = OffsetCommitRequestTopic::default()
@@ -94,7 +94,7 @@ fn delete(connection: &mut Connection) -> Result<i16, Error> {
     Ok(connection.call(2, &request)?.results[0].error_code)
 }
 
-/// As `removeMembersFromConsumerGroup` does it, which knows no member's id.
+/// Like `removeMembersFromConsumerGroup`: by instance ID only.
 fn take_out(connection: &mut Connection, instance_id: &'static str) -> Result<i16, Error> {
     let member = MemberIdentity::default().with_group_instance_id(Some(text(instance_id)));
     let request = LeaveGroupRequest::default()

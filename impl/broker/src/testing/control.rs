@@ -79,7 +79,7 @@ impl Control {
         self.inject(Fault::Refusal(refusal))
     }
 
-    /// The number of refusals that are not used up. A test checks for 0 to know that its faults have fired.
+    /// The number of injected rejections that remain. A test checks for 0 to know that its faults have fired.
     pub fn pending_refusals(&self) -> Result<usize, Error> {
         Ok(self.status()?.pending_refusals)
     }

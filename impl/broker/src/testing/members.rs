@@ -1,4 +1,4 @@
-//! Members of groups, as far as the broker decides on them and not the group.
+//! Group membership rules that the broker implements, outside the group state machine.
 
 use bytes::Bytes;
 use fencepost_storage::SimDisk;
@@ -30,7 +30,7 @@ fn join(
     Ok(connection.call(version, &request)?)
 }
 
-/// Apache Kafka 4.4.0 answers the same.
+/// Apache Kafka 4.4.0 returns the same.
 #[test]
 fn a_restarted_static_leader_skips_the_assignment() -> Result<(), Error> {
     let broker = TestBroker::start()?;
@@ -69,7 +69,7 @@ fn a_restarted_static_leader_skips_the_assignment() -> Result<(), Error> {
     );
     assert_eq!(returned.leader, returned.member_id);
     assert_eq!(returned.members[0].member_id, returned.member_id);
-    // An older client is told of its predecessor, and assigns nothing either.
+    // An older client gets its previous member ID as the leader, so it also skips the assignment.
     let older = join(8)?;
     assert_eq!((older.leader, older.members.len()), (returned.member_id, 0));
     Ok(())

@@ -12,7 +12,7 @@
 //! producer.begin()?;
 //! producer.send("orders", 0, "one")?;
 //! broker.refuse_next(Api::EndTxn, ErrorCode::NotCoordinator)?;
-//! producer.commit()?; // asks for the coordinator, and comes again
+//! producer.commit()?; // finds the coordinator again, and retries
 //! producer.begin()?;
 //! producer.send("orders", 0, "two")?;
 //! producer.abort()?;
@@ -245,7 +245,7 @@ mod tests {
         producer.begin()?;
         producer.send("t", 0, "one")?;
         broker.lose_next_answer(Api::EndTxn)?;
-        producer.commit()?; // comes again, and hears that it is done
+        producer.commit()?; // the retry finds the transaction committed
         assert_eq!(broker.read_committed("t", 0)?, ["one"]);
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What a producer is told of the records that it has written.
+//! The fields of Produce responses.
 
 use std::io::Write;
 
@@ -21,7 +21,7 @@ use super::TestBroker;
 use super::answers::topic;
 use super::connection::{Connection, Error};
 
-/// Where a batch's attributes and its records begin, its checksum, and what that covers.
+/// Byte positions in a batch. The checksum covers everything from the attributes on.
 const ATTRIBUTES: usize = 21;
 const RECORDS: usize = 61;
 const CHECKSUM: usize = 17;
@@ -47,7 +47,7 @@ impl Idempotent {
         let request = InitProducerIdRequest::default()
             .with_transactional_id(None)
             .with_transaction_timeout_ms(60_000);
-        // A broker has no producer ids before somebody wants one, and that one has to come again, as in Kafka.
+        // The broker allocates producer IDs on first use, so the first request must be retried, as in Kafka.
         let first = connection.call(4, &request)?;
         assert_eq!(
             first.error_code,
@@ -131,7 +131,7 @@ fn produce_returns_the_log_append_time() -> Result<(), Error> {
     Ok(())
 }
 
-/// Such a batch is opened by a thread that may take its time.
+/// A worker thread decompresses such a batch.
 #[test]
 fn compressed_records_are_validated_before_the_append() -> Result<(), Error> {
     let broker = TestBroker::start()?;
@@ -147,7 +147,7 @@ fn compressed_records_are_validated_before_the_append() -> Result<(), Error> {
     let last = damaged.len() - 1;
     damaged[last] ^= 1;
     for (mut batch, expected) in [(damaged, 87), (whole, 0)] {
-        // The checksum is right either way: only who opens the batch sees the damage.
+        // The checksum is valid in both cases: only decompression detects the corruption.
         let checksum = crc32c::crc32c(&batch[ATTRIBUTES..]).to_be_bytes();
         batch[CHECKSUM..ATTRIBUTES].copy_from_slice(&checksum);
         assert_eq!(producer.write(batch.into())?.error_code, expected);

@@ -1,4 +1,4 @@
-//! A small transactional producer: the client core with a blocking connection around it.
+//! A small transactional producer: the client state machine over a blocking connection.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -19,12 +19,12 @@ use super::connection::{CLIENT, Connection, Error};
 use crate::protocol::{client, producer as wire};
 
 const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(60);
-/// Waits are short: a test is in a hurry, and its broker is near.
+/// Short, because the broker is local.
 const BACKOFF: Duration = Duration::from_millis(2);
-/// A client of production tries for a minute or two; whoever waits for a test has misspelt a topic.
+/// Production clients retry for a minute or two. In a test, a long wait usually means a misspelt topic.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A transactional producer for tests. Each call waits for its answer, and retries what a client has to retry.
+/// A transactional producer for tests. Each call blocks until it completes, and retries on retriable errors.
 #[derive(Debug)]
 pub struct Producer {
     address: SocketAddr,
@@ -38,8 +38,8 @@ pub struct Producer {
 }
 
 impl Producer {
-    /// A producer of a broker that it reaches at this address, as through a recorder or another proxy. It has its identity:
-    /// earlier ones of its transactional id are fenced.
+    /// Connects to the broker at this address, which may be a recorder or another proxy, and initializes the producer.
+    /// This fences earlier producers with the same transactional ID.
     ///
     /// # Errors
     /// As [`Self::begin`].
@@ -51,7 +51,8 @@ impl Producer {
         Self::on(None, address, features, transactional_id)
     }
 
-    /// Another producer that has this one's connection from now on. Thousands can take turns on one.
+    /// Initializes another producer, which takes over this one's connection. Thousands can share one connection this
+    /// way.
     ///
     /// # Errors
     /// As [`Self::begin`].
@@ -60,7 +61,8 @@ impl Producer {
         Self::on(connection, self.address, self.features, transactional_id)
     }
 
-    /// Has the connection of another producer of the same broker from now on. Who is without one opens it when it is needed.
+    /// Takes over the connection of another producer of the same broker. A producer without a connection opens one on
+    /// demand.
     pub fn take_connection(&mut self, from: &mut Self) {
         self.connection = from.connection.take();
     }
@@ -91,7 +93,7 @@ impl Producer {
     /// Begins a transaction.
     ///
     /// # Errors
-    /// Where the producer's state does not allow it.
+    /// If the producer's state does not allow it.
     pub fn begin(&mut self) -> Result<(), Error> {
         self.call(Call::BeginTransaction)
     }
@@ -99,7 +101,7 @@ impl Producer {
     /// Sends one record, and waits until it is written.
     ///
     /// # Errors
-    /// Where the broker refuses it for good, or for too long: the transaction must then be aborted, or the producer is done.
+    /// On a non-retriable error, or if retries time out. The transaction must then be aborted, or the producer closed.
     pub fn send(&mut self, topic: &str, partition: i32, value: &str) -> Result<(), Error> {
         let now = crate::node::timestamp(std::time::SystemTime::now());
         let record = NewRecord::new(now, None, Some(Bytes::from(value.to_owned())));
@@ -130,7 +132,7 @@ impl Producer {
     /// Commits the transaction.
     ///
     /// # Errors
-    /// Where it cannot be committed any more.
+    /// If the transaction can no longer be committed.
     pub fn commit(&mut self) -> Result<(), Error> {
         self.call(Call::CommitTransaction)
     }
@@ -138,12 +140,12 @@ impl Producer {
     /// Aborts the transaction.
     ///
     /// # Errors
-    /// Where nothing more is possible.
+    /// If the producer has failed fatally.
     pub fn abort(&mut self) -> Result<(), Error> {
         self.call(Call::AbortTransaction)
     }
 
-    /// For how long a call tries again what the broker refuses only for now: ten seconds, unless a test says otherwise here.
+    /// Sets how long a call retries on retriable errors. The default is ten seconds.
     pub fn set_patience(&mut self, patience: Duration) {
         self.patience = patience;
     }
@@ -154,7 +156,7 @@ impl Producer {
         self.manager.producer()
     }
 
-    /// Makes a call, and does what the client core asks for until nothing is left.
+    /// Makes a call, and executes the state machine's effects until none remain.
     fn call(&mut self, call: Call) -> Result<(), Error> {
         let mut result = Ok(());
         let last_try = Instant::now() + self.patience;
@@ -192,7 +194,7 @@ impl Producer {
                         }
                         sleep(BACKOFF);
                     }
-                    // A connection that ended is opened anew; where none can be had the broker has ended.
+                    // Reopens a closed connection. If that fails, the broker has stopped.
                     self.connection()?;
                     match self.ask(&request) {
                         Ok(response) => Input::Answered(response),

@@ -1,4 +1,4 @@
-//! What is refused, by the codes that Apache Kafka 4.4.0 was seen to give.
+//! Rejected requests, with the error codes observed from Apache Kafka 4.4.0.
 
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord};

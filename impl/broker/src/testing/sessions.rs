@@ -31,7 +31,7 @@ fn from(offset: i64, name: TopicName, id: Uuid) -> Vec<FetchTopic> {
     vec![topic]
 }
 
-/// Errors and bytes of the partitions that an answer has.
+/// The error code of each partition in a response, and whether it has records.
 fn told(answer: &FetchResponse) -> Vec<(i16, bool)> {
     let partitions = answer.responses.iter().flat_map(|it| &it.partitions);
     let line = partitions.map(|it| {
@@ -77,7 +77,7 @@ fn a_fetch_session_keeps_its_partitions_across_requests() -> Result<(), Error> {
         assert_eq!((refused.error_code, refused.session_id), (code, 0));
     }
 
-    // The session means the topic that there was.
+    // The session still refers to the deleted topic.
     let gone = DeleteTopicState::default().with_name(Some(topic("t")));
     let delete = DeleteTopicsRequest::default().with_topics(vec![gone]);
     Connection::open(broker.address())?.call(6, &delete)?;
@@ -86,7 +86,7 @@ fn a_fetch_session_keeps_its_partitions_across_requests() -> Result<(), Error> {
     let namesake = call(13, fetch((session, 4), vec![]))?;
     assert_eq!(told(&namesake), [(INCONSISTENT_TOPIC_ID, false)]);
 
-    // Without its last partition it ends.
+    // Forgetting the last partition closes the session.
     let forgotten = ForgottenTopic::default()
         .with_topic_id(id)
         .with_partitions(vec![0]);

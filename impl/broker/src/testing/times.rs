@@ -1,4 +1,4 @@
-//! ListOffsets: the ends of a log, and records by their time.
+//! ListOffsets: earliest, latest and by timestamp.
 
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord};
@@ -12,7 +12,7 @@ use kafka_protocol::messages::{ListOffsetsRequest, MetadataRequest, ProduceReque
 use super::answers::{on, topic};
 use super::connection::{Connection, Error, check};
 
-/// Writes a batch for each list of times, of records that are not part of a transaction.
+/// Writes a non-transactional batch for each list of timestamps.
 fn write_at(connection: &mut Connection, batches: &[&[i64]]) -> Result<(), Error> {
     for times in batches {
         let record = |time: &i64| {
@@ -41,7 +41,7 @@ fn write_at(connection: &mut Connection, batches: &[&[i64]]) -> Result<(), Error
     Ok(())
 }
 
-/// Time, offset and leader epoch that ListOffsets tells.
+/// The timestamp, offset and leader epoch that ListOffsets returns.
 pub(super) fn offset_at(connection: &mut Connection, time: i64) -> Result<(i64, i64, i32), Error> {
     let asked = ListOffsetsPartition::default().with_timestamp(time);
     let asked = ListOffsetsTopic::default()
@@ -66,7 +66,7 @@ fn list_offsets_finds_a_timestamp_without_scanning_the_log() -> Result<(), Error
     write_at(&mut connection, &batches)?;
     drop(broker);
 
-    // Everything is in segments now. What lies far before the time is not looked at.
+    // Everything is in segments now. Data far before the timestamp is not read.
     let broker = on(&disk)?;
     let mut connection = Connection::open(broker.address())?;
     write_at(&mut connection, &[&[20_000]])?;
@@ -76,7 +76,7 @@ fn list_offsets_finds_a_timestamp_without_scanning_the_log() -> Result<(), Error
         .find(|(path, bytes)| path.ends_with(".log") && *bytes > 50_000);
     disk.corrupt(&log.expect("a segment").0, 100);
     assert_eq!(offset_at(&mut connection, 9_001)?, (9_050, 181, 0));
-    // The latest, and one that is in memory: a leadership further.
+    // The maximum timestamp, and a record in memory from the next leader epoch.
     assert_eq!(offset_at(&mut connection, -3)?, (20_000, 200, 1));
     assert_eq!(offset_at(&mut connection, 9_951)?, (20_000, 200, 1));
     assert_eq!(offset_at(&mut connection, 20_001)?, (-1, -1, -1));

@@ -1,4 +1,4 @@
-//! What Kafka's tools, and programs that are set for a larger cluster, ask a single node in passing.
+//! Incidental requests from Kafka's tools, and from programs configured for a larger cluster.
 
 use std::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ fn describe_log_dirs_reports_the_partition_size_before_and_after_a_checkpoint() 
     assert!(written["t-0"] > 100, "{written:?}");
     assert!(written["__transaction_state-0"] > 100, "{written:?}");
     assert_eq!(written["__consumer_offsets-0"], 0);
-    // Its end moves everything into segments.
+    // Shutdown moves everything into segments.
     drop(broker);
     let broker = on(&disk)?;
     assert_eq!(sizes(broker.address())?["t-0"], written["t-0"]);
@@ -110,7 +110,7 @@ fn metadata_by_topic_id_includes_authorized_operations() -> Result<(), Error> {
     Ok(())
 }
 
-/// The older of the two requests names all settings that a topic is to have.
+/// AlterConfigs, unlike IncrementalAlterConfigs, replaces all configs of a topic.
 #[test]
 fn alter_configs_replaces_all_configs_of_a_topic() -> Result<(), Error> {
     let broker = TestBroker::start()?;

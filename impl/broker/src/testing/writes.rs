@@ -1,4 +1,4 @@
-//! Produce and OffsetCommit, as far as the broker decides on them and no core.
+//! Produce and OffsetCommit rules that the broker implements, outside the state machines.
 
 use bytes::Bytes;
 use fencepost::batch::{BatchProducer, NewBatch, NewRecord};
@@ -81,7 +81,8 @@ fn produce_with_two_producer_ids_returns_invalid_producer_id_mapping() -> Result
     Ok(())
 }
 
-/// KIP-890: a leader asks once for all partitions that a Produce writes to, and one marker's answers are taken in together.
+/// KIP-890: a leader adds all partitions of a Produce request at once, and the responses for one marker are handled
+/// together.
 #[test]
 fn one_produce_adds_all_its_partitions_in_one_transaction_log_record() -> Result<(), Error> {
     let broker = TestBroker::start()?;
@@ -113,7 +114,7 @@ fn one_produce_adds_all_its_partitions_in_one_transaction_log_record() -> Result
     Ok(())
 }
 
-/// Produce 3 and later know one format, and Kafka 4 keeps no other.
+/// Produce v3 and later support only record format v2, and Kafka 4 stores no other.
 #[test]
 fn an_old_record_format_is_an_invalid_record() -> Result<(), Error> {
     const MAGIC: usize = 16;
@@ -127,7 +128,7 @@ fn an_old_record_format_is_an_invalid_record() -> Result<(), Error> {
     Ok(())
 }
 
-/// Its client hears of it by no other way, and would go on.
+/// Closing the connection is the only way to signal the error to such a producer.
 #[test]
 fn a_failed_produce_with_acks_0_closes_the_connection() -> Result<(), Error> {
     let broker = TestBroker::start()?;
@@ -238,7 +239,7 @@ fn write_txn_markers_with_coordinator_epoch_minus_1_works_until_a_coordinator_wr
     assert_eq!(abort(&producer)?, 0);
     producer.commit()?;
     assert_eq!(broker.read_committed("t", 0)?, [""; 0]);
-    // The coordinator has spoken by now.
+    // The coordinator has written a marker by now.
     producer.begin()?;
     producer.send("t", 0, "open")?;
     let fenced = ErrorCode::TransactionCoordinatorFenced.code();

@@ -1,4 +1,4 @@
-//! What a client was told is true after the process was killed.
+//! Acknowledged state survives a kill.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::broker::Broker;
 const GROUP: GroupId = GroupId(StrBytes::from_static_str("billing"));
 const INSTANCE: StrBytes = StrBytes::from_static_str("till-1");
 
-/// A static member joins that knows no id of its own: it has just started.
+/// Joins as a newly started static member, without a member ID.
 fn join(broker: &mut Broker) -> JoinGroupResponse {
     let protocol = JoinGroupRequestProtocol::default().with_name(StrBytes::from("range"));
     let request = JoinGroupRequest::default()
@@ -31,7 +31,7 @@ fn join(broker: &mut Broker) -> JoinGroupResponse {
     joined
 }
 
-/// KIP-345: the id that a restarted static member is given fences the one that it had.
+/// KIP-345: the new member ID of a restarted static member fences its previous one.
 #[test]
 fn a_static_member_that_has_restarted_keeps_its_new_id() {
     let disk = SimDisk::new(1);

@@ -107,7 +107,7 @@ impl Broker {
             request: frame.freeze().into(),
         };
         let mut outgoing = self.node.step(event, CLOCK);
-        // What the node leaves to other threads is done here.
+        // Runs the node's background jobs inline.
         while outgoing.is_empty() {
             let jobs = self.node.take_jobs();
             assert!(!jobs.is_empty(), "API {} has no response", R::KEY);

@@ -1,4 +1,4 @@
-//! What clients find in a data directory, a line each.
+//! The contents of a data directory as clients see them, one line per item.
 
 use fencepost::batch::{ControlRecord, RecordBatch};
 use fencepost::types::{ProducerEpoch, ProducerId, TransactionResult};
@@ -16,9 +16,9 @@ use kafka_protocol::messages::{
 
 use super::broker::Broker;
 
-/// Logs are read in pieces of so many bytes.
+/// The fetch size in bytes.
 const PIECE: i32 = 300;
-/// Where a setting comes from that the topic has itself.
+/// The config source DYNAMIC_TOPIC_CONFIG.
 const OF_THE_TOPIC: i8 = 1;
 
 /// Everything that clients can see.
@@ -30,7 +30,7 @@ pub fn everything(broker: &mut Broker) -> Vec<String> {
     lines
 }
 
-/// An id that no producer has had.
+/// An unused producer ID.
 pub fn new_producer_id(broker: &mut Broker) -> i64 {
     let request = InitProducerIdRequest::default().with_transactional_id(None);
     let answer = broker.ask(5, &request);
@@ -50,7 +50,7 @@ fn topics(broker: &mut Broker) -> Vec<String> {
             let at = (&name, partition as i32);
             let (head, batches) = log(broker, at);
             if topic.is_internal {
-                // What they say is asked of the coordinators.
+                // The contents of internal topics are checked through the coordinators.
                 let left = batches.iter().map(|it| it.header().record_count);
                 lines.push(format!("{head}, {} records", left.sum::<i32>()));
             } else {
@@ -109,8 +109,7 @@ fn fetch(
     data
 }
 
-/// Where the log begins, up to where a read_committed consumer may read, where it ends, and which aborted transactions such
-/// a consumer hears of; then all batches.
+/// The log start offset, last stable offset, log end offset and aborted transactions, and then all batches.
 fn log(broker: &mut Broker, at: (&TopicName, i32)) -> (String, Vec<RecordBatch>) {
     let start = log_start(broker, at);
     let first = fetch(broker, at, start, 1);
@@ -131,7 +130,7 @@ fn log(broker: &mut Broker, at: (&TopicName, i32)) -> (String, Vec<RecordBatch>)
         }
     }
     aborted.sort();
-    // A transaction is told with each piece that has some of it.
+    // An aborted transaction is listed in every response that overlaps it.
     aborted.dedup();
     for (first, id) in aborted {
         head.push_str(&format!(" aborted {id} from {first}"));

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use broker::Broker;
 use fencepost_storage::{Options, RealDisk};
 
-/// Where the sample of a format lies.
+/// The path of a format's sample.
 fn sample(version: u32) -> PathBuf {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data_directory");
     tests.join(format!("format-{version}"))
@@ -23,7 +23,7 @@ fn sample(version: u32) -> PathBuf {
 
 /// Only for a format that no release has written yet: `cargo test -p fencepost-broker --test data_directory -- --ignored`
 #[test]
-#[ignore = "writes the sample of the current format anew"]
+#[ignore = "rewrites the sample of the current format"]
 fn write_sample() {
     let to = sample(2);
     if to.exists() {
@@ -45,7 +45,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// What `written.rs` says, as clients see it.
+/// The data that `written.rs` writes, as clients see it.
 const FORMAT_1: &str = "\
 topic __consumer_offsets f893a2ee-fb32-455e-b1c1-8690ee42c90b cleanup.policy=compact
 __consumer_offsets-0 0..0..0, 0 records
@@ -123,7 +123,7 @@ fn format_2_opens_without_data_loss() {
 fn opens_whole(version: u32, expected: &str) {
     let dir = tempfile::tempdir().unwrap();
     copy(&sample(version), dir.path());
-    // The last that was given out.
+    // The last allocated producer ID.
     let mut producer_id = 1001;
     for start in 0..3 {
         let disk = RealDisk::new(dir.path()).unwrap();
@@ -138,7 +138,7 @@ fn opens_whole(version: u32, expected: &str) {
         let marker = dir.path().join("topics/mounted");
         assert!(marker.exists(), "releases before it wrote none");
         if start == 1 {
-            // From here on the segments have what only the journal had.
+            // From here on, the segments also hold the data that was only in the journal.
             broker.store();
         }
     }

@@ -1,4 +1,4 @@
-//! What the sample holds, as clients wrote it.
+//! The client requests that write the sample.
 
 use std::fs;
 use std::io::Write;
@@ -46,7 +46,7 @@ const SMALL: Options = Options {
     producer_expiration_ms: i64::MAX,
 };
 
-/// Writes the sample into an empty directory: a broker that is stopped once in good order and killed at the end.
+/// Writes the sample into an empty directory. The broker shuts down cleanly once, and is killed at the end.
 pub fn write(to: &Path) {
     let disk = SimDisk::new(1);
     let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 1);
@@ -175,7 +175,7 @@ impl Producer {
         assert_eq!(answer.topics[0].partitions[0].error_code, 0);
     }
 
-    /// The next transaction has the next epoch, and counts anew.
+    /// The next transaction has the next epoch, and restarts its sequences at 0.
     fn end(&mut self, broker: &mut Broker, is_commit: bool) {
         let request = EndTxnRequest::default()
             .with_transactional_id(self.id.clone())

@@ -1,4 +1,4 @@
-//! Batches on their way: their order, their numbers, and answers that come late.
+//! In-flight batches: ordering, sequence numbers and late responses.
 
 use super::*;
 use crate::error_code::ErrorCode::{
@@ -28,17 +28,17 @@ fn b82_retries_keep_their_order_and_sequence_numbers() {
     assert_eq!(client.batches[&3], Ok(()));
     assert_eq!(client.sequences(), [(8, 0, 7)]);
     assert_eq!(client.state(), State::InTransaction);
-    // In its turn and out of order all the same: something is lost.
+    // The oldest in-flight batch is out of order, so an earlier one was lost.
     client.answered(0, 4, OutOfOrderSequenceNumber);
     assert_eq!(client.state(), State::AbortableError);
-    // What comes after the lost one can never be in order.
+    // Batches after the lost one can never be in order.
     client.answered(0, 5, OutOfOrderSequenceNumber);
     assert!(client.batches[&5].is_err());
 }
 
 #[test]
 fn acknowledgements_may_come_out_of_order() {
-    // The first answer to batch 2 was "timed out" although it was appended.
+    // The first response to batch 2 was REQUEST_TIMED_OUT although it was appended.
     let mut client = Client::started(V1);
     client.send(0, 2).unwrap();
     client.send(0, 3).unwrap();
@@ -95,7 +95,7 @@ fn an_oversized_batch_is_split_and_keeps_its_sequences() {
         [Effect::Produce(batch)] => (batch.batch.0, batch.base_sequence.get()),
         other => panic!("{other:?}"),
     };
-    // The next part goes once the one before it is there.
+    // The next part is sent once the previous one is acknowledged.
     assert_eq!(sequence_of(&sent), (10, 1));
     let answered = |batch, code| Input::BatchAnswered {
         partition: partition(0),

@@ -71,7 +71,7 @@ fn aborted_records_are_filtered_from_the_first_offset_to_the_abort_marker() {
         marker(6, 2, TransactionResult::Commit),
     ];
     let consumed = read_committed(Offset::ZERO, &batches, &[aborted(1, 0, 3)]).unwrap();
-    // Plain data is never hidden, whoever wrote it.
+    // Non-transactional records are never filtered, regardless of their producer.
     assert_eq!(kept(&consumed), [1, 2, 4]);
     assert_eq!(consumed.position, Offset::new(7));
 }

@@ -1,4 +1,4 @@
-//! The producer against a coordinator that is played by hand, and the consumer against real logs.
+//! The producer against a scripted coordinator, and the consumer against real logs.
 
 mod batches;
 mod consumer;
@@ -30,7 +30,7 @@ pub(super) fn partition(index: i32) -> TopicPartition {
     TopicPartition::new("t", index)
 }
 
-/// A producer, and what it has asked for.
+/// A producer and the requests that it has sent.
 #[derive(Clone)]
 pub(super) struct Client {
     pub(super) manager: TransactionManager,
@@ -60,7 +60,7 @@ impl Client {
         })
     }
 
-    /// A producer with the identity (7, 0), ready.
+    /// A ready producer with producer ID 7 and epoch 0.
     pub(super) fn ready(features: TransactionVersion) -> Self {
         let mut client = Self::new(features);
         client.call(Call::InitTransactions).unwrap();
@@ -192,12 +192,12 @@ impl Client {
         self.manager.state()
     }
 
-    /// The names of what was sent since the last time, and forgets it.
+    /// Drains the APIs of the sent requests.
     pub(super) fn apis(&mut self) -> Vec<Api> {
         self.sent.drain(..).map(|request| request.api()).collect()
     }
 
-    /// Batch, epoch and sequence of what was produced since the last time, and forgets it.
+    /// Drains the batch, epoch and sequence of the produced batches.
     pub(super) fn sequences(&mut self) -> Vec<(u64, i16, i32)> {
         let one = |it: ProduceBatch| {
             (

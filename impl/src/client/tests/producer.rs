@@ -19,7 +19,7 @@ fn a_tv1_transaction_sends_add_partitions_produce_and_end_txn() {
     assert_eq!(
         client.produced,
         [],
-        "nothing before the registration is answered"
+        "no Produce before the AddPartitionsToTxn response"
     );
     let add = |partitions: Vec<TopicPartition>| Request::AddPartitionsToTxn {
         producer: identity(7, 0),
@@ -44,7 +44,7 @@ fn a_tv1_transaction_sends_add_partitions_produce_and_end_txn() {
     client.code(ErrorCode::None);
     assert_eq!(client.finished, [(Operation::Commit, Ok(()))]);
     assert_eq!(client.state(), State::Ready);
-    // Sequences go on over TV1 transactions.
+    // Sequences continue across TV1 transactions.
     client.begin();
     client.send(0, 3).unwrap();
     client.lines(&[(0, ErrorCode::None)]);
@@ -70,7 +70,7 @@ fn a_tv2_transaction_skips_add_partitions_and_adopts_the_epoch_from_end_txn() {
     client.begin();
     client.send(0, 2).unwrap();
     assert_eq!(client.sequences(), [(2, 1, 0)]);
-    // At the last epoch the answer holds another producer id.
+    // At epoch exhaustion the response has a new producer ID.
     client.acked(0, 2);
     client.commit().unwrap();
     client.identity(8, 0);
@@ -153,7 +153,7 @@ fn errors_name_their_reason() {
 
 #[test]
 fn b75_a_pending_call_can_be_repeated() {
-    // KAFKA-13412: the caller gave up waiting; the answer still comes, once.
+    // KAFKA-13412: the caller stopped waiting; the result is still delivered, once.
     let mut client = Client::started(V1);
     client.commit().unwrap();
     client.commit().unwrap();
@@ -239,7 +239,7 @@ fn add_partitions_to_txn_error_handling() {
         assert_eq!(client.state(), state, "{lines:?}");
         assert!(
             client.batches[&1].is_err(),
-            "what waits for the registration is not sent"
+            "a batch that waits for AddPartitionsToTxn is not sent"
         );
         assert_eq!(client.produced, []);
     }
@@ -268,7 +268,7 @@ fn offsets_are_committed_with_the_transaction() {
     assert_eq!(
         offsets.keys().collect::<Vec<_>>(),
         [&partition(1)],
-        "what is staged is not sent again"
+        "accepted offsets are not resent"
     );
     assert_eq!(*version, V1);
     assert_eq!(client.apis(), apis);

@@ -1,4 +1,4 @@
-//! Long random sessions: whatever calls, answers and losses come, what must always hold holds.
+//! Long random sessions: the invariants hold under any calls, responses and losses.
 
 use proptest::prelude::*;
 
@@ -32,7 +32,7 @@ fn any_step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// The coordinator: it answers each request of the producer in its own form.
+/// The coordinator: returns the matching response type for each request.
 fn answer(client: &mut Client, code: ErrorCode, epoch: &mut i16) {
     let Some(request) = client.manager.in_flight().cloned() else {
         return;
@@ -124,11 +124,11 @@ proptest! {
             }
             failed_in_transaction |= client.batches.values().any(Result::is_err);
             client.batches.clear();
-            // What is sent under a number is always the same batch.
+            // A sequence number always identifies the same batch.
             for batch in client.produced.drain(..) {
                 let number = (batch.partition.partition, batch.producer.producer_epoch.get(), batch.base_sequence.get());
                 let known = *numbers.entry(number).or_insert(batch.batch.0);
-                // Without a bump, the number of a batch that was refused for good is free again.
+                // Without an epoch bump, the sequence of a permanently rejected batch is free again.
                 if can_bump {
                     prop_assert_eq!(known, batch.batch.0, "{:?}", number);
                 }
@@ -141,7 +141,7 @@ proptest! {
                     }
                 }
             }
-            // An operation without an answer has a request that will bring it, or batches to wait for.
+            // A pending operation waits for an in-flight request or for batches.
             if client.manager.operation().is_some() {
                 let waits = client.manager.in_flight().is_some()
                     || client.manager.batches().values().any(|it| !it.queue().is_empty());

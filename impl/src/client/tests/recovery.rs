@@ -1,4 +1,4 @@
-//! How a producer goes on after an error, and after the cluster has changed its version.
+//! Producer recovery after an error, and after a change of `transaction.version`.
 
 use super::*;
 use crate::error_code::ErrorCode::{
@@ -56,7 +56,7 @@ fn without_an_epoch_bump_sequences_resume_after_the_last_acknowledged_batch() {
     client.send(0, 3).unwrap();
     client.lines(&[(0, ErrorCode::None)]);
     assert_eq!(client.sequences(), [(3, 0, 1)]);
-    // But a batch whose fate is unknown leaves no way on.
+    // But a batch with an unknown outcome makes recovery impossible.
     client.expired(0, 3);
     assert_eq!(client.state(), State::FatalError);
     let mut client = client.clone();
@@ -102,7 +102,7 @@ fn b50_upgrading_to_tv2_ends_the_open_transaction_in_tv1_and_bumps_the_epoch() {
         client.send(0, 5).unwrap();
         assert_eq!(client.apis(), [Api::EndTxn, Api::InitProducerId]);
     }
-    // And back: the end of a TV2 transaction has raised the epoch already.
+    // Downgrade: the end of a TV2 transaction has already bumped the epoch.
     let mut client = Client::started(V2);
     client.step(Input::Features(V1)).unwrap();
     client.commit().unwrap();
@@ -127,7 +127,7 @@ fn a_tv2_upgrade_begun_by_a_failed_commit_is_cancelled_by_an_abort_without_end_t
     assert_eq!(client.manager.version(), V1);
 }
 
-/// KAFKA-18019: a bump for an id that the coordinator has forgotten would give a fresh identity to a fenced instance.
+/// KAFKA-18019: an epoch bump for an expired transactional ID would give a fenced instance a new producer ID.
 #[test]
 fn upgrading_to_tv2_waits_for_a_transaction_known_to_the_coordinator() {
     let mut client = Client::ready(V1);
@@ -214,7 +214,7 @@ fn a_fatal_error_fails_all_pending_work() {
             .values()
             .all(|it| it.queue().is_empty())
     );
-    // An answer to what was on its way changes nothing any more, whatever it says.
+    // Responses to in-flight requests no longer change anything.
     let mut client = Client::started(V2);
     client.send(0, 2).unwrap();
     client.send_offsets().unwrap();

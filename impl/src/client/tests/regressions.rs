@@ -18,8 +18,8 @@ fn b22_an_expired_transactional_id_is_not_reinitialized() {
 
 #[test]
 fn b41_a_batch_with_an_unknown_outcome_keeps_its_sequence_and_epoch() {
-    // b2 is written and its answer lost, b3 fails hard: nothing is numbered afresh, and the epoch rises only after all
-    // is done.
+    // b2 is written but its response is lost, and b3 fails permanently. No sequence is reassigned, and the epoch is
+    // bumped only after all batches complete.
     let mut client = Client::started(V1);
     client.sequences();
     client.send(0, 2).unwrap();
@@ -98,7 +98,7 @@ fn b42_sequences_continue_across_transactions_in_one_epoch() {
 #[test]
 fn b44_a_transaction_with_a_failed_send_is_never_committed() {
     for version in [V1, V2] {
-        // The send fails before the commit is asked for, and while it is under way.
+        // The send fails before the commit is called, and while it is in progress.
         let mut early = Client::started(version);
         early.send(0, 2).unwrap();
         early.answered(0, 2, MessageTooLarge);
@@ -196,7 +196,7 @@ fn b54_an_empty_transaction_sends_no_end_txn() {
 
 #[test]
 fn b77_the_epoch_comes_from_the_last_init_producer_id_response() {
-    // The first answer was lost together with its connection; the coordinator has bumped twice.
+    // The first response was lost with its connection; the coordinator has bumped the epoch twice.
     let mut client = Client::new(V1);
     client.call(Call::InitTransactions).unwrap();
     client.code(ErrorCode::None);
@@ -209,7 +209,7 @@ fn b77_the_epoch_comes_from_the_last_init_producer_id_response() {
 
 #[test]
 fn a_retried_end_txn_is_the_same_request() {
-    // The coordinator knows a retry by its old epoch.
+    // The coordinator recognizes a retry by its old epoch.
     let mut client = Client::started(V2);
     client.commit().unwrap();
     client.step(Input::Disconnected).unwrap();

@@ -150,7 +150,7 @@ fn the_first_partition_opens_the_transaction_and_fixes_its_start_time() {
         assert_eq!(
             holds.client_transaction_version,
             TransactionVersion::V0,
-            "a client's own request says so"
+            "a client request implies version 0"
         );
     }
 }
@@ -386,7 +386,7 @@ fn a_thousand_partitions_fit_in_one_transaction() {
 
 #[test]
 fn transaction_version_0_returns_unsupported_version_for_tv2_requests() {
-    // Kafka 4.4 answers the same and then leaves the id busy; here nothing has begun.
+    // Kafka 4.4 returns the same but leaves a transition pending; here none has started.
     let mut fixture = Fixture::new(TransactionVersion::V0);
     assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
     let whole = Answer::AddPartitionsToTxn(Err(ErrorCode::UnsupportedVersion));

@@ -143,7 +143,7 @@ fn list_transactions_filters_by_state_producer_id_and_duration() {
             },
             &["c"],
         ),
-        // Open since 999,000, asked at 1,000,000; an id with nothing open counts from -1, as in Kafka.
+        // Open since 999,000 and queried at 1,000,000. Without an open transaction the start time is -1, as in Kafka.
         (
             ListTransactions {
                 longer_than_ms: Some(999),

@@ -66,7 +66,7 @@ fn end_txn_response_by_state_result_and_epoch() {
     );
     let raised = Ok(Some(producer(7, 3)));
     let same = Ok(Some(producer(7, 2)));
-    // State at (7, 2); verb; answers to epochs 0, 1, 2, 3.
+    // State at (7, 2); commit or abort; responses for epochs 0, 1, 2, 3.
     let rows = [
         (Empty, COMMIT, [fenced, fenced, wrong, fenced]),
         (Empty, ABORT, [fenced, fenced, raised, fenced]),
@@ -217,7 +217,7 @@ fn epoch_exhaustion_rotates_the_producer_id() {
         ProducerEpoch::from_wire(EXH)
     );
     assert_eq!(fixture.markers[0].0.producer, producer(42, MAX));
-    // KAFKA-18660: the client has its new id already and must be told to wait.
+    // KAFKA-18660: the client already has its new producer ID, and must get a retriable error.
     assert_eq!(
         fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 0), &[p0()])),
         ErrorCode::ConcurrentTransactions
@@ -282,7 +282,7 @@ fn a_transaction_left_at_epoch_32767_by_fencing_can_still_be_aborted() {
     assert_eq!(fixture.markers[0].0.producer, producer(42, MAX));
     fixture.settle();
     assert_eq!(fixture.brief(), (CompleteAbort, P, 0));
-    // Nobody has 32767, so nobody commits with it; Kafka 4.4 has no record for that.
+    // No client holds epoch 32767, so none commits with it; Kafka 4.4 has no record for that.
     let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, MAX));
     let commit = fixture.end(end(5, claim(42, MAX), COMMIT));
     assert_eq!(commit, Err(ErrorCode::UnknownServerError));
@@ -302,7 +302,7 @@ fn a_fenced_producer_can_abort_but_its_commit_returns_invalid_txn_state() {
     assert_eq!(
         fixture.end(end(5, claim(7, 1), ABORT)),
         Ok(Some(producer(7, 2))),
-        "its abort is what happened"
+        "the transaction was aborted"
     );
     assert_eq!(
         fixture.end(end(5, claim(7, 1), COMMIT)),
@@ -344,7 +344,7 @@ fn the_request_version_selects_tv1_or_tv2_regardless_of_the_feature_level() {
 
 #[test]
 fn a_version_5_abort_before_any_epoch_is_known_gives_epoch_0() {
-    // As Kafka reckons: -1 is the current epoch of an id whose first record could not be written.
+    // As in Kafka, -1 is the current epoch of a transactional ID whose first record could not be written.
     let mut fixture = Fixture::new(TV2);
     fixture.ask(Request::InitProducerId(init(None)));
     fixture.append(AppendOutcome::Failed(ErrorCode::RequestTimedOut));

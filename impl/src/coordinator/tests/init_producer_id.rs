@@ -145,7 +145,7 @@ fn request_validation_errors_follow_their_precedence() {
     assert_eq!(
         ask(&request),
         unauthorized,
-        "two-phase commit has a right of its own"
+        "two-phase commit needs its own ACL"
     );
     let request = InitProducerId {
         two_phase_commit_authorization: Authorization::Allowed,
@@ -154,7 +154,7 @@ fn request_validation_errors_follow_their_precedence() {
     assert_eq!(
         ask(&request),
         ErrorCode::InvalidRequest,
-        "half an expected identity"
+        "only one of the expected producer ID and epoch"
     );
     let request = InitProducerId {
         expected_producer_epoch: Some(ProducerEpoch::new(0)),
@@ -177,7 +177,7 @@ fn request_validation_errors_follow_their_precedence() {
     assert_eq!(
         ask(&request),
         ErrorCode::InvalidRequest,
-        "kept with an expected identity"
+        "KeepPreparedTxn with an expected producer ID and epoch"
     );
     let request = InitProducerId {
         expected_producer_id: None,
@@ -187,7 +187,7 @@ fn request_validation_errors_follow_their_precedence() {
     assert_eq!(
         ask(&request),
         ErrorCode::UnsupportedVersion,
-        "kept in a TV1 cluster"
+        "KeepPreparedTxn in a TV1 cluster"
     );
     let request = InitProducerId {
         keep_prepared_txn: false,
@@ -263,7 +263,7 @@ fn an_open_transaction_is_aborted_with_one_epoch_bump_and_the_client_retries() {
         assert_eq!(
             fixture.init(init(None)),
             Err(ErrorCode::ConcurrentTransactions),
-            "markers are on their way"
+            "markers are in flight"
         );
         fixture.settle();
         assert_eq!(fixture.brief(), (CompleteAbort, 7, 2));
@@ -326,7 +326,7 @@ fn epoch_exhaustion_rotates_the_producer_id_and_a_retry_is_recognized() {
     assert_eq!(
         fixture.init(init(Some((7, EXH)))),
         Ok(producer(P, 0)),
-        "the answer was lost"
+        "the response was lost"
     );
     assert_eq!(
         fixture.init(init(Some((7, EXH - 1)))),

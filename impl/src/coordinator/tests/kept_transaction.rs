@@ -1,4 +1,4 @@
-//! KIP-939: transactions kept for another session, and the identities that go with them.
+//! KIP-939: prepared transactions kept for a new producer instance, and their producer IDs and epochs.
 
 use super::*;
 use TransactionState::{
@@ -82,12 +82,12 @@ fn the_kip_939_example() {
     );
 }
 
-/// The identity that wrote a kept transaction cannot end it.
+/// The producer ID and epoch that wrote a kept transaction cannot end it.
 #[test]
 fn the_original_producer_id_and_epoch_cannot_end_a_kept_transaction() {
     let mut fixture = Fixture::given(TV2, &stored(Ongoing, 42, EXH));
     assert_eq!(fixture.init_kept(init_kept()), kept(FIRST, 0, (42, EXH)));
-    // At client epoch 0 the retry rule lets the id pass; the epoch then refuses.
+    // At client epoch 0 the retry rule accepts the producer ID; the epoch check then rejects the request.
     assert_eq!(
         fixture.end(end(5, claim(42, EXH), COMMIT)),
         Err(ErrorCode::ProducerFenced)
@@ -110,7 +110,8 @@ fn the_original_producer_id_and_epoch_cannot_end_a_kept_transaction() {
     assert_eq!(fixture.brief(), (Ongoing, 42, EXH));
 }
 
-/// What happens to a kept transaction: start, answers to two sessions, prepared and complete identities.
+/// A test vector: the initial state, the responses to two instances, and the prepared and completed producer IDs and
+/// epochs.
 struct Vector {
     start: (i64, i16),
     sessions: [(i64, i16); 2],
@@ -215,7 +216,7 @@ fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_ep
     assert_eq!(
         identities(fixture.now_holds()),
         (7, 1, 7, 7, 2),
-        "the promise outlives added partitions"
+        "the next producer ID and epoch survive added partitions"
     );
 }
 
@@ -265,7 +266,7 @@ fn the_next_producer_epoch_survives_a_transaction_version_downgrade() {
     assert_eq!(
         fixture.init(init(None)),
         Ok(producer(7, 4)),
-        "nobody's epoch twice"
+        "no epoch is issued twice"
     );
 }
 

@@ -168,7 +168,7 @@ fn a_corrupt_record_is_never_loaded_as_state() {
 
 #[test]
 fn loading_resends_the_markers_of_a_prepared_transaction_and_keeps_an_ongoing_one() {
-    // KAFKA-19999: markers may have been written before; sending them again must be harmless, forgetting them is not.
+    // KAFKA-19999: markers may have been written before. Resending them must be harmless; omitting them is not.
     for (state, complete) in [
         (PrepareCommit, CompleteCommit),
         (PrepareAbort, CompleteAbort),
@@ -243,7 +243,7 @@ fn failover_recognizes_a_retry_after_epoch_overflow() {
     assert_eq!(
         elsewhere.brief(),
         (CompleteCommit, P, 0),
-        "the promised id, not another"
+        "the logged next producer ID"
     );
     assert_eq!(
         elsewhere.end(end(5, claim(42, EXH), COMMIT)),
@@ -251,8 +251,8 @@ fn failover_recognizes_a_retry_after_epoch_overflow() {
     );
 }
 
-/// Seeds A7: what the coordinator epoch is for, on the coordinator's side. A coordinator that has not heard of its
-/// successor goes on sending; its appends are refused and what it knows is not changed by answers meant for the other.
+/// A7: the purpose of the coordinator epoch, on the coordinator's side. A zombie coordinator keeps sending; its appends
+/// are rejected, and responses meant for its successor do not change its state.
 #[test]
 fn a_zombie_coordinator_completes_no_transaction() {
     let mut old = Fixture::ongoing(TV2);
@@ -262,7 +262,7 @@ fn a_zombie_coordinator_completes_no_transaction() {
     new.load(4, &log);
     let (ticket, partition) = new.markers[0].clone();
     old.step(Input::MarkersAnswered(ticket, vec![(partition, WRITTEN)]));
-    assert_eq!(old.appends, [], "an answer to the successor's marker");
+    assert_eq!(old.appends, [], "a response to the successor's marker");
     new.settle();
     assert_eq!(new.brief(), (CompleteCommit, P, 1));
     old.marker(MarkerOutcome::Answered(
@@ -344,8 +344,8 @@ fn a_load_for_a_stale_coordinator_epoch_is_dropped() {
 
 #[test]
 fn every_prefix_of_the_log_leads_to_the_decided_outcome() {
-    // Seeds B3, on the coordinator's side: whatever was durable before the crash, the next coordinator ends what was
-    // decided and leaves what was not.
+    // B3, on the coordinator's side: for any durable prefix of the log, the next coordinator completes the decided
+    // transactions and leaves the others open.
     let mut fixture = Fixture::ongoing(TV2);
     fixture.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
     fixture.settle();

@@ -5,7 +5,7 @@ use TransactionState::{CompleteCommit, Ongoing, PrepareAbort, PrepareCommit};
 
 const WRITTEN: MarkerOutcome = MarkerOutcome::Answered(ErrorCode::None);
 
-/// Two partitions prepared to commit, both markers on their way.
+/// Two partitions in PrepareCommit, with both markers in flight.
 fn prepared(level: TransactionVersion) -> Fixture {
     let mut fixture = Fixture::ongoing(level);
     assert_eq!(
@@ -110,7 +110,7 @@ fn a_marker_response_counts_only_for_its_partition() {
 fn only_failed_markers_are_retried() {
     let mut fixture = prepared(TV2);
     fixture.marker(MarkerOutcome::Answered(ErrorCode::NotLeaderOrFollower));
-    assert_eq!(fixture.markers.len(), 1, "p1 is on its way");
+    assert_eq!(fixture.markers.len(), 1, "p1 is in flight");
     fixture.step(Input::RetryCompletions);
     let sent: Vec<TopicPartition> = fixture
         .markers

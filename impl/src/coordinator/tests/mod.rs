@@ -129,19 +129,19 @@ fn end(version: i16, claim: Claim, result: TransactionResult) -> EndTxn {
     }
 }
 
-/// A coordinator with a clock, answering its own effects on demand.
+/// A coordinator with a clock, whose effects are completed on demand.
 #[derive(Clone)]
 struct Fixture {
     coordinator: Coordinator,
     now: Timestamp,
     /// Appends not finished yet.
     appends: Vec<AppendTicket>,
-    /// Markers not answered yet.
+    /// Markers in flight.
     markers: Vec<(MarkerTicket, TopicPartition)>,
     /// Every record that was written.
     log: Vec<LogRecord>,
     unwritten: Vec<Vec<LogRecord>>,
-    /// Answers in the order in which they came.
+    /// Responses in the order of arrival.
     answers: Vec<Answer>,
     /// Everything else.
     others: Vec<Effect>,
@@ -198,7 +198,7 @@ impl Fixture {
         }));
     }
 
-    /// A coordinator whose log says this of the id.
+    /// A coordinator that has loaded this metadata from its log.
     fn given(level: TransactionVersion, metadata: &TransactionMetadata) -> Self {
         let mut fixture = Self::idle(level);
         let record = super::txn_log::record(&id(), metadata, level);
@@ -241,7 +241,7 @@ impl Fixture {
         self.step(Input::Request(Correlation(7), request));
     }
 
-    /// Ends the oldest append.
+    /// Completes the oldest append.
     fn append(&mut self, outcome: AppendOutcome) {
         let (ticket, records) = (self.appends.remove(0), self.unwritten.remove(0));
         if outcome == AppendOutcome::Written {
@@ -250,13 +250,13 @@ impl Fixture {
         self.step(Input::AppendFinished(ticket, outcome));
     }
 
-    /// Answers the oldest marker.
+    /// Completes the oldest marker.
     fn marker(&mut self, outcome: MarkerOutcome) {
         let (ticket, partition) = self.markers.remove(0);
         self.step(Input::MarkersAnswered(ticket, vec![(partition, outcome)]));
     }
 
-    /// Lets every append and every marker succeed until nothing is under way.
+    /// Lets every append and every marker succeed until none is pending.
     fn settle(&mut self) {
         while !self.appends.is_empty() || !self.markers.is_empty() {
             if self.appends.is_empty() {
@@ -267,7 +267,7 @@ impl Fixture {
         }
     }
 
-    /// Asks, and lets appends succeed until the answer is there; markers stay unanswered.
+    /// Sends a request, and lets appends succeed until it has a response. Markers stay in flight.
     fn answer(&mut self, request: Request) -> Answer {
         self.answers.clear();
         self.ask(request);
@@ -291,7 +291,7 @@ impl Fixture {
         }
     }
 
-    /// The outcomes of the partitions asked for, which must all be the same.
+    /// The results of the requested partitions, which must all be equal.
     fn add(&mut self, request: AddPartitionsToTxn) -> ErrorCode {
         match self.answer(Request::AddPartitionsToTxn(request)) {
             Answer::AddPartitionsToTxn(Ok(outcomes)) => {
@@ -332,7 +332,7 @@ impl Fixture {
         self.slot().current()
     }
 
-    /// State, producer id and epoch that hold now.
+    /// The current state, producer ID and epoch.
     fn brief(&self) -> (TransactionState, i64, i16) {
         let metadata = self.now_holds();
         (
@@ -354,7 +354,7 @@ impl Fixture {
     }
 }
 
-/// What the log says of an id in this state with this identity: open and decided ones hold `p0`.
+/// Logged metadata with this state, producer ID and epoch. Ongoing and prepared transactions contain `p0`.
 fn stored(state: TransactionState, producer_id: i64, producer_epoch: i16) -> TransactionMetadata {
     let open = match state {
         TransactionState::Ongoing

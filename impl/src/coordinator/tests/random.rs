@@ -1,4 +1,5 @@
-//! Long random runs: nothing panics, the derived orders follow the ids, and the log tells what the memory knows.
+//! Long random runs: nothing panics, the derived indexes match the transactional IDs, and the log matches the in-memory
+//! state.
 
 use super::*;
 use proptest::prelude::*;
@@ -80,7 +81,7 @@ fn name(number: u8) -> TransactionalId {
     TransactionalId::new(&format!("txn-{number}"))
 }
 
-/// The identity that the client of an id would name, `back` epochs ago.
+/// The producer ID and epoch that the client of this transactional ID had `back` epochs ago.
 fn named(fixture: &Fixture, id: &TransactionalId, back: i16) -> Claim {
     let known = fixture
         .coordinator
@@ -98,13 +99,13 @@ fn named(fixture: &Fixture, id: &TransactionalId, back: i16) -> Claim {
 }
 
 impl Fixture {
-    /// A leadership ends: appends that it has under way never reach the log.
+    /// Leadership ends: its pending appends never reach the log.
     fn lose_what_is_unwritten(&mut self) {
         self.unwritten.iter_mut().for_each(Vec::clear);
     }
 
-    /// Whether the last record of an id says what the memory knows, if nothing is under way and nothing was kept from
-    /// the log: an epoch that could not be written, or markers that were, of a completion that could not be.
+    /// Whether the last record of a transactional ID matches the in-memory state. Exempt are pending transitions and
+    /// unlogged state: an epoch whose append failed, or written markers whose completion append failed.
     fn log_tells(&self, id: &TransactionalId, slot: &Slot) -> bool {
         let known = slot.current();
         let prepared = matches!(

@@ -1,4 +1,4 @@
-//! The rows of the seed documents that speak of the journal of transaction states: B1 to B3, and the questions of A7.
+//! Durability of the transaction log: replay (B1), torn and corrupt tails (B2), crash points (B3) and markers (A7).
 //!
 //! The journal is kept as the bytes that a broker would write: one checksummed batch for each append.
 
@@ -32,7 +32,7 @@ fn journal(records: &[LogRecord]) -> Vec<u8> {
     bytes
 }
 
-/// What a broker finds when it starts: the whole records, and how the bytes end.
+/// The result of recovery: the complete records, and how the scan ended.
 fn read(bytes: &[u8]) -> (Vec<LogRecord>, ScanEnd) {
     let found = scan(Bytes::copy_from_slice(bytes));
     let mut records = Vec::new();
@@ -94,7 +94,7 @@ fn b1_the_last_record_of_each_id_wins_and_a_tombstone_removes_it() {
 #[test]
 fn b1_no_changed_byte_of_a_record_passes_its_checksum() {
     let bytes = journal(&history()[..1]);
-    // The base offset and the leader epoch lie before what the checksum covers; a log's order checks the first.
+    // The base offset and the leader epoch precede the checksummed range; offset ordering validates the first.
     for at in (8..12).chain(16..bytes.len()) {
         for bit in 0..8 {
             let mut damaged = bytes.clone();
@@ -120,7 +120,7 @@ fn b2_a_torn_tail_is_truncated_at_the_last_complete_record() {
         match end {
             ScanEnd::Clean => assert_eq!(ends[whole], cut),
             ScanEnd::TornTail(_) => assert_ne!(ends[whole], cut),
-            ScanEnd::Damaged(_) => panic!("a tail cut at {cut} was taken for damage"),
+            ScanEnd::Damaged(_) => panic!("a tail truncated at {cut} was reported as corruption"),
         }
         assert_eq!(states(&records), states(&history[..whole]));
     }
@@ -144,7 +144,7 @@ fn b2_corruption_in_the_middle_is_reported_and_never_loaded_as_state() {
     }
 }
 
-/// One durable step of a transaction, played by the shell.
+/// A crash point relative to one durable step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Cut {
     /// The process stops before the step.
@@ -155,7 +155,7 @@ enum Cut {
     After,
 }
 
-/// A transaction on two partitions that is to end so; each of its durable steps in turn.
+/// A transaction on two partitions with this result, executed one durable step at a time.
 struct Scenario {
     fixture: Fixture,
     result: TransactionResult,
@@ -178,7 +178,7 @@ impl Scenario {
         }
     }
 
-    /// What the next step writes to the journal; nothing where it writes a marker. `None` after the last.
+    /// The records that the next step writes to the journal; empty if it writes a marker. `None` after the last step.
     fn next_write(&self) -> Option<Vec<LogRecord>> {
         match (self.fixture.unwritten.first(), self.fixture.markers.first()) {
             (Some(records), _) => Some(records.clone()),
@@ -206,7 +206,7 @@ impl Scenario {
     }
 }
 
-/// Crashes at every cut point of a transaction and starts again from the journal's bytes alone.
+/// Crashes at every point of a transaction, and restarts from the journal's bytes alone.
 fn every_cut_ends_in_the_decided_outcome(level: TransactionVersion, result: TransactionResult) {
     let mut scenario = Scenario::new(level, result);
     while let Some(write) = scenario.next_write() {
@@ -235,8 +235,8 @@ fn every_cut_ends_in_the_decided_outcome(level: TransactionVersion, result: Tran
     assert_eq!(scenario.fixture.brief().0, done);
 }
 
-/// Where the decision is durable its markers are sent again, to every partition of the record; where it is not, the
-/// transaction is still open, and its timeout aborts it.
+/// If the decision is durable, markers are resent to every partition of the record. Otherwise the transaction is still
+/// open, and its timeout aborts it.
 fn check(fixture: &mut Fixture, decided: bool, result: TransactionResult, at: (usize, Cut)) {
     let (prepared, done) = match result {
         COMMIT => (PrepareCommit, CompleteCommit),
@@ -285,12 +285,12 @@ fn b3_an_abort_ends_as_decided_after_a_crash_at_any_point() {
 }
 
 /// A7: AddOffsetsToTxn adds the group's partition of `__consumer_offsets` as AddPartitionsToTxn would, because the
-/// marker has to reach it: staged offsets are decided by it like any other data.
+/// marker has to reach it: it commits or aborts pending offsets like any other data.
 #[test]
 fn a7_add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() {
     let mut fixture = Fixture::ongoing(TV1);
     assert_eq!(fixture.add_offsets(add_offsets(claim(P, 0))), Ok(()));
-    // The group's name falls to partition 46 of 50.
+    // The group ID hashes to partition 46 of 50.
     let offsets = TopicPartition::new("__consumer_offsets", 46);
     assert!(fixture.now_holds().partitions.contains(&offsets));
     fixture.end(end(4, claim(P, 0), COMMIT)).expect("prepared");
@@ -305,8 +305,8 @@ fn a7_add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() 
     );
 }
 
-/// A7: when every marker write fails after EndTxn the decision stands: the client was told, nothing new may begin, and
-/// the markers are sent until they are written, by this coordinator or the next.
+/// A7: if every marker write fails after EndTxn, the decision stands. It was acknowledged, no new transaction may
+/// begin, and this coordinator or the next resends the markers until they are written.
 #[test]
 fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later() {
     let mut fixture = Fixture::ongoing(TV2);
@@ -322,7 +322,7 @@ fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later
         fixture.step(Input::RetryCompletions);
         assert_eq!(fixture.markers.len(), 1);
     }
-    // The coordinator fails over, and the next one goes on from the record.
+    // The coordinator fails over, and its successor resumes from the record.
     let mut next = Fixture::idle(TV2);
     next.load(4, &fixture.log);
     assert_eq!(next.markers.len(), 1);
@@ -331,9 +331,9 @@ fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later
     assert_eq!(next.brief(), (CompleteCommit, P, 1));
 }
 
-/// A7: what the coordinator epoch is for. A marker carries the leadership that decided it, so a data partition that has
-/// heard of a newer one refuses what a deposed coordinator still sends (its side is
-/// `a7_the_coordinator_epoch_stops_a_zombie_coordinator` of the partition), and the deposed one gives up.
+/// A7: the purpose of the coordinator epoch. A marker carries it, so a data partition that has seen a newer one rejects
+/// a deposed coordinator's markers (see the partition's `a7_the_coordinator_epoch_stops_a_zombie_coordinator`), and the
+/// deposed coordinator abandons the transaction.
 #[test]
 fn a7_a_coordinator_whose_marker_is_fenced_abandons_the_transaction() {
     let mut fixture = Fixture::ongoing(TV2);

@@ -109,7 +109,11 @@ fn an_abort_that_cannot_be_logged_is_tried_again_by_the_next_sweep() {
         assert_eq!(fixture.brief().0, Ongoing);
         fixture.step(Input::AbortTimedOutTransactions);
         fixture.settle();
-        assert_eq!(fixture.brief(), (CompleteAbort, 7, 2), "one rise in all");
+        assert_eq!(
+            fixture.brief(),
+            (CompleteAbort, 7, 2),
+            "one epoch bump in total"
+        );
     }
 }
 

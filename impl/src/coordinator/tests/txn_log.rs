@@ -62,7 +62,7 @@ fn a_failed_append_changes_nothing_and_frees_the_id() {
 
 #[test]
 fn no_response_or_state_change_before_the_record_is_durable() {
-    // An answer that outruns its record is forgotten by a failover.
+    // A response sent before its record is durable would be contradicted by a failover.
     let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
     fixture.ask(Request::AddPartitionsToTxn(add(
         AddPartitionsToTxnForm::Broker,

@@ -1,4 +1,4 @@
-//! Who may commit, plainly or in a transaction, and who may read.
+//! Validation of plain and transactional offset commits, and of offset fetches.
 
 use super::*;
 use crate::error_code::ErrorCode::{
@@ -53,7 +53,7 @@ fn offset_commit_validates_member_id_instance_id_and_generation() {
     let nobody = MemberIdentity::anonymous();
     let ill = Err(IllegalGeneration);
     let unknown = Err(UnknownMemberId);
-    // (name, group, committer, answer in a transaction, plain answer)
+    // (name, group, committer, TxnOffsetCommit result, OffsetCommit result)
     type Row<'a> = (
         &'a str,
         Make<'a>,
@@ -75,7 +75,7 @@ fn offset_commit_validates_member_id_instance_id_and_generation() {
             unknown,
         ),
         (
-            "only staged",
+            "only pending offsets",
             &staged_only,
             member(Some(3), "x", None),
             unknown,
@@ -231,7 +231,7 @@ fn only_the_first_txn_offset_commit_of_a_transaction_is_verified() {
         assert_eq!(answers(&host.replicate_all()).len(), 1);
         let (_, effects) = host.send_staged(7, 3, MemberIdentity::anonymous(), &[(1, 1)]);
         assert!(matches!(effects[..], [Effect::Append(_)]));
-        assert_eq!(host.answer(request, Ok(())), [], "answered before");
+        assert_eq!(host.answer(request, Ok(())), [], "already completed");
     }
 }
 
@@ -287,7 +287,7 @@ fn offset_metadata_too_large_is_returned_per_partition() {
     };
     host.step(Input::OffsetCommit(commit(offsets.clone())));
     let Some(Answer::OffsetCommit(lines)) = answers(&host.replicate_all()).pop() else {
-        panic!("no answer");
+        panic!("no response");
     };
     assert_eq!(
         [lines[0].1, lines[1].1],
@@ -347,7 +347,7 @@ fn offset_fetch_without_partitions_returns_all_offsets() {
 
 #[test]
 fn the_later_offset_record_wins_regardless_of_commit_order() {
-    // Staged, then committed plainly, then the transaction commits: the plain one was written later.
+    // A pending offset, then a plain commit, then the transaction commits: the plain one was written later.
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10)]);
     host.commit(&[(0, 5)]);
@@ -401,7 +401,7 @@ fn offset_fetch_returns_replicated_offsets_and_require_stable_waits() {
         })))
     };
     let Some(Answer::OffsetFetch(Ok(lines))) = fetch(false).pop() else {
-        panic!("no answer");
+        panic!("no response");
     };
     assert_eq!(
         lines[0].1.as_ref().unwrap().as_ref().unwrap().value.offset,

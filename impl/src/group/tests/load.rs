@@ -1,4 +1,4 @@
-//! Reading the log after an election: in pieces, from compressed batches, and what damage does.
+//! Loading the log after an election: in chunks, from compressed batches, and with corruption.
 
 use proptest::prelude::*;
 
@@ -10,7 +10,7 @@ use crate::records::RecordError;
 
 const EPOCH: LeaderEpoch = LeaderEpoch::new(2);
 
-/// A log with a stable group, committed and staged offsets.
+/// A log with a stable group, and committed and pending offsets.
 fn log() -> (GroupCoordinator, Vec<RecordBatch>) {
     let mut host = Host::stable();
     host.commit_as(member(Some(1), "a", None), &[(0, 5)])
@@ -23,7 +23,7 @@ fn log() -> (GroupCoordinator, Vec<RecordBatch>) {
     (host.group, batches)
 }
 
-/// A coordinator that came back from its segments: its partition holds no batch.
+/// A coordinator recovered from its segments: its partition holds no batch in memory.
 fn come_back(of: &GroupCoordinator, batches: &[RecordBatch]) -> GroupCoordinator {
     let config = PartitionConfig::default();
     let mut recovery = Recovery::begin(config, of.partition().checkpoint());
@@ -46,7 +46,7 @@ fn a_log_is_loaded_in_chunks() {
             group.partition().log().batches_from(Offset::ZERO).count(),
             0
         );
-        // The log in memory is not the whole log, so it is not taken for it.
+        // The log in memory is incomplete, so it is not loaded as the whole log.
         let leader_epoch = EPOCH;
         group.step(Input::Load { leader_epoch }, Timestamp::from_millis(0));
         assert_eq!(group.status(), Status::Loading(EPOCH));
@@ -101,7 +101,7 @@ fn chunks_for_another_leader_epoch_are_ignored() {
     assert_eq!(group.replay(newer, &batches, &no_codecs), Ok(()));
     assert_eq!(group.loaded(newer, Timestamp::from_millis(0)), None);
     assert_eq!(group, before);
-    // What an earlier leadership has read does not count for the next one.
+    // Chunks loaded in an earlier leader epoch are discarded.
     group.replay(EPOCH, &batches, &no_codecs).unwrap();
     let input = Input::BecomeLeader {
         leader_epoch: newer,

@@ -1,4 +1,4 @@
-//! The offsets are what the log says: live, read again, and after compaction.
+//! The offsets match the log: live, after a reload and after compaction.
 
 use proptest::prelude::*;
 
@@ -121,7 +121,7 @@ proptest! {
         prop_assert_eq!(loaded.offsets.latest(), host.group.offsets());
     }
 
-    /// KAFKA-17306, KAFKA-19862: whatever records compaction leaves, a load ends, and tombstones without a record are nothing.
+    /// KAFKA-17306, KAFKA-19862: loading succeeds on any compacted log, and ignores tombstones without a record.
     #[test]
     fn a_compacted_log_can_always_be_read(
         steps in proptest::collection::vec(any_step(), 0..30),

@@ -39,7 +39,7 @@ fn two() -> Host {
     assert_eq!(joined(&both[1]), (2, "b".to_owned(), "a".to_owned(), 0));
     assert_eq!(host.sync("b", 2, &[]), []);
     let told = host.sync("a", 2, &[("a", "0"), ("b", "1")]);
-    // In the order of the requests: `b` asked first.
+    // In request order: `b` was first.
     assert_eq!(told, [assignment("1"), assignment("0")]);
     host
 }
@@ -49,13 +49,13 @@ fn two_members_join_and_are_assigned() {
     let mut host = two();
     assert_eq!(host.phase(), GroupPhase::Stable);
     assert_eq!(host.beat("a", 2), Ok(()));
-    assert_eq!(host.sync("b", 2, &[]), [assignment("1")], "asked again");
+    assert_eq!(host.sync("b", 2, &[]), [assignment("1")], "a retry");
     assert_eq!(host.beat("b", 1), Err(IllegalGeneration));
     assert_eq!(host.beat("x", 2), Err(UnknownMemberId));
     assert_eq!(
         joined(&host.join("b", "-")[0]).0,
         2,
-        "a lost answer is given again"
+        "a lost response is repeated"
     );
 }
 
@@ -109,7 +109,7 @@ fn member_id_required_creates_a_pending_member_that_expires() {
     assert_eq!(host.phase(), GroupPhase::Stable);
     assert_eq!(host.join("b", "-"), []);
     assert_eq!(host.join("a", "-").len(), 2);
-    // Given out and never used: forgotten after its session timeout.
+    // A member ID that is never used expires after its session timeout.
     let mut host = Host::new();
     let request = host.request();
     let mut it = join(request, "", "b");
@@ -243,8 +243,8 @@ fn a_group_of_absent_static_members_starts_no_new_generation() {
     host.sync("s", 1, &[("s", "all")]);
     assert_eq!(host.join("", "b"), []);
     assert_eq!(host.phase(), GroupPhase::PreparingRebalance);
-    // Who began it has left again, and the static member has not come: once more a rebalance timeout, and no new
-    // generation.
+    // The member that triggered the rebalance has left, and the static member has not rejoined: the rebalance timeout
+    // restarts, without a new generation.
     assert_eq!(host.leave("b").len(), 2);
     for at in [60_000, 119_999, 120_000] {
         host.now = at;
@@ -268,7 +268,7 @@ fn requests_during_a_rebalance_return_rebalance_in_progress() {
         host.sync("a", 2, &[]),
         [Answer::SyncGroup(Err(RebalanceInProgress))]
     );
-    // `b` does not come back in time, and `a` does.
+    // `a` rejoins in time, and `b` does not.
     host.join("a", "-");
     for at in [9_000, 18_000, 27_000, 36_000, 45_000, 54_000] {
         host.now = at;
@@ -406,7 +406,7 @@ fn a_static_member_that_restarts_in_a_stable_group_keeps_generation_and_assignme
     assert_eq!(joined(&static_join(&mut host, "a")[0]).0, 1);
     host.sync("a", 1, &[("a", "1")]);
     assert_eq!(host.phase(), GroupPhase::Stable);
-    // Who led before is named, so that the new one does not assign.
+    // The response names the previous leader, so that the new instance does not assign.
     let again = static_join(&mut host, "b");
     assert_eq!(joined(&again[0]), (1, "b".to_owned(), "a".to_owned(), 0));
     assert_eq!(host.phase(), GroupPhase::Stable);

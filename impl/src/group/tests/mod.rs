@@ -1,4 +1,4 @@
-//! Every rule of a group coordinator, by name; then offsets against a log read again.
+//! Every rule of the group coordinator, by name; then offsets against a replay of the log.
 
 mod commits;
 mod load;
@@ -20,7 +20,7 @@ use crate::types::{
 
 pub(super) const G: &str = "g";
 
-/// A coordinator on the only replica, and a hand for each message.
+/// A coordinator on the only replica, with a helper for each message.
 #[derive(Clone)]
 pub(super) struct Host {
     pub(super) group: GroupCoordinator,
@@ -67,7 +67,7 @@ impl Host {
         self.step(Input::Replicated { up_to })
     }
 
-    /// Stages without answering the coordinator's question.
+    /// Sends TxnOffsetCommit, and leaves its verification pending.
     pub(super) fn send_staged(
         &mut self,
         id: i64,
@@ -88,7 +88,7 @@ impl Host {
         (request, self.step(Input::TxnOffsetCommit(commit)))
     }
 
-    /// Stages, with a coordinator that says yes; the answer of the first partition.
+    /// Sends TxnOffsetCommit, whose verification succeeds. Returns the result of the first partition.
     pub(super) fn stage_as(
         &mut self,
         id: i64,
@@ -162,7 +162,7 @@ impl Host {
         }
     }
 
-    /// The offset of partition 0 to 9, or the error, as a fetch says.
+    /// The offset or error that OffsetFetch returns for a partition from 0 to 9.
     pub(super) fn fetch(
         &mut self,
         partition: i32,
@@ -233,7 +233,7 @@ pub(super) fn answers(effects: &[Effect]) -> Vec<Answer> {
     effects.iter().filter_map(answer).collect()
 }
 
-/// The first partition's line of the last commit answer.
+/// The first partition's result in the last commit response.
 pub(super) fn first_line(effects: &[Effect]) -> Result<(), ErrorCode> {
     match answers(effects).pop() {
         Some(Answer::TxnOffsetCommit(lines) | Answer::OffsetCommit(lines)) => lines[0].1,

@@ -1,4 +1,4 @@
-//! What an operator asks for, and what topics have to do with offsets.
+//! Admin operations, and the effect of topic changes on offsets.
 
 use super::super::load;
 use super::*;
@@ -32,7 +32,7 @@ fn reading() -> Host {
     host
 }
 
-/// Another leads, and then this one again.
+/// Loses leadership and regains it.
 fn reload(host: &mut Host) {
     host.step(Input::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
@@ -42,7 +42,7 @@ fn reload(host: &mut Host) {
     host.step(Input::Load { leader_epoch });
 }
 
-/// What the log says, read from its start.
+/// The offsets after a replay of the whole log.
 fn reloaded(host: &Host) -> Offsets {
     let log = host.group.partition().log();
     let mut offsets = Offsets::default();
@@ -59,13 +59,13 @@ fn deleting_a_topic_deletes_its_offsets() {
     host.commit(&[(0, 5)]);
     host.stage(1, 0, &[(1, 6)]);
     let topic = TopicName::new("in");
-    // The namesake's id: these offsets are not meant.
+    // The ID of another topic with the same name: these offsets are unaffected.
     let deleted = host.group.topic_deleted(&topic, Some(NEW), now(&host));
     assert_eq!(deleted, Ok(vec![]));
     let deleted = host.group.topic_deleted(&topic, Some(OLD), now(&host));
     assert_eq!(deleted.map(|effects| effects.len()), Ok(1));
     assert_eq!(host.group.offsets(), &Offsets::default());
-    // The marker that comes later brings nothing back.
+    // A later marker does not restore them.
     host.mark(1, 0, TransactionResult::Commit).unwrap();
     assert_eq!(host.committed(), []);
     assert_eq!(reloaded(&host), Offsets::default());
@@ -80,7 +80,7 @@ fn a_recreated_topic_does_not_inherit_offsets() {
     assert_eq!(host.fetch(0, true), Ok(Some(5)));
     host.group.set_topics(topics(NEW, 2));
     assert_eq!(host.fetch(0, true), Ok(None));
-    // One that was committed without an id may be anybody's.
+    // An offset committed without a topic ID matches any topic of that name.
     assert_eq!(host.fetch(1, true), Ok(Some(4)));
     let request = host.request();
     let everything = host.step(Input::OffsetFetch(OffsetFetch {
@@ -114,9 +114,9 @@ fn an_offset_of_an_unknown_partition_is_rejected_and_opens_no_transaction() {
         (request, effects)
     };
     let (_, unknown) = commit(&mut host, &[1]);
-    assert_eq!(unknown.len(), 1, "nobody is asked");
+    assert_eq!(unknown.len(), 1, "no verification request");
     assert_eq!(first_line(&unknown), Err(UnknownTopicOrPartition));
-    // What exists is staged, and the answer keeps the order of the request.
+    // Offsets of existing partitions become pending, and the response keeps the order of the request.
     let (request, asked) = commit(&mut host, &[1, 0]);
     assert!(matches!(asked[..], [Effect::AskCoordinator { .. }]));
     let mut effects = host.answer(request, Ok(()));
@@ -187,8 +187,8 @@ fn a_deletion_that_fails_leaves_the_group_as_it_was() {
     let mut joined = host.clone();
     host.step(Input::AppendFailed { from: end });
     assert_eq!(host.group, before.group);
-    // Somebody is about to join under the name when the disk says that it failed. That group has no record of its own, and
-    // its deletion leaves none of the first one behind.
+    // A member is about to join under the same group ID when the append fails. The new group has no record of its own,
+    // and its deletion leaves no record of the first group.
     let request = joined.request();
     let mut first = join(request, "", "b");
     first.require_known_member_id = true;
@@ -239,7 +239,7 @@ fn offset_delete_rejects_a_subscribed_topic() {
     host.leave("a");
     assert_eq!(delete(&mut host), Ok(vec![Ok(()), Ok(())]));
     assert_eq!(host.committed(), []);
-    // Members of another kind: nobody can tell what they read.
+    // Members of another protocol type: their subscriptions are unknown.
     let mut host = Host::new();
     let request = host.request();
     let mut worker = join(request, "", "w");
@@ -335,7 +335,7 @@ fn offset_retention_starts_when_the_group_becomes_empty() {
     let mut host = Host::stable();
     host.leave("a");
     host.now = WEEK / 2;
-    // Nobody's offsets but a tool's: the group was empty before.
+    // Only an admin tool has committed offsets: the group was already empty.
     host.commit(&[(0, 5)]);
     host.now = WEEK - 1;
     host.step(Input::Tick);

@@ -11,7 +11,7 @@ const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
 
 #[test]
 fn b23_a_marker_takes_effect_before_its_response() {
-    // The next transaction of the same producer stages before the answer is out.
+    // The producer's next transaction commits offsets before the marker's response is sent.
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10)]);
     let request = host.request();
@@ -62,7 +62,7 @@ fn b24_a_zombie_epoch_adds_no_pending_offsets() {
 
 #[test]
 fn b24_the_generation_is_checked_after_verification() {
-    // Valid when it was sent, and overtaken by a rebalance while the coordinator was asked.
+    // Valid when it was sent, but a rebalance happened during verification.
     let mut host = Host::stable();
     let (request, _) = host.send_staged(1, 0, member(Some(1), "a", None), &[(0, 10)]);
     host.join("", "b");
@@ -168,7 +168,7 @@ fn b68_old_offsets_expire_and_the_group_expires_with_the_last_one() {
     host.now = 2 * WEEK;
     host.step(Input::Tick);
     assert_eq!(host.committed(), []);
-    assert_eq!(host.group.groups().count(), 1, "an offset is staged");
+    assert_eq!(host.group.groups().count(), 1, "an offset is pending");
     host.mark(1, 0, Abort).unwrap();
     host.step(Input::Tick);
     assert_eq!(host.group.groups().count(), 0);

@@ -1,4 +1,4 @@
-//! What a topic's configuration asks of records, plain and compressed.
+//! Validation of plain and compressed records against a topic's configs.
 
 use proptest::prelude::*;
 
@@ -23,7 +23,7 @@ fn at(timestamps: &[i64]) -> RecordBatch {
     batch.write().unwrap()
 }
 
-/// The same of the batch as it is and compressed.
+/// Checks the batch both uncompressed and compressed.
 fn check(batch: &RecordBatch, rules: &RecordRules) -> Result<CheckedRecords, RecordsRefused> {
     let check = |batch: &RecordBatch| {
         CheckedRecords::check(batch.bytes().clone(), 9, rules, &mirrored, NOW)
@@ -65,10 +65,10 @@ fn the_topic_config_determines_the_timestamp_type() {
     assert_eq!(&read, checked.batch(), "the checksum covers the time");
     let times = read.records().unwrap().map(|it| it.unwrap().timestamp);
     assert!(times.eq([NOW, NOW]));
-    // A producer may not say so itself.
+    // A producer may not set LogAppendTime itself.
     let again = check(&read, &RecordRules::default());
     assert_eq!(again.map(drop), refused(InvalidTimestamp));
-    // Nor does it say which time is the latest.
+    // Nor is its maximum timestamp trusted.
     let lies = at(&[5, 7]).with_max_timestamp(Timestamp::from_millis(i64::MAX), false);
     let checked = check(&lies, &RecordRules::default()).unwrap();
     assert_eq!(checked.batch(), &at(&[5, 7]));

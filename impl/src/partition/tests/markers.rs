@@ -1,4 +1,4 @@
-//! What a leader accepts from coordinators.
+//! Marker validation on a leader.
 
 use super::*;
 use crate::error_code::ErrorCode::{InvalidProducerEpoch, TransactionCoordinatorFenced};
@@ -8,7 +8,7 @@ const MAX: i16 = i16::MAX;
 
 #[test]
 fn markers_validate_the_producer_epoch() {
-    // (what the partition knows: epoch, whether a transaction is open), marker epoch, TV1's answer, TV2's answer.
+    // (the partition's state: epoch, whether a transaction is open), marker epoch, TV1 result, TV2 result.
     let refused = Err(InvalidProducerEpoch);
     let table = [
         (None, 0, Ok(()), Ok(())),
@@ -17,7 +17,7 @@ fn markers_validate_the_producer_epoch() {
         (Some((5, true)), 6, Ok(()), Ok(())),
         (Some((5, true)), 9, Ok(()), Ok(())),
         (Some((5, false)), 4, refused, refused),
-        // KAFKA-19999: the marker that was written already comes again.
+        // KAFKA-19999: a retry of a marker that was already written.
         (Some((5, false)), 5, Ok(()), Ok(())),
         (Some((5, false)), 6, Ok(()), Ok(())),
         // KAFKA-20090: nothing is above 32767.
@@ -60,7 +60,7 @@ fn markers_validate_the_coordinator_epoch() {
         leader.mark(Marker::tv1(1, 0, Commit).by(first)).unwrap();
         assert_eq!(leader.mark(Marker::tv1(1, 0, Commit).by(second)), answer);
     }
-    // The producer epoch is asked first.
+    // The producer epoch is checked first.
     let mut leader = Leader::tv1();
     leader.mark(Marker::tv1(1, 5, Commit).by(3)).unwrap();
     assert_eq!(

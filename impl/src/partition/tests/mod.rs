@@ -114,7 +114,7 @@ impl Marker {
     }
 }
 
-/// A leader on the only replica, and a hand for each message.
+/// A leader on the only replica, with a helper for each message.
 #[derive(Clone)]
 pub(super) struct Leader {
     pub(super) partition: Partition,
@@ -160,7 +160,7 @@ impl Leader {
         self.partition.step(input, Timestamp::from_millis(self.now))
     }
 
-    /// Sends without answering the partition's question.
+    /// Sends a batch, and leaves its verification pending.
     pub(super) fn send(&mut self, data: Data) -> (RequestId, Vec<Effect>) {
         self.requests += 1;
         let request = RequestId(self.requests);
@@ -182,12 +182,12 @@ impl Leader {
         self.step(Input::CoordinatorAnswered { request, answer })
     }
 
-    /// Sends, with a coordinator that says yes.
+    /// Sends a batch, whose verification succeeds.
     pub(super) fn produce(&mut self, data: Data) -> Result<Produced, ErrorCode> {
         let (request, effects) = self.send(data);
         match produced(&effects) {
             Some(answer) => answer,
-            None => produced(&self.answer(request, Ok(()))).expect("an answer"),
+            None => produced(&self.answer(request, Ok(()))).expect("a response"),
         }
     }
 
@@ -212,7 +212,7 @@ impl Leader {
                     ..
                 },
             ] => Err(*code),
-            // The answer waits for the high watermark.
+            // The response waits for the high watermark.
             [Effect::Append(_)] => Ok(()),
             other => panic!("{other:?}"),
         }
@@ -235,7 +235,7 @@ impl Leader {
         self.partition.producers().get(ProducerId::new(id))
     }
 
-    /// What a read_committed reader that begins at 0 sees, filtered by producer id as clients do.
+    /// The values that a read_committed consumer sees from offset 0, filtered by producer ID as clients do.
     pub(super) fn committed_values(&self) -> Vec<String> {
         let fetched = self
             .partition
@@ -248,7 +248,7 @@ impl Leader {
     }
 }
 
-/// The answer to a produce request among effects.
+/// The Produce response among the effects.
 pub(super) fn produced(effects: &[Effect]) -> Option<Result<Produced, ErrorCode>> {
     effects.iter().find_map(|effect| match effect {
         Effect::Reply {

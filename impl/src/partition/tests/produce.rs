@@ -1,4 +1,4 @@
-//! What a leader accepts from producers.
+//! Produce validation on a leader.
 
 use super::*;
 use crate::batch::RecordBatch;
@@ -138,7 +138,8 @@ fn only_the_first_batch_of_a_transaction_is_verified() {
             effects[..],
             [Effect::Append(_), Effect::Reply { .. }]
         ));
-        // Plain data of another producer never asks, whatever id the request has (KAFKA-14916).
+        // Non-transactional data of another producer is never verified, even with a transactional ID in the request
+        // (KAFKA-14916).
         let (_, effects) = leader.send(Data::plain(8, 0, 0));
         assert!(matches!(
             effects[..],
@@ -197,7 +198,7 @@ fn b72_a_duplicate_batch_returns_its_original_offsets() {
             Ok(i64::from(2 * sequence))
         );
     }
-    // M72: the window is as wide as what may be in flight.
+    // M72: the duplicate window covers the maximum number of in-flight batches.
     for sequence in 0..5 {
         assert_eq!(
             leader.produce_at(Data::plain(1, 0, 2 * sequence).of(2)),
@@ -205,12 +206,12 @@ fn b72_a_duplicate_batch_returns_its_original_offsets() {
         );
     }
     assert_eq!(leader.end(), 10);
-    // Not exactly the same sequences: no repetition.
+    // Not exactly the same sequences, so not a duplicate.
     assert_eq!(
         leader.produce(Data::plain(1, 0, 8)),
         Err(OutOfOrderSequenceNumber)
     );
-    // Out of the window: never 46, just out of order.
+    // Outside the window: OUT_OF_ORDER_SEQUENCE_NUMBER, never DUPLICATE_SEQUENCE_NUMBER.
     leader.produce(Data::plain(1, 0, 10)).unwrap();
     assert_eq!(
         leader.produce(Data::plain(1, 0, 0).of(2)),
@@ -239,7 +240,7 @@ fn a_duplicate_waits_for_the_high_watermark_like_the_original() {
 #[test]
 fn sequence_validation_table() {
     let max = i32::MAX;
-    // What was appended (epoch, first sequence, count), then what comes, then whether it follows.
+    // The appended batch (epoch, first sequence, count), the next batch, and whether it is in sequence.
     let table = [
         ("next", (0, 0, 3), (0, 3), Ok(3)),
         ("gap", (0, 0, 3), (0, 4), Err(OutOfOrderSequenceNumber)),
@@ -354,7 +355,7 @@ fn produce_errors_follow_their_precedence() {
         Err(OutOfOrderSequenceNumber)
     );
     assert_eq!(leader.produce(Data::plain(1, 5, 2)), Err(InvalidTxnState));
-    // And a repetition is seen before all of them.
+    // And duplicate detection precedes all of them.
     leader.mark(Marker::tv1(1, 5, Abort)).unwrap();
     assert_eq!(leader.produce_at(Data::txn(1, 5, 1)), Ok(2));
 }
@@ -377,7 +378,7 @@ fn a_failed_verification_keeps_its_lowest_sequence_unless_its_epoch_is_stale() {
 
 #[test]
 fn a_new_epoch_continues_an_open_transaction_of_an_older_epoch() {
-    // Kafka 4.4: once the coordinator says yes, the transaction keeps its first offset.
+    // Kafka 4.4: once verification succeeds, the transaction keeps its first offset.
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 1, 0)).unwrap();
     assert_eq!(leader.produce_at(Data::txn(1, 3, 0)), Ok(1));

@@ -47,7 +47,7 @@ fn a_follower_appends_the_batches_of_the_leader() {
         follower.last_stable_offset(),
         leader.partition.last_stable_offset()
     );
-    // What it has already is not taken twice, and a leader takes nothing.
+    // A follower ignores batches that it already has, and a leader ignores all.
     assert_eq!(follower.step(input.clone(), Timestamp::from_millis(5)), []);
     assert_eq!(leader.step(input), []);
 }
@@ -152,7 +152,7 @@ fn a_truncated_marker_opens_its_transaction_again() {
         before
     );
     assert_eq!(leader.partition.aborted().iter().count(), 0);
-    // Below the high watermark, which only an unclean election asks for.
+    // Truncation below the high watermark, which only an unclean election causes.
     leader.step(Input::Truncate { to: Offset::ZERO });
     assert_eq!(leader.partition.producers(), &ProducerStates::default());
     assert_eq!((leader.stable(), leader.end()), (0, 0));
@@ -186,7 +186,7 @@ fn the_snapshot_encoding_matches_kafka() {
     assert_eq!(&bytes[..], &expected[..]);
 }
 
-/// Its answers were lost with the broker.
+/// Its responses were lost in the broker's crash.
 #[test]
 fn retries_of_all_in_flight_batches_are_deduplicated_after_a_restart() {
     let mut leader = Leader::unverified();
@@ -267,7 +267,7 @@ fn b35_a_snapshot_beyond_the_log_or_the_high_watermark_is_not_used() {
     });
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
     let snapshot = leader.partition.snapshot();
-    // The marker is not replicated: a reader must not pass the transaction after a restart either.
+    // The marker is not replicated: a consumer must not pass the transaction after a restart either.
     let again = recovered(stored(&leader.partition, Some(snapshot.clone())));
     assert_eq!(again.last_stable_offset(), Offset::ZERO);
     assert_eq!(again.producers(), leader.partition.producers());
@@ -307,7 +307,7 @@ fn idle_producers_expire_unless_their_transaction_is_open() {
     assert_eq!(leader.state(1), None);
     assert!(leader.state(2).is_some());
     assert_eq!(leader.partition.verifications().iter().count(), 0);
-    // Bringing the log's end back does not bring the producer back.
+    // Rolling back the log end does not restore the expired producer.
     leader.step(Input::AppendFailed {
         from: Offset::new(1),
     });

@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::batch::ControlRecord;
 
-/// What a client keeps of one answer. It is told who has aborted, and from which offset on; where that ends only a marker
-/// says, which it has to meet.
+/// The records that a client keeps from one response. The response lists each aborted producer and its first offset;
+/// the client must read the marker to find where the transaction ends.
 pub(super) fn filtered(batches: &[RecordBatch], aborted: &[AbortedTxn]) -> Vec<String> {
     let told = aborted.iter().map(|it| (it.first_offset, it.producer_id));
     let mut told = told.collect::<BTreeSet<_>>().into_iter().peekable();
@@ -243,7 +243,7 @@ proptest! {
             let found = restored.producers().get(id).unwrap();
             prop_assert_eq!(without_times(found), without_times(state));
         }
-        // Cut anywhere: what is left is what the shorter log says.
+        // After truncation at any offset, the state equals a replay of the shorter log.
         let to = Offset::new(live.log().end_offset().get() * i64::from(cut) / 255);
         leader.step(Input::BecomeFollower { leader_epoch: LeaderEpoch::new(2) });
         leader.step(Input::Truncate { to });
@@ -274,7 +274,7 @@ proptest! {
     }
 }
 
-/// Goes on with a history: epochs and sequences are read back from the partition.
+/// Continues a history: epochs and sequences are read back from the partition.
 pub(super) fn play_on(leader: &mut Leader, steps: &[Step], tv2: bool) {
     for step in steps {
         match step {

@@ -8,7 +8,7 @@ use crate::error_code::ErrorCode::{
 };
 use crate::types::TransactionResult::{Abort, Commit};
 
-/// The answer to the coordinator's question, where it was asked.
+/// Whether the effects include a verification request.
 fn asked(effects: &[Effect]) -> bool {
     effects
         .iter()
@@ -60,8 +60,8 @@ fn b03_a_second_verification_does_not_revalidate_the_first() {
 
 #[test]
 fn b04_an_open_transaction_of_an_older_epoch_does_not_skip_verification() {
-    // T1's marker is on its way while T2's first batch, an epoch later, arrives: the coordinator must be asked, and it
-    // says that T1 is still completing.
+    // T1's marker is in flight when T2's first batch arrives with the next epoch. The batch must be verified, and the
+    // coordinator reports that T1 is still completing.
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     let (request, effects) = leader.send(Data::txn(1, 1, 0));
@@ -87,7 +87,7 @@ fn b04_the_previous_marker_does_not_clear_the_verification_of_the_next_transacti
         produced(&leader.answer(next, Ok(()))),
         Some(Ok(_))
     ));
-    // A later marker wipes as ever.
+    // A later marker still clears the verification state.
     let (late, _) = leader.send(Data::txn(2, 1, 0));
     leader.mark(Marker::tv2(2, 2, Abort)).unwrap();
     assert_eq!(
@@ -155,8 +155,8 @@ fn b32_a_deposed_coordinator_gets_transaction_coordinator_fenced() {
     assert_eq!(leader.committed_values(), ["1/0/0"]);
 }
 
-/// A7: what the coordinator epoch is for. The partition has heard of leadership 2, so what leadership 1 still decides
-/// comes too late, whatever it says; the transaction is decided by 2 alone.
+/// A7: the purpose of the coordinator epoch. The partition has seen epoch 2, so it rejects any marker of epoch 1; only
+/// epoch 2 decides the transaction.
 #[test]
 fn a7_the_coordinator_epoch_stops_a_zombie_coordinator() {
     let mut leader = Leader::tv2();
@@ -250,7 +250,7 @@ fn b52_a_marker_defers_producer_expiry() {
 
 #[test]
 fn b33_a_late_marker_of_an_older_epoch_returns_invalid_producer_epoch() {
-    // The older transaction is closed by the marker that also raises the epoch; its copy comes after the new data.
+    // The marker that ends the older transaction also bumps the epoch; its duplicate arrives after the new data.
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Abort)).unwrap();

@@ -1,4 +1,4 @@
-//! A partition that has let go of what segments hold: it says what to read there, shrinks, and comes back.
+//! A partition that has evicted batches: segment reads, retention and recovery.
 
 use proptest::prelude::*;
 
@@ -28,7 +28,7 @@ fn in_range(segments: &[RecordBatch], range: &StoredRange) -> Vec<RecordBatch> {
         .collect()
 }
 
-/// One answer, however many times the segments must be asked.
+/// One fetch response, after as many segment reads as it needs.
 fn read(
     partition: &Partition,
     segments: &[RecordBatch],
@@ -47,7 +47,7 @@ fn read(
     }
 }
 
-/// Everything that a reader gets who begins at the log start.
+/// Everything that a consumer gets from the log start offset.
 fn read_all(
     partition: &Partition,
     segments: &[RecordBatch],
@@ -67,8 +67,8 @@ fn read_all(
     }
 }
 
-/// What compaction leaves of these segments: nothing of the aborted transactions that end below an offset. Their markers
-/// are told beside it.
+/// These segments after compaction has removed the aborted transactions that end below an offset. Their markers are
+/// returned separately.
 fn compacted(
     segments: &[RecordBatch],
     aborted: &AbortedIndex,
@@ -153,8 +153,8 @@ proptest! {
         prop_assert!(!leader.partition.aborted().iter().any(is_known));
     }
 
-    /// What was appended and replicated before and after the checkpoint is there again, and the next history goes on as
-    /// it would have without the restart.
+    /// Data replicated before and after the checkpoint is recovered, and the next history proceeds as it would have
+    /// without the restart.
     #[test]
     fn a_restart_from_a_checkpoint_loses_nothing(
         before in proptest::collection::vec(any_step(), 0..20),
@@ -232,7 +232,7 @@ fn the_log_start_moves_forward_and_never_past_the_high_watermark() {
     assert_eq!(advance(5), Err(OffsetOutOfRange));
     assert_eq!(advance(2), Ok(Offset::new(2)));
     assert_eq!(advance(1), Ok(Offset::new(2)));
-    // The batch that holds the log start is read as a whole; what lies before the start is refused.
+    // The batch that holds the log start offset is returned whole; a fetch below that offset is rejected.
     let fetch = |from| {
         let read = leader
             .partition
@@ -299,7 +299,7 @@ fn a_fetch_of_evicted_offsets_never_skips_to_the_batches_in_memory() {
     };
     assert_eq!(fetched.data.upper, Offset::new(2));
     assert_eq!(fetched.aborted_transactions.unwrap().len(), 1);
-    // Compaction has left nothing there: the log goes on with what is here.
+    // Compaction has emptied the range: the fetch continues with the batches in memory.
     let next = partition.read_stored(&range, Vec::new());
     let Ok(Read::Held(fetched)) = next else {
         panic!("{next:?}");
@@ -314,7 +314,7 @@ fn a_segment_read_sees_log_start_and_leadership_changes() {
     let range = stored_range(&leader.partition, 0);
     let answer = |leader: &Leader| leader.partition.read_stored(&range, vec![all[0].clone()]);
     let mut deleted = leader.clone();
-    // With the records the knowledge goes which of them were aborted.
+    // Deleting the records also deletes their entries in the aborted transaction index.
     deleted.partition.advance_log_start(Offset::new(3)).unwrap();
     assert_eq!(answer(&deleted), Err(OffsetOutOfRange));
     leader.step(Input::BecomeFollower {
@@ -331,7 +331,7 @@ fn a_segment_read_is_repeated_after_a_concurrent_compaction() {
     let range = stored_range(&leader.partition, 0);
     let marker = Offset::new(2);
     leader.partition.forget_aborted(&[marker]);
-    // Nobody would tell the reader that these were aborted.
+    // The response would no longer list these records as aborted.
     let read = leader.partition.read_stored(&range, vec![all[0].clone()]);
     let Ok(Read::Stored(again)) = read else {
         panic!("{read:?}");
@@ -365,7 +365,7 @@ fn unreplicated_batches_are_not_evicted_and_can_be_rolled_back() {
     leader.step(Input::Truncate { to: Offset::new(2) });
     assert_eq!(leader.end(), 2);
     assert_eq!(leader.state(1).unwrap().batches.len(), 2);
-    // Below the high watermark the states would have to be read again from what is not here.
+    // Truncation below the high watermark would have to rebuild the producer states from evicted batches.
     let below = Offset::new(1);
     assert!(!leader.partition.can_truncate(below));
     assert_eq!(leader.step(Input::Truncate { to: below }), []);

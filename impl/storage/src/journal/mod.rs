@@ -61,7 +61,7 @@ impl Journal {
             Entry::Batch { at, batch } => {
                 assert!(
                     self.image.has(*at),
-                    "a batch for {at:?}, which is not there"
+                    "a batch for the unknown partition {at:?}"
                 );
                 let end = self.ends.entry(*at).or_insert(Offset::ZERO);
                 let base = batch.base_offset();

@@ -28,7 +28,7 @@ fn fsynced_data_survives_power_loss_and_the_rest_tears_at_sector_boundaries() {
         ends[usize::from(front[0] + back[0] - 2)] += 1;
         assert!(
             file.sync().is_err(),
-            "a file of before the cut is of no use"
+            "a handle from before the power loss is invalid"
         );
     }
     assert!(ends.iter().all(|count| *count > 10), "{ends:?}");

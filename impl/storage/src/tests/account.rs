@@ -1,4 +1,4 @@
-//! A plain account of what was appended, and what a log that came back must have in common with it.
+//! A reference model of the appended data, and the checks of a recovered log against it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::support::COMPACTED;
 use crate::compression::tests::recompressed;
 use crate::{Entry, Metadata, PartitionId, RecoveredPartition};
 
-/// A log that is never written down and never forgets.
+/// An in-memory log that never discards anything.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Account {
     pub(super) start: i64,
@@ -57,7 +57,7 @@ impl Account {
         (producers, aborted)
     }
 
-    /// What a read_committed consumer gets that reads it from its start to its end.
+    /// The batches that a read_committed consumer gets from the whole log.
     pub(super) fn committed(&self) -> Vec<&RecordBatch> {
         let (producers, aborted) = self.follow();
         let stable = producers.ongoing().next().map(|(first, _)| first);
@@ -86,7 +86,7 @@ impl Account {
         let stable = open.map_or(log.log_end_offset, |(first, _)| first);
         let offset = log.log_end_offset;
         let is_same = match at.topic == COMPACTED {
-            // A snapshot that was lost is made anew from what compaction has left.
+            // A lost snapshot is rebuilt from the compacted log.
             true => last_batches(&log.snapshot.producers) == last_batches(&producers),
             false => log.snapshot.to_bytes() == (Snapshot { offset, producers }).to_bytes(),
         };
@@ -134,7 +134,7 @@ fn last_batches(producers: &ProducerStates) -> Vec<(ProducerId, ProducerState)> 
         let earlier = state.batches.len().saturating_sub(1);
         state.batches.drain(..earlier);
         for last in &mut state.batches {
-            // It has no place in a snapshot.
+            // A snapshot does not store it.
             last.timestamp = state.last_timestamp;
         }
         (id, state)
@@ -146,7 +146,7 @@ fn last_batches(producers: &ProducerStates) -> Vec<(ProducerId, ProducerState)> 
 type Values = BTreeMap<Vec<u8>, (Offset, Vec<u8>)>;
 type Change = (Vec<u8>, Offset, Option<Vec<u8>>);
 
-/// What lies below `from` is deleted, and may be there yet.
+/// Records below `from` are deleted, but may still be present.
 fn changes(batch: &RecordBatch, from: Offset) -> Vec<Change> {
     let batch = recompressed(batch, Compression::None);
     let records = batch.records().unwrap().map(Result::unwrap);
@@ -182,7 +182,7 @@ fn result(batch: &RecordBatch) -> Option<TransactionResult> {
     }
 }
 
-/// What a coordinator has after it has loaded this log: values, and what open transactions hold.
+/// A coordinator's state after loading this log: the values, and the pending changes of open transactions.
 fn loaded(batches: &[RecordBatch], from: Offset) -> (Values, BTreeMap<i64, Vec<Change>>) {
     let mut values = BTreeMap::new();
     let mut pending: BTreeMap<i64, Vec<Change>> = BTreeMap::new();
@@ -203,8 +203,8 @@ fn loaded(batches: &[RecordBatch], from: Offset) -> (Values, BTreeMap<i64, Vec<C
     (without_deleted(values), pending)
 }
 
-/// The batches that a client passes on. It is told who has aborted, and from which offset on; where that ends only a marker
-/// says, which it has to meet.
+/// The batches that a client delivers. It knows each aborted producer and its first offset, and must read the marker to
+/// find where the transaction ends.
 pub(super) fn passed_on<'a>(
     batches: &'a [RecordBatch],
     aborted: &[AbortedTxn],
@@ -233,7 +233,7 @@ pub(super) fn passed_on<'a>(
     passed_on
 }
 
-/// What somebody has seen last of each key who got these batches, from this offset on.
+/// The last value of each key for a consumer of these batches, from this offset on.
 fn last_seen<'a>(batches: impl IntoIterator<Item = &'a RecordBatch>, from: Offset) -> Values {
     let mut values = BTreeMap::new();
     for batch in batches {

@@ -1,4 +1,4 @@
-//! What a round behind the journal says that it has done.
+//! The results that checkpoints report.
 
 use fencepost::types::{Offset, Timestamp};
 
@@ -24,7 +24,7 @@ fn the_next_checkpoint_reports_batches_stored_during_compaction() {
     let stored = storage.background.checkpoint(NOW).unwrap();
     assert_eq!(stored.below, [(at(0), Offset::new(1))].into());
     let stored = storage.background.checkpoint(NOW).unwrap();
-    assert!(stored.below.is_empty(), "told once");
+    assert!(stored.below.is_empty(), "reported once");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn no_checkpoint_is_retried_after_a_failed_rename_or_directory_fsync() {
             in_doubt += 1;
         }
     }
-    // The checkpoint's name, and the flushes of three directories: its own, that of all topics, and the partition's.
+    // The checkpoint's rename, and the fsyncs of three directories: its own, that of all topics, and the partition's.
     assert_eq!(in_doubt, 4);
 }
 
@@ -103,7 +103,7 @@ fn a_failed_file_removal_blocks_no_others_and_is_retried() {
         let files = disk.files().into_iter();
         files.filter(|(path, _)| path.ends_with(".log")).count()
     };
-    // The checkpoint is written, flushed, named, and its directory flushed: then the first file goes.
+    // The checkpoint is written, fsynced and renamed, and its directory fsynced; then the first file is removed.
     disk.fail_at(disk.operations() + 6);
     let error = storage.background.checkpoint(NOW).unwrap_err().to_string();
     assert!(error.contains("-0 cannot be removed: "), "{error}");

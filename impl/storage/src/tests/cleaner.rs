@@ -1,4 +1,4 @@
-//! Compaction as work among other work: what one log does to the others, to the disk's room and to the journal.
+//! Compaction alongside other work: its effect on other logs, on free space and on the journal.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -46,7 +46,7 @@ fn record(offset: i64, key: String) -> RecordBatch {
     .unwrap()
 }
 
-/// Logs of some segments, in which each key stands five times.
+/// Logs of several segments, in which each key occurs five times.
 pub(super) fn stored(disk: &(impl Disk + Clone + 'static), partitions: i32) -> Storage {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create(partitions));
@@ -128,7 +128,7 @@ fn compaction_that_fails_leaves_no_files_behind() {
         if disk.operations() < fails {
             break;
         }
-        // What is in doubt is looked at by the next start.
+        // If the disk state is in doubt, the next startup cleans up.
         if compacted.is_err() && !storage.background.is_in_doubt() {
             assert!(!has_swap_files(&disk), "operation {operation}");
             failed += 1;
@@ -146,7 +146,7 @@ fn compaction_does_not_use_the_last_free_space() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, 1);
     let used: u64 = disk.files().iter().map(|(_, length)| length).sum();
-    // What the journal may still need, and not a segment more.
+    // Enough space for the journal, but not for another segment.
     disk.set_capacity(used + small(Fsync::Group).journal_file_bytes + 1000);
     let operations = disk.operations();
     let error = storage.background.compact(LATE).unwrap_err();
@@ -159,7 +159,7 @@ fn compaction_does_not_use_the_last_free_space() {
     assert!(log_files(&disk, at(0)).len() < before);
 }
 
-/// A disk on which somebody writes to the journal whenever compaction begins a file.
+/// A disk that appends to the journal whenever compaction creates a file.
 #[derive(Clone, Debug)]
 struct BusyDisk {
     disk: SimDisk,
@@ -281,13 +281,13 @@ fn truncation_discards_the_offset_map() {
         mut background,
         ..
     } = stored(&disk, 1);
-    // Each segment is learned by itself, and the last one is not compacted: the next step would write.
+    // Each segment is indexed in its own step, and the last one is not compacted: the next step would write.
     let learned = log_files(&disk, at(0)).len() - 1;
     let mut steps = 0;
     let between = |disk: &mut Background| {
         steps += 1;
         if steps == learned {
-            // The later records of the first four keys are taken back, and others come in their place.
+            // The later records of the first four keys are truncated and replaced by others.
             let (at, to) = (at(0), Offset::new(4));
             journal.append(Entry::Metadata(Metadata::Truncated { at, to }));
             for offset in 4..20 {
@@ -370,7 +370,7 @@ fn interrupted_compaction_resumes_after_power_loss_at_any_point() {
     // The last segment is not compacted.
     let compacted = [14, 15, 16, 17, 18, 19];
     let mut steps = 0;
-    // After so many steps somebody stops it; then the power goes in so many operations of the next round.
+    // Compaction is stopped after `stop` steps; then power fails at each operation of the next pass.
     for stop in 1.. {
         for cut in 1.. {
             let disk = SimDisk::new(cut);

@@ -1,4 +1,4 @@
-//! What compaction may not take away.
+//! The records that compaction must retain.
 
 use bytes::Bytes;
 use fencepost::batch::{
@@ -47,8 +47,8 @@ fn create(storage: &mut Storage, config: &[(&str, &str)]) {
     storage.journal.append(Entry::Metadata(created));
 }
 
-/// The offsets that each of some rounds leaves, two days apart and long after all of these were written, each in a segment of
-/// its own. Memory has room for so many keys of one letter.
+/// The offsets that remain after each pass. Each batch has its own segment, and the passes run two days apart, long
+/// after the writes. The offset map holds `keys` one-letter keys.
 fn left_after(batches: &[RecordBatch], keys: usize, rounds: usize) -> Vec<Vec<i64>> {
     left_with(small(Fsync::Group), batches, keys, rounds)
 }
@@ -95,7 +95,7 @@ fn left_with(
     (0..rounds as i64).map(round).collect()
 }
 
-/// What is left once deletions and markers may go.
+/// The offsets that remain once tombstones and markers have expired.
 fn left(batches: &[RecordBatch]) -> Vec<i64> {
     left_after(batches, 100, 2).remove(1)
 }
@@ -109,11 +109,11 @@ fn a_full_offset_map_ends_the_pass_and_the_next_pass_resumes_there() {
         .collect();
     assert_eq!(left_after(&batches, 3, 1), [[3, 4, 5, 6]]);
     let rounds = left_after(&batches, 2, 3);
-    // The first one learns `a` and `b` and ends at 2, the second one learns `c` and `a` and ends at 4.
+    // The first pass maps `a` and `b` and ends at 2; the second maps `c` and `a` and ends at 4.
     assert_eq!(rounds[0], [0, 1, 2, 3, 4, 5, 6]);
     assert_eq!(rounds[1], [1, 2, 3, 4, 5, 6]);
     assert_eq!(rounds[2], [3, 4, 5, 6]);
-    // Too little for any key is room for one.
+    // The offset map always holds at least one key.
     assert_eq!(left_after(&batches, 0, 6)[5], [3, 4, 5, 6]);
 }
 
@@ -141,7 +141,7 @@ fn tombstones_are_retained_until_the_delete_horizon() {
         ("delete.retention.ms", "1000"),
     ];
     create(&mut storage, &config);
-    // As old as deletions can be, and compacted for the first time.
+    // A very old tombstone, compacted for the first time.
     let mut new = vec![record(0, "a", Some("1")), record(1, "a", None)];
     let mut end = 2;
     let mut left_at = |now: i64| {
@@ -207,7 +207,7 @@ fn the_offset_map_can_fill_up_in_the_middle_of_a_batch() {
     }
     let second = second.write().unwrap();
     let batches = [record(0, "a", Some("1")), second, record(3, "c", Some("1"))];
-    // The second round learns `b`, and the third one that `a` is deleted.
+    // The second pass maps `b`, and the third the tombstone of `a`.
     let rounds = left_after(&batches, 1, 3);
     assert_eq!(rounds, [vec![0, 1, 3], vec![0, 1, 3], vec![1, 3]]);
 }
@@ -257,7 +257,7 @@ fn the_last_batch_of_a_known_producer_stays_without_its_records() {
         ..small(Fsync::Group)
     };
     assert_eq!(left_with(known, &batches, 100, 1), [[1, 3, 4, 5, 6]]);
-    // Producers that are forgotten, as after a day, need none.
+    // Expired producers, as after a day, need no batch.
     assert_eq!(left(&batches), [5, 6]);
 }
 
@@ -276,7 +276,7 @@ fn a_segment_without_records_does_not_block_retention_of_later_ones() {
         ("retention.ms", "1000"),
     ];
     create(&mut storage, &config);
-    // It stays for its producer's sake, and its record does not.
+    // The batch is retained for its producer's state, but its record is not.
     let record_of = |offset, time, producer| {
         let time = Timestamp::from_millis(time);
         NewBatch {

@@ -1,4 +1,4 @@
-//! Somebody who reads the compacted log while it is compacted, through a core that follows it as a node's does.
+//! A consumer that reads a log during compaction, through a partition state machine that is updated as in a node.
 
 use std::collections::BTreeSet;
 
@@ -17,12 +17,12 @@ const AT: PartitionId = PartitionId {
     topic: COMPACTED,
     partition: 0,
 };
-/// So little that an answer has few batches.
+/// Small, so that a response has few batches.
 const MAX_BYTES: usize = 2000;
 
 pub(super) struct Consumer {
     core: Partition,
-    /// What a slow disk has given, and nobody has looked at yet.
+    /// The result of a slow segment read that has not been processed yet.
     late: Option<(StoredRange, Vec<RecordBatch>)>,
 }
 
@@ -67,7 +67,7 @@ impl Consumer {
         }
     }
 
-    /// The core as readers ask it.
+    /// The partition that serves fetches.
     fn leader(&self) -> Partition {
         let mut leader = self.core.clone();
         let leader_epoch = LeaderEpoch::new(1);
@@ -76,7 +76,7 @@ impl Consumer {
         leader
     }
 
-    /// What the reader is told of batches that segments had, a while ago or just now.
+    /// The fetch result for batches from a current or an earlier segment read.
     fn told(
         &mut self,
         reader: &Reader,
@@ -88,7 +88,7 @@ impl Consumer {
         self.leader().read_stored(&range, batches)
     }
 
-    /// One answer, however often segments are read for it; none where the disk fails.
+    /// One fetch response, after as many segment reads as it needs; `None` if the disk fails.
     fn fetch(
         &mut self,
         reader: &Reader,
@@ -109,7 +109,7 @@ impl Consumer {
         }
     }
 
-    /// What somebody gets who reads from the start to the end; none where the disk fails.
+    /// Everything that a consumer gets from the whole log; `None` if the disk fails.
     fn read_all(
         &mut self,
         reader: &Reader,
@@ -119,7 +119,7 @@ impl Consumer {
         let mut from = self.core.log().start_offset();
         loop {
             let fetched = self.fetch(reader, from, isolation);
-            match fetched.map_err(|code| format!("a reader at {from} gets {code:?}"))? {
+            match fetched.map_err(|code| format!("a consumer at {from} gets {code:?}"))? {
                 None => return Ok(None),
                 Some(fetched) if fetched.data.batches.is_empty() => return Ok(Some(got)),
                 Some(fetched) => {
@@ -130,8 +130,8 @@ impl Consumer {
         }
     }
 
-    /// Of all that is left in the log a reader gets what is committed, and nothing else. That holds for what a slow disk has
-    /// given to an earlier read, too.
+    /// Checks that a consumer gets exactly the committed records that remain in the log, also from an earlier, slow
+    /// segment read.
     pub(super) fn judge(&mut self, reader: &Reader, account: &Account) -> Result<(), String> {
         let committed = account.committed();
         let committed: BTreeSet<Offset> = committed.iter().map(|it| it.base_offset()).collect();
@@ -149,10 +149,10 @@ impl Consumer {
         };
         got.extend(seen.iter().cloned());
         if let Some(it) = got.iter().find(|it| !is_committed(it)) {
-            return Err(format!("a reader gets what was aborted: {it:?}"));
+            return Err(format!("a consumer gets aborted records: {it:?}"));
         }
         if !all.iter().filter(is_committed).eq(&seen) {
-            return Err("a reader misses what was committed".into());
+            return Err("a consumer misses committed records".into());
         }
         self.begin_late(reader);
         Ok(())
@@ -173,7 +173,7 @@ impl Consumer {
     }
 }
 
-/// What a client gives to whoever uses it.
+/// The batches that a client delivers to the application.
 fn given(fetched: Fetched) -> Vec<RecordBatch> {
     let aborted = fetched.aborted_transactions.unwrap_or_default();
     let given = passed_on(&fetched.data.batches, &aborted).into_iter();

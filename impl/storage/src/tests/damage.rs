@@ -1,4 +1,4 @@
-//! What a data directory may lack, and what is refused.
+//! Data loss and corruption that recovery tolerates or rejects.
 
 use fencepost::types::{Offset, Timestamp};
 
@@ -34,7 +34,7 @@ fn corruption_of_fsynced_data_prevents_startup() {
             panic!("{error}");
         };
         assert_eq!((path.as_str(), *offset), (FIRST, frame * 4096));
-        // What the message says to do works.
+        // The repair that the message suggests works.
         disk.kill();
         cut(&disk, path, *offset);
         let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
@@ -43,7 +43,7 @@ fn corruption_of_fsynced_data_prevents_startup() {
     }
 }
 
-/// Does as the message says: goes on without what lies from there on.
+/// Applies the repair that the message suggests: discards the journal from this offset on.
 fn cut(disk: &SimDisk, path: &str, offset: u64) {
     disk.open(path).unwrap().set_len(offset).unwrap();
     for (later, _) in disk.files() {
@@ -105,7 +105,7 @@ fn logs_without_a_checkpoint_are_rejected_and_not_modified() {
         let disk = SimDisk::new(1);
         three_batches(&disk, true);
         disk.kill();
-        // The journal of an earlier term is given away.
+        // The journal of an earlier term has been released.
         let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
         let now = Timestamp::from_millis(0);
         storage.background.checkpoint(now).unwrap();
@@ -150,7 +150,7 @@ fn one_record(disk: &SimDisk, value: Vec<u8>) {
 #[test]
 fn a_record_that_looks_like_a_frame_is_not_replayed_as_one() {
     const FRAME: usize = 4096;
-    // What a broker would write in the place of the record below.
+    // The frame that a broker would write at the position of the record below.
     let other = SimDisk::new(2);
     let (mut storage, _) = open(&other, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
@@ -159,7 +159,7 @@ fn a_record_that_looks_like_a_frame_is_not_replayed_as_one() {
     storage.journal.append(Entry::Metadata(next));
     write(&mut storage).unwrap();
     let frame = bytes(&other, FIRST)[FRAME..2 * FRAME].to_vec();
-    // Where the record's value lies in the journal, to begin the frame on a sector.
+    // The position of the record's value in the journal, to align the frame with a sector.
     let disk = SimDisk::new(1);
     one_record(&disk, vec![b'x'; 2 * FRAME]);
     let journal = bytes(&disk, FIRST);
@@ -202,7 +202,7 @@ fn a_lost_empty_frame_hides_no_partially_checkpointed_entries() {
     write(&mut storage).unwrap();
     storage.background.checkpoint(now).unwrap();
     storage.writer.rest().unwrap();
-    // Two batches are taken back that segments hold already: the next start writes a checkpoint before it goes on.
+    // Two batches that are already in segments are truncated, so the next startup first writes a checkpoint.
     let (at, to) = (at(0), Offset::new(1));
     let truncated = Entry::Metadata(Metadata::Truncated { at, to });
     storage.journal.append(truncated);
@@ -212,7 +212,7 @@ fn a_lost_empty_frame_hides_no_partially_checkpointed_entries() {
     }
     let last = write(&mut storage).unwrap();
     drop(storage);
-    // No flush has covered the empty frame.
+    // The empty frame was never fsynced.
     disk.corrupt(second, 4096);
     for _ in 0..3 {
         disk.lose_power();
@@ -227,7 +227,7 @@ fn a_bad_sector_after_the_end_of_the_journal_does_not_prevent_startup() {
     let disk = SimDisk::new(1);
     three_batches(&disk, false);
     disk.kill();
-    // A topic and three batches take a page each, and what lies behind them is old, or never was written to.
+    // A topic and three batches take a page each; the rest of the file is stale or unwritten.
     disk.open(FIRST).unwrap().set_len(32 << 10).unwrap();
     disk.break_sector(FIRST, 20 << 10);
     let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();

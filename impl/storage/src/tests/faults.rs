@@ -1,4 +1,4 @@
-//! Mistakes that storage could have, each put in between it and the disk, and each found by the simulation.
+//! Storage bugs, injected between storage and the disk. The simulation must detect each.
 
 use std::io;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use crate::{BulkSync, Disk, DiskFile, Fsync, Lock, SimDisk};
 
 macro_rules! faults {
     ($($fault:ident $says:literal)+) => {
-        /// A mistake.
+        /// An injected bug.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub(super) enum Fault { $($fault),+ }
 
@@ -17,27 +17,27 @@ macro_rules! faults {
 }
 
 faults! {
-    JournalNotFlushed "the journal answers before it is flushed"
-    JournalNotFlushedAtStart "what is read at the start may be in memory only"
-    FailedFlushTriedAgain "after a failed flush the next one is believed"
-    NotWrittenAgain "what a failed flush has left in memory is taken for durable"
-    JournalNameNotFlushed "a new journal file may lose its name"
-    JournalFreedEarly "a journal file is given away before the checkpoint is there"
-    CheckpointRenamedUnflushed "the checkpoint takes its name before its bytes are durable"
-    CheckpointInPlace "the checkpoint is written over the last one"
-    CheckpointNameNotFlushed "the journal is given away while the old checkpoint may come back"
-    SegmentNotFlushed "a checkpoint speaks of segments that are not durable"
-    AbortedNotFlushed "the transaction index is not flushed"
-    SnapshotNotFlushed "the producers' snapshot takes its name before its bytes are durable"
-    SegmentNameNotFlushed "a new segment may lose its name"
-    PartitionNameNotFlushed "a new partition's directory may lose its name"
+    JournalNotFlushed "the journal acknowledges before fsync"
+    JournalNotFlushedAtStart "recovered data may be only in the page cache"
+    FailedFlushTriedAgain "an fsync after a failed one is trusted"
+    NotWrittenAgain "pages left by a failed fsync are treated as durable"
+    JournalNameNotFlushed "a new journal file's directory entry is not fsynced"
+    JournalFreedEarly "a journal file is released before the checkpoint exists"
+    CheckpointRenamedUnflushed "the checkpoint is renamed before it is fsynced"
+    CheckpointInPlace "the checkpoint is overwritten in place"
+    CheckpointNameNotFlushed "the journal is released before the checkpoint's rename is durable"
+    SegmentNotFlushed "a checkpoint references segments that are not durable"
+    AbortedNotFlushed "the transaction index is not fsynced"
+    SnapshotNotFlushed "the producer snapshot is renamed before it is fsynced"
+    SegmentNameNotFlushed "a new segment's directory entry is not fsynced"
+    PartitionNameNotFlushed "a new partition's directory entry is not fsynced"
     BulkSyncSkipped "a checkpoint references segments that no bulk sync has covered"
-    SwapNotFinished "a compaction that was broken off is not finished at the start"
-    CompactedNotFlushed "compacted segments take the place of others before they are durable"
+    SwapNotFinished "recovery does not finish an interrupted compaction"
+    CompactedNotFlushed "compacted segments are swapped in before they are durable"
     OpenTransactionCompacted "compaction goes past the last stable offset"
 }
 
-/// A disk behind a mistake of whoever uses it.
+/// A disk wrapper that injects a bug.
 #[derive(Clone, Debug)]
 pub(super) struct FaultyDisk {
     pub(super) disk: SimDisk,

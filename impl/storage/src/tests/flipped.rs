@@ -1,4 +1,4 @@
-//! Flipped bits in segments and their indexes: whatever is whole is read, and nothing else.
+//! Bit flips in segments and their indexes: every intact batch is readable, and nothing else is returned.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -9,7 +9,7 @@ use fencepost::types::{Offset, Timestamp};
 use super::support::{at, create_topic, open, records, small, write};
 use crate::{Disk, Entry, Fsync, Options, Random, Reader, SimDisk, Storage};
 
-/// What the checksum of a batch does not cover, and nothing else tells: a small change of the base offset, the leader epoch.
+/// Undetectable corruption, outside the batch checksum: a small change of the base offset, and the leader epoch.
 const UNSEEN: [std::ops::Range<u64>; 2] = [7..8, 12..16];
 const HEADER: u64 = 61;
 
@@ -37,7 +37,7 @@ fn files(disk: &SimDisk, ending: &str) -> Vec<(String, u64)> {
     files.filter(|(path, _)| path.ends_with(ending)).collect()
 }
 
-/// Each batch, with the file that it lies in and its place there.
+/// The file and byte position of each batch.
 fn places(disk: &SimDisk, batches: &[RecordBatch]) -> Vec<(String, u64)> {
     let mut places = Vec::new();
     for (path, length) in files(disk, ".log") {
@@ -56,7 +56,7 @@ fn read(reader: &Reader, from: i64) -> std::io::Result<Vec<RecordBatch>> {
     reader.read(at(0), Offset::new(from), Offset::new(260), 5000)
 }
 
-/// Every offset whose batch is whole is read, and of the others none; answers with those that are not.
+/// Checks that every intact batch is readable and no other is. Returns the unreadable ones.
 fn unread(reader: &Reader, batches: &[RecordBatch]) -> Vec<usize> {
     let mut unread = Vec::new();
     for (number, batch) in batches.iter().enumerate() {
@@ -121,7 +121,7 @@ fn reads_resume_at_the_next_index_entry_after_a_corrupt_header() {
     }
 }
 
-/// Or every fetch there would read a gigabyte.
+/// Otherwise every fetch at that offset would read a gigabyte.
 #[test]
 fn a_corrupt_batch_length_is_rejected_before_reading() {
     let disk = SimDisk::new(1);
@@ -181,7 +181,7 @@ fn random_corruption_never_returns_a_wrong_batch() {
     }
 }
 
-/// A disk that cannot read a sector refuses whatever would touch it.
+/// Any read that overlaps a bad sector fails.
 #[test]
 fn batches_around_a_bad_sector_are_readable() {
     let disk = SimDisk::new(1);

@@ -1,4 +1,4 @@
-//! Metadata records go round, and bytes that are not theirs are refused.
+//! Metadata records round-trip, and invalid bytes are rejected.
 
 use bytes::Bytes;
 use fencepost::types::Offset;
@@ -60,7 +60,7 @@ fn a_corrupt_length_never_allocates_beyond_the_input() {
         for at in 2..good.len() {
             let mut bad = good.clone();
             bad[at] = 0xff;
-            // Whatever it says, it does not panic and takes no memory for what is not there.
+            // Decoding must neither panic nor allocate for data that is absent.
             let _ = Metadata::take(bad.into());
         }
     }

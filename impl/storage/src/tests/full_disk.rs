@@ -1,4 +1,4 @@
-//! A full disk refuses what clients write, and deletion makes room again.
+//! A full disk rejects client writes, and deletion frees space.
 
 use fencepost::types::{Offset, Timestamp};
 
@@ -7,7 +7,7 @@ use crate::{Entry, Fsync, Metadata, SimDisk};
 
 const NOW: Timestamp = Timestamp::from_millis(0);
 
-/// Appends until the node should refuse, then has somebody else take all that is left, and starts again.
+/// Appends until the node should reject writes, lets another process fill the disk, and restarts.
 fn full(disk: &SimDisk) -> i64 {
     disk.set_capacity(400_000);
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
@@ -21,7 +21,7 @@ fn full(disk: &SimDisk) -> i64 {
         storage.background.checkpoint(NOW).unwrap();
     }
     assert!(end > 100);
-    // The last ones are in the journal only, and more than there is a reserve for.
+    // The last batches are only in the journal, and exceed the reserve.
     let (at, batch) = (at(0), records(end, &[40_000], 1));
     storage.journal.append(Entry::Batch { at, batch });
     write(&mut storage).unwrap();
@@ -67,7 +67,7 @@ fn records_can_be_deleted_on_a_full_disk() {
     assert_eq!(read_all(&storage, &recovered).unwrap()[&at].len(), 1);
 }
 
-/// Fills the disk by somebody else's hand, behind so many bytes that the journal alone has.
+/// Lets another process fill the disk while `waiting` bytes are only in the journal.
 fn filled(disk: &SimDisk, waiting: usize) {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
@@ -98,7 +98,7 @@ fn a_full_disk_allows_repeated_restarts_until_space_is_freed() {
         for start in 1..=starts {
             let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
             assert_eq!(read_all(&storage, &recovered).unwrap()[&at(0)].len(), 2);
-            // Each start takes producer ids for itself.
+            // Each startup allocates producer IDs.
             let ids = Entry::Metadata(Metadata::NextProducerId(start));
             storage.journal.append(ids);
             write(&mut storage).unwrap_or_else(|it| panic!("start {start}: {it}"));
@@ -124,7 +124,7 @@ fn low_space_is_detected_early_enough_to_write_a_checkpoint() {
     disk.set_capacity(200_000);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
-    // Nobody behind asks for space.
+    // No background task checks the free space.
     let mut offset = 0;
     while !storage.reader.is_low_on_space() {
         let (at, batch) = (at(0), records(offset, &[1000], 1));

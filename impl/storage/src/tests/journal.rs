@@ -1,4 +1,4 @@
-//! What was answered is there after any crash, in order and without a gap.
+//! Acknowledged writes survive any crash, in order and without gaps.
 
 use fencepost::types::Timestamp;
 
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::{Entry, Fsync, Metadata, OpenError, PartitionId, Random, RealDisk, SimDisk, Storage};
 
-/// Everything that was appended, and what of it may no longer be lost.
+/// All appended entries, and how many of them must survive.
 #[derive(Default)]
 struct History {
     /// Entries by position, from 1.
@@ -36,12 +36,12 @@ impl History {
         stored
     }
 
-    /// What came back must be what was appended, up to one place, and that place not before the last answer.
+    /// The recovered entries must be a prefix of the appended ones that includes every acknowledged entry.
     fn check(&mut self, storage: &Storage, recovered: &crate::Recovered) {
         let last = storage.journal.last().0 as usize;
         assert!(
             last >= self.answered,
-            "{last} of {} answered",
+            "{last} recovered, {} acknowledged",
             self.answered
         );
         assert!(last <= self.entries.len());
@@ -146,7 +146,7 @@ fn a_failed_fsync_stops_the_journal_and_the_recovered_state_is_durable() {
         disk.fail_at(5 + random.below(40));
         run(&disk, &mut history, Fsync::Group, &mut random);
         disk.kill();
-        // The restart shows what memory still holds. From then on it must survive a power cut.
+        // The restart sees data that is only in the page cache. From then on it must survive power loss.
         if let Ok((storage, recovered)) = open(&disk, small(Fsync::Group)) {
             history.check(&storage, &recovered);
             failures += 1;
@@ -237,7 +237,7 @@ fn recovery_rewrites_each_frame_that_was_not_fsynced_once() {
         open(&disk, small(Fsync::Never)).unwrap();
         disk.operations() - before
     };
-    // All lie in one file. Each is written once more.
+    // All frames are in one file. Each is rewritten once.
     assert_eq!(operations(21), operations(1) + 20);
 }
 
@@ -257,7 +257,7 @@ fn with_fsync_never_checkpointed_journal_files_are_closed() {
     storage.journal.append(create_topic(1));
     let mut most = 0;
     for round in 0..50 {
-        // More than a file of the journal has room for.
+        // More than one journal file holds.
         append_batches(&mut storage, round * 20..(round + 1) * 20);
         most = most.max(disk.open_files());
         let now = Timestamp::from_millis(0);

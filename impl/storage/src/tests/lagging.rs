@@ -1,4 +1,4 @@
-//! A log whose files cannot be written, and what goes on all the same.
+//! A log whose files cannot be written, and the work that continues regardless.
 
 use fencepost::types::{Offset, Timestamp};
 
@@ -19,7 +19,7 @@ fn write_elsewhere(storage: &mut Storage, offsets: std::ops::Range<i64>) {
     }
 }
 
-/// A log of ten batches, of which segments have the first five: the sector cannot be read that says who has written them.
+/// A log of ten batches, with the first five in segments. A bad sector makes its producer snapshot unreadable.
 fn stuck(disk: &SimDisk) -> Storage {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(2));
@@ -51,7 +51,10 @@ fn an_unwritable_log_does_not_block_segment_writes_of_others() {
     let told = told(&storage);
     assert_eq!(told.len(), 1, "{told:?}");
     assert!(told[0].contains("-0 cannot be written: "), "{told:?}");
-    assert!(journal_bytes(&disk) > 100_000, "it has what the log lacks");
+    assert!(
+        journal_bytes(&disk) > 100_000,
+        "the journal retains the unwritten entries"
+    );
 
     disk.mend();
     let stored = storage.background.checkpoint(NOW).unwrap();
@@ -96,9 +99,9 @@ fn backpressure_applies_while_segment_writes_lag() {
         write(&mut storage).unwrap();
         offset += 1;
     }
-    // Four files of the journal.
+    // Four journal files.
     assert!((60..70).contains(&offset), "{offset}");
-    // A round that fails has moved nothing, whatever it took.
+    // A failed checkpoint does not reduce the backlog.
     disk.fail_at(disk.operations() + 1);
     disk.set_capacity(0);
     storage.background.checkpoint(NOW).unwrap_err();

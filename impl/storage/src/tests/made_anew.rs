@@ -1,4 +1,4 @@
-//! Files that follow from the records, and are made anew where they are missing or damaged.
+//! Files derived from the records, which are rebuilt if they are missing or corrupt.
 
 use fencepost::batch::{EndTxnMarker, NewBatch};
 use fencepost::types::{
@@ -33,11 +33,11 @@ fn producer_snapshots_are_rebuilt_from_the_records() {
             let damaged = &snapshots[which.clone()];
             damaged.iter().for_each(|path| damage(&disk, path));
             let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
-            // What is read again knows more than the last batch of each producer.
+            // Replay recovers more than the last batch of each producer.
             let snapshot = |it: &Recovered| it.partitions[&at(0)].snapshot.to_bytes();
             assert_eq!(snapshot(&recovered), snapshot(&before));
             let told = told(&storage);
-            // Of those between segments only the names are looked at.
+            // Snapshots between segments are only checked for existence.
             let has_mended = is_missing && which.start < 2;
             let reads_last = which.contains(&2);
             let expected = usize::from(reads_last) + usize::from(has_mended);
@@ -99,7 +99,7 @@ fn indexes_are_rebuilt_and_then_appended_to() {
         let before = stored(&disk);
         let mut indexes = Vec::new();
         for ending in [".index", ".timeindex", ".txnindex"] {
-            // Of those that nothing is added to only the names are looked at.
+            // Indexes of closed segments are only checked for existence.
             let files = files(&disk, ending);
             let skipped = if is_short { files.len() - 1 } else { 0 };
             indexes.extend(files.into_iter().skip(skipped));

@@ -1,4 +1,4 @@
-//! Files that somebody has deleted, cut short or left beside ours.
+//! Files that were deleted, truncated or added externally.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +43,7 @@ pub(super) fn append(storage: &mut Storage, numbers: std::ops::Range<i64>) {
     write(storage).unwrap();
 }
 
-/// A topic with 240 records in segments, of which there are three, after a stop in good order.
+/// A topic with 240 records in three segments, after a clean shutdown.
 pub(super) fn stored(disk: &SimDisk) -> Recovered {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
@@ -75,7 +75,7 @@ fn foreign_files_beside_the_logs_are_kept() {
     disk.create_dir(&aside).unwrap();
     disk.create(&format!("{aside}/00000000000000000000.log"))
         .unwrap();
-    // Somebody has moved a folder to where there was one.
+    // An operator has moved a directory onto an existing one.
     let dir = format!("topics/{}-0", at(0).topic);
     let inside = format!("{dir}/{}-0", at(0).topic);
     disk.create_dir(&inside).unwrap();
@@ -125,7 +125,7 @@ fn a_log_with_missing_records_fails_recovery_with_its_partition_name() {
                 assert!(error.contains(&says), "{error}");
             }
             disk.kill();
-            // What the message says to do works.
+            // The repair that the message suggests works.
             disk.remove_dir(&dir).unwrap();
             let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
             assert_eq!(
@@ -136,7 +136,7 @@ fn a_log_with_missing_records_fails_recovery_with_its_partition_name() {
     }
 }
 
-/// Takes the folder away of a log with 240 stored records, and 20 that only the journal has.
+/// Removes the directory of a log with 240 records in segments and 20 only in the journal.
 fn taken_away(disk: &SimDisk) -> Vec<RecordBatch> {
     stored(disk);
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
@@ -231,7 +231,7 @@ fn begin_anew(disk: &SimDisk) -> Result<(), String> {
     Ok(())
 }
 
-/// What another disk had, and its mount point has not.
+/// Simulates an unmounted volume, which leaves an empty mount point.
 fn unmount(disk: &SimDisk) {
     disk.remove_dir("topics").unwrap();
     disk.create_dir("topics").unwrap();
@@ -256,7 +256,7 @@ fn an_unmounted_topics_volume_is_not_treated_as_deleted_data() {
             }
             disk.kill();
         }
-        // What the message says to do works.
+        // The repair that the message suggests works.
         disk.create_dir("topics").unwrap();
         disk.create("topics/mounted").unwrap();
         let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
@@ -276,7 +276,7 @@ fn startup_creates_a_missing_mount_marker_if_it_finds_partitions() {
     let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert_eq!(recovered.partitions, before.partitions);
     disk.lose_power();
-    // From now on a person may take all partitions away.
+    // From now on an operator may remove all partitions.
     disk.remove_dir(&format!("topics/{}-0", at(0).topic))
         .unwrap();
     open(&disk, small(Fsync::Group)).unwrap();
@@ -293,7 +293,7 @@ fn without_the_mount_marker_topics_deleted_in_the_journal_may_be_missing() {
     write(&mut storage).unwrap();
     drop(storage);
     disk.kill();
-    // On a full disk the files go before a checkpoint says so.
+    // On a full disk the files are removed before a checkpoint records the deletion.
     unmount(&disk);
     let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert!(recovered.partitions.is_empty());

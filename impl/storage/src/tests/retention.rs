@@ -1,4 +1,4 @@
-//! What retention lets go of, and what is gone then.
+//! Retention by time and size.
 
 use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
@@ -63,7 +63,8 @@ fn retention_deletes_segments_by_time_and_by_size() {
     assert_eq!(expired(&compacts, 1000), None);
 }
 
-/// Where the log may begin, with records of these times that were stored at another one, each in a segment of its own.
+/// The log start offset after retention. Each record has its own segment and one of `times`, and was written at
+/// `stored`.
 fn expired_of(times: &[i64], stored: i64, now: i64) -> Option<i64> {
     let disk = SimDisk::new(1);
     let config = [("retention.ms", "100"), ("segment.bytes", "1")];
@@ -93,7 +94,7 @@ fn records_without_timestamps_expire_by_their_last_write_time() {
     assert_eq!(expired_of(&[-1, -1], 15, 115), None);
     assert_eq!(expired_of(&[-1, -1], 15, 116), Some(2));
     assert_eq!(expired_of(&[-1, 10, 20], 15, 116), Some(2));
-    // Nobody has noted that one: what lies behind it tells.
+    // The write time of that segment is unknown, so the next segment decides.
     assert_eq!(expired_of(&[-1, 10, 20], i64::MIN, 110), None);
     assert_eq!(expired_of(&[-1, 10, 20], i64::MIN, 111), Some(2));
 }

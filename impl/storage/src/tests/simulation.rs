@@ -1,4 +1,4 @@
-//! Random lives of a data directory, judged by a plain account of what was appended.
+//! Random histories of a data directory, checked against a reference model of the appended data.
 
 use bytes::Bytes;
 use fencepost::batch::{BatchProducer, EndTxnMarker, NewBatch, NewRecord, RecordBatch};
@@ -32,13 +32,13 @@ pub(super) struct Life {
     accounts: Accounts,
     /// Of the directory that is open.
     consumer: Option<Consumer>,
-    /// What a consumer was told that is wrong.
+    /// The first wrong result that a consumer received.
     misled: Result<(), String>,
     /// How often a checkpoint has left a log behind.
     left_behind: usize,
     /// How often a checkpoint step has deferred one.
     deferred: usize,
-    /// What was done, for whoever has to find out why.
+    /// The trace of actions, for diagnosing a failure.
     story: Vec<String>,
 }
 
@@ -71,13 +71,13 @@ impl Life {
         }
     }
 
-    /// What came back must be what was appended, up to one place, and that place not before the last answer.
+    /// The recovered entries must be a prefix of the appended ones that includes every acknowledged entry.
     fn check(&mut self, storage: &Storage, recovered: &Recovered) -> Result<(), String> {
         let last = storage.journal.last().0 as usize;
         if last < self.answered || last > self.entries.len() {
             let (answered, all) = (self.answered, self.entries.len());
             return Err(format!(
-                "{last} entries of {all} came back, {answered} were answered"
+                "{last} of {all} entries were recovered, {answered} were acknowledged"
             ));
         }
         self.entries.truncate(last);
@@ -138,7 +138,7 @@ impl Life {
         self.disk.disk.mend();
         let (mut storage, recovered) = match open(&self.disk, self.options) {
             Ok(opened) => opened,
-            // Refused by the disk, not by what was on it.
+            // An I/O failure, not corrupt data.
             Err(OpenError::Io { source, .. }) if source.kind() == std::io::ErrorKind::Other => {
                 return Ok(());
             }
@@ -164,7 +164,7 @@ impl Life {
             if self.random.chance(20) && storage.writer.rest().is_err() {
                 return Ok(());
             }
-            // A failure here ends nothing: the next round does it again.
+            // A failure here is not fatal: the next round retries.
             let done = self.work_behind(&mut storage, epoch);
             self.tell(done);
             self.consume(&storage.reader);
@@ -228,7 +228,7 @@ impl Life {
         }
     }
 
-    /// Compacts while others go on writing.
+    /// Compacts concurrently with writes.
     fn compact(
         &mut self,
         storage: &mut Storage,
@@ -245,7 +245,7 @@ impl Life {
         } = storage;
         background.compact_below(now, &below, &mut |disk| {
             if self.random.chance(30) {
-                // A failure ends the life with the next write.
+                // After a failure, the next write ends the run.
                 let written = self.write(journal, writer, epoch);
                 self.tell(("written while a log is compacted", written.is_ok()));
             }
@@ -258,7 +258,7 @@ impl Life {
         })
     }
 
-    /// Several lives, each ended by a power cut at some operation, by a failing disk or by a kill.
+    /// Several runs, each ended by power loss at some operation, by a disk failure or by a kill.
     pub(super) fn with_power_cuts(&mut self) -> Result<(), String> {
         let disk = self.disk.disk.clone();
         for _ in 0..4 {
@@ -284,7 +284,7 @@ impl Life {
 }
 
 impl Life {
-    /// Until the next start segments of one log cannot be written: who has written there cannot be read.
+    /// Makes one log's producer snapshot unreadable, so its segments cannot be written until the next startup.
     fn break_snapshot(&mut self) {
         let disk = self.disk.disk.clone();
         let files = disk.files().into_iter().map(|(path, _)| path);
@@ -296,11 +296,11 @@ impl Life {
         }
     }
 
-    /// Deletes or damages an index, or the last snapshot of a partition. All of it can be made anew.
+    /// Deletes or corrupts an index or a partition's last snapshot. All of them can be rebuilt.
     fn lose_what_follows_from_records(&mut self) {
         let disk = self.disk.disk.clone();
         let files: Vec<String> = disk.files().into_iter().map(|(path, _)| path).collect();
-        // What has been deleted from the beginning of a log tells nothing of its producers any more.
+        // Producer state cannot be rebuilt from records deleted from the start of the log.
         let is_last = |path: &&String| {
             let mut whole = self.accounts.iter().filter(|(_, log)| log.start == 0);
             whole.any(|(at, _)| {
@@ -314,7 +314,7 @@ impl Life {
             return;
         };
         let path = found[self.random.below(last as u64 + 1) as usize];
-        // Nothing tells a changed transaction index, and a changed snapshot only who reads it.
+        // Corruption of a transaction index is undetectable, and that of a snapshot is detected only when it is read.
         let must_go = path.ends_with(".txnindex") || path.ends_with(".snapshot");
         if must_go || self.random.chance(50) {
             self.tell(("lost", path));
@@ -415,7 +415,7 @@ fn acknowledged_writes_survive_any_crash() {
     assert!(left_behind > 100, "{left_behind}");
 }
 
-/// So long that compaction comes several times.
+/// Long enough for several compaction passes.
 #[test]
 fn consumers_miss_nothing_across_repeated_compactions() {
     for seed in 0..100 {

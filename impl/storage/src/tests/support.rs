@@ -1,4 +1,4 @@
-//! A hand for opening, appending and comparing.
+//! Helpers for opening, appending and comparing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -22,10 +22,10 @@ fn topic() -> TopicName {
     TopicName(StrBytes::from_static_str("t"))
 }
 
-/// What happens to the log while somebody reads it.
+/// A change to the log during a read.
 type Meanwhile = fn(&mut Behind);
 
-/// A node with its disk, whose topic `t` has three records that no core holds.
+/// A node with its disk. Topic `t` has three records, all evicted from memory.
 struct Behind {
     node: Node,
     writer: Writer,
@@ -52,7 +52,7 @@ impl Behind {
         it
     }
 
-    /// Moves everything into segments, and removes what does not count any more.
+    /// Moves everything into segments, and removes deleted data.
     fn store(&mut self) {
         self.writer
             .write(&[self.node.take_group().unwrap()])
@@ -61,7 +61,7 @@ impl Behind {
         self.node.stored(stored.below);
     }
 
-    /// The answer to a request that the disk has to be asked for, where this happens before the disk is, or after it.
+    /// The response to a request that needs a segment read. The change happens either before or after that read.
     fn ask<R: ApiRequest>(
         mut self,
         (version, request): (i16, &R),
@@ -83,7 +83,7 @@ impl Behind {
         for done in done {
             outgoing.extend(self.node.step(Event::Done(done), CLOCK));
         }
-        // What was found may have to be looked for again.
+        // A stale result may require another read.
         for job in self.node.take_jobs() {
             outgoing.extend(self.node.step(Event::Done(job.run()), CLOCK));
         }
@@ -127,7 +127,7 @@ fn fetched_from(broker: Behind, meanwhile: Meanwhile, is_read_before: bool) -> (
     let asked = FetchTopic::default()
         .with_topic(topic())
         .with_partitions(vec![partition]);
-    // More than there is: who lies behind gets what there is all the same.
+    // More than the log holds: a lagging consumer still gets the available records.
     let request = FetchRequest::default()
         .with_max_wait_ms(60_000)
         .with_min_bytes(1 << 19)
@@ -156,12 +156,12 @@ fn fetch_never_returns_records_deleted_during_the_read() {
         assert_eq!(told(nothing), (0, vec!["1".into(), "2".into()]));
         assert_eq!(told(deleted_below_2), (out_of_range, vec![]));
         assert_eq!(told(deleted), (unknown, vec![]));
-        // Nobody asked for the offset of that log, but it has one.
+        // The offset was meant for the old log, but is also valid in the new one.
         assert_eq!(told(another_of_its_name), (0, vec!["new 1".into()]));
     }
 }
 
-/// The error of a fetch from this offset on, and how many batches it brings.
+/// The error of a fetch from this offset, and the number of batches returned.
 fn fetch_from(broker: &mut Behind, offset: i64) -> (i16, usize) {
     let partition = FetchPartition::default()
         .with_fetch_offset(offset)
@@ -182,7 +182,7 @@ fn fetch_from(broker: &mut Behind, offset: i64) -> (i16, usize) {
     (data.error_code, batches.len())
 }
 
-/// Of three batches the second one is damaged.
+/// The second of three batches is corrupt.
 #[test]
 fn a_corrupt_batch_returns_corrupt_message_is_reported_once_and_hides_no_other() {
     let disk = SimDisk::new(1);
@@ -208,7 +208,7 @@ fn a_corrupt_batch_returns_corrupt_message_is_reported_once_and_hides_no_other()
     assert_eq!(fetch_from(&mut broker, 2), (0, 1));
     assert_eq!(broker.node.take_problems(), [""; 0]);
 
-    // Who deletes the damaged records need not hear of them again.
+    // Once the corrupt records are deleted, they are no longer reported.
     deleted_below_2(&mut broker);
     drop(broker);
     let (node, writer, background) = open(&disk);
@@ -268,7 +268,7 @@ fn produce(value: &'static str) -> Bytes {
     frame(9, &request)
 }
 
-/// A client need not wait for its topic before it writes to it, and what reads ahead looks at both requests at once.
+/// A client may pipeline Produce behind CreateTopics, so validation can run before the topic exists.
 #[test]
 fn records_are_revalidated_if_the_topic_is_created_after_validation() {
     let (mut node, _writer, _background) = open(&SimDisk::new(1));
@@ -285,7 +285,7 @@ fn records_are_revalidated_if_the_topic_is_created_after_validation() {
     assert_eq!(written(&mut node, checked), (0, 0));
 }
 
-/// The answer to a Produce, with the offset.
+/// The error code and base offset of a Produce response.
 fn written(node: &mut Node, request: Request) -> (i16, i64) {
     let mut outgoing = step(node, request);
     let jobs = node.take_jobs();
@@ -334,11 +334,11 @@ fn produce_is_rejected_while_segment_writes_lag() {
         writer.write(&[node.take_group().unwrap()]).unwrap();
         taken += 1;
     }
-    // Four files of the journal.
+    // Four journal files.
     assert!((50..70).contains(&taken), "{taken}");
     assert_eq!(write(&mut node, "1"), KAFKA_STORAGE_ERROR);
     let [says] = &node.take_problems()[..] else {
-        panic!("told once");
+        panic!("reported once");
     };
     assert!(says.ends_with("Produce is rejected until they catch up"));
     let stored = background.checkpoint(NOW).unwrap();

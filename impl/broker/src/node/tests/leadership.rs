@@ -63,7 +63,7 @@ fn node_with_member() -> Node {
     node
 }
 
-/// A process may be stopped for as long as a session: what its members sent meanwhile comes after this step.
+/// A process may pause for a whole session timeout. Heartbeats sent during the pause are handled after this step.
 #[test]
 fn a_broker_pause_does_not_expire_member_sessions() {
     let session = Duration::from_millis(SESSION_MS as u64);
@@ -72,7 +72,7 @@ fn a_broker_pause_does_not_expire_member_sessions() {
     assert_eq!(members(&node), 1);
     let later = (1..=200).map(|sweeps| session * 2 + TICK * sweeps);
     later.for_each(|elapsed| drop(node.step(Event::Wake, clock(elapsed, 0))));
-    assert_eq!(members(&node), 0, "it never came back");
+    assert_eq!(members(&node), 0, "the session expires without heartbeats");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn session_timeouts_use_the_monotonic_clock() {
 #[test]
 fn a_corrupt_transaction_log_is_reported() {
     let mut node = in_memory(config());
-    // The key of a transactional id whose length goes past its end.
+    // A key whose transactional ID length exceeds the key.
     let damaged = LogRecord {
         key: vec![0, 0, 0, 9].into(),
         value: None,

@@ -24,7 +24,7 @@ fn a_deleted_topic_keeps_no_batch_in_memory() {
     node.create("gone");
     writer.write(&[node.take_group().unwrap()]).unwrap();
     let stored = background.checkpoint(NOW).unwrap();
-    // This one is in the journal only, in the place of one that was deleted.
+    // This batch is only in the journal, at the offset of one in the deleted topic.
     node.produce("gone", "1");
     node.stored(stored.below);
     assert_eq!((node.held_from("gone"), node.held_from("kept")), (0, 1));
@@ -115,7 +115,7 @@ fn a_missing_partition_directory_is_reported_by_partition_name() {
     disk.remove_dir(&dir).unwrap();
     let (mut node, mut writer, mut background) = open(&disk);
     let says = format!(
-        "t-0: the files in {dir} are gone, and with them the records from offset 0 to 1. The partition goes on at offset 2"
+        "t-0: the files in {dir} are missing, so the records from offset 0 to 1 are lost. The partition resumes at offset 2"
     );
     assert_eq!(node.take_problems(), [says]);
     node.produce("t", "3");
@@ -145,7 +145,7 @@ fn coordinators_start_empty_if_their_partition_directories_are_missing() {
     background.checkpoint(NOW).unwrap();
     drop((node, writer, background));
     let names = disk.list("topics").unwrap().into_iter();
-    // All partitions, and not the file that tells the folder from an empty mount point.
+    // All partition directories, but not the mount marker.
     for name in names.filter(|name| name.contains('-')) {
         disk.remove_dir(&format!("topics/{name}")).unwrap();
     }
@@ -157,7 +157,7 @@ fn coordinators_start_empty_if_their_partition_directories_are_missing() {
     }
 }
 
-/// An aborted transaction of one record with its marker, and something behind it.
+/// An aborted transaction of one record, its marker, and a later batch.
 fn aborted() -> [NewBatch; 3] {
     let (id, epoch) = (ProducerId::new(1), ProducerEpoch::ZERO);
     let marker = EndTxnMarker {

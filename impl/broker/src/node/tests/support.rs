@@ -25,7 +25,7 @@ pub(super) const CLOCK: Clock = Clock {
     elapsed: Duration::ZERO,
 };
 
-/// A node that lets go of every batch as soon as segments have it.
+/// A node that evicts every batch as soon as it is in a segment.
 pub(super) fn open(disk: &SimDisk) -> (Node, Writer, Background) {
     open_with(disk, Options::default())
 }

@@ -1,4 +1,4 @@
-//! What the application does, what goes wrong, and what must hold in the end.
+//! Application actions, faults and final invariants.
 
 use super::*;
 
@@ -64,7 +64,7 @@ impl World {
         self.call(Call::InitTransactions);
     }
 
-    /// An answer to the client is lost, with its connection.
+    /// A response to the client is lost, with its connection.
     pub(super) fn lose(&mut self, at: usize) {
         match self.flight.get(at).cloned() {
             Some(Message::ToClient(connection, _)) => {
@@ -140,8 +140,8 @@ impl World {
         }
     }
 
-    /// In TV1 batches to one partition keep their order, as they do on a connection: a leader that does not know the
-    /// producer takes any first sequence, and would refuse what should have come before for ever.
+    /// In TV1, batches to one partition keep their order, as on a connection. A leader accepts any first sequence from
+    /// an unknown producer, and would then reject the earlier batches forever.
     pub(super) fn earliest_like(&self, at: usize) -> usize {
         let place = |message: &Message| match message {
             Message::Produce(batch) => Some(batch.partition.clone()),

@@ -1,5 +1,5 @@
-//! The cores together: a producer that crashes, its coordinator, two data partitions and a group, with messages in any
-//! order, lost answers and (in TV2) copies. At the end a read_committed reader sees whole transactions only.
+//! The state machines together: a crashing producer, its coordinator, two data partitions and a group, with reordering,
+//! lost responses and (in TV2) duplicates. At the end a read_committed consumer sees only complete transactions.
 
 mod acts;
 mod wires;
@@ -37,7 +37,7 @@ enum Message {
     Verified(usize, RequestId, Result<(), ErrorCode>),
 }
 
-/// Who waits for a coordinator's answer.
+/// The recipient of a coordinator's response.
 #[derive(Clone, Debug)]
 enum Origin {
     Client(u64),
@@ -45,7 +45,7 @@ enum Origin {
     Nobody,
 }
 
-/// Who waits for a partition's answer.
+/// The recipient of a partition's response.
 #[derive(Clone, Debug)]
 enum Waiter {
     Batch(ProduceBatch),
@@ -77,7 +77,7 @@ struct World {
     flight: Vec<Message>,
     origins: BTreeMap<u64, Origin>,
     waiters: BTreeMap<RequestId, Waiter>,
-    /// Names the request of the client that is on its way: an answer to an earlier one is late.
+    /// Identifies the client's in-flight request; a response to an earlier one is stale.
     connection: u64,
     next: u64,
     now: i64,
@@ -192,7 +192,8 @@ proptest! {
         play(TransactionVersion::V2, &steps);
     }
 
-    /// TV1 without copies and late requests, against which it has no defence (KAFKA-17754), and in order by partition.
+    /// TV1 without duplicates and delayed requests, against which it has no defence (KAFKA-17754), and ordered per
+    /// partition.
     #[test]
     fn tv1_transactions_are_all_or_nothing(
         steps in proptest::collection::vec((0_u8..26, any::<usize>()), 0..200),

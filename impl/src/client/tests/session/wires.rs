@@ -1,4 +1,4 @@
-//! Carries messages between the cores.
+//! Carries messages between the state machines.
 
 use super::*;
 

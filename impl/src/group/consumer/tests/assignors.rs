@@ -28,7 +28,7 @@ fn counts() -> impl Strategy<Value = BTreeMap<TopicId, i32>> {
         .prop_map(|counts| (0..TOPICS).map(topic_id).zip(counts).collect())
 }
 
-/// Each partition has one member, which reads its topic; those of a topic that nobody reads have none.
+/// Each partition has one owner, which subscribes to its topic. Topics without subscribers are unassigned.
 fn check_complete(
     members: &[Candidate],
     counts: &BTreeMap<TopicId, i32>,
@@ -58,7 +58,7 @@ proptest! {
     fn the_uniform_assignor_is_balanced_and_sticky(members in members(), counts in counts(), leaver in 0..7_usize) {
         let targets = uniform::assign(&members, &counts);
         check_complete(&members, &counts, &targets);
-        // No partition could go to somebody with two fewer.
+        // No partition could move to a subscriber with two fewer partitions.
         for (from, target) in members.iter().zip(&targets) {
             for topic in target.keys().filter(|it| from.topics.contains(*it)) {
                 for (to, other) in members.iter().zip(&targets) {
@@ -77,7 +77,7 @@ proptest! {
             check_complete(&members, &counts, &next);
             for (member, target) in members.iter().zip(&next).filter(|_| same) {
                 let keeps = member.target.iter().all(|(topic, had)| had.is_subset(&target[topic]));
-                prop_assert!(keeps, "who stays keeps all when another one leaves");
+                prop_assert!(keeps, "remaining members keep their partitions");
             }
         }
     }

@@ -1,5 +1,5 @@
-//! Random lives of a group: whatever members do, no partition has two of them, what the log says is what the coordinator
-//! knows, and once everybody does as told the group comes to rest.
+//! Random group histories: no partition ever has two owners, the log matches the coordinator's state, and the group
+//! converges once all members follow their assignments.
 
 use std::collections::BTreeMap;
 
@@ -12,12 +12,12 @@ use crate::types::Offset;
 #[derive(Clone, Debug)]
 enum Act {
     Join(u8, &'static str),
-    /// Says that it has what it was told, or also what it is to give up.
+    /// Reports its assignment as owned, optionally with the partitions that it must revoke.
     Beat(u8, bool),
     Leave(u8),
     Grow(char),
     Pass(i64),
-    /// What was appended since the last replication is taken back.
+    /// Rolls back the appends since the last replication.
     Fail,
 }
 
@@ -34,7 +34,7 @@ fn act() -> impl Strategy<Value = Act> {
     ]
 }
 
-/// What each client has. It takes nothing before it is told, and gives up what it is told to, at once or later.
+/// Each client's owned partitions. It acquires only assigned ones, and revokes either immediately or later.
 type Clients = BTreeMap<u8, (i32, TopicPartitions)>;
 
 fn take(clients: &mut Clients, member: u8, answer: &HeartbeatAnswer) {
@@ -98,7 +98,7 @@ fn carry_out(host: &mut Host, clients: &mut Clients, act: &Act) {
     }
 }
 
-/// What the log has of the groups.
+/// The groups as replayed from the log.
 pub(super) fn written(group: &GroupCoordinator) -> Vec<(GroupId, ConsumerGroup)> {
     let groups = group.consumers.iter().map(|(id, group)| {
         let mut group = ConsumerGroup {
@@ -142,7 +142,7 @@ fn check(host: &Host) {
     let batches: Vec<_> = log.batches_from(Offset::ZERO).cloned().collect();
     again
         .replay(leader_epoch, &batches, &no_codecs)
-        .expect("a good log");
+        .expect("a valid log");
     again.loaded(leader_epoch, Timestamp::from_millis(0));
     assert_eq!(written(&again), written(&host.group));
 }

@@ -1,4 +1,4 @@
-//! Who joins, leaves, is fenced or dropped, and how partitions go from one to the other.
+//! Joining, leaving, fencing and removal of members, and reassignment of partitions.
 
 use super::*;
 use crate::error_code::ErrorCode;
@@ -6,7 +6,7 @@ use crate::group::{Answer, Effect, JoinGroup, LeaveGroup};
 use crate::types::RequestId;
 
 fn code(result: Result<HeartbeatAnswer, ConsumerGroupError>) -> i16 {
-    result.expect_err("a refusal").code()
+    result.expect_err("an error").code()
 }
 
 #[test]
@@ -17,9 +17,9 @@ fn the_first_member_is_assigned_all_partitions() {
         (2, partitions(&[(b'a', &[0, 1]), (b'b', &[0])]))
     );
     assert_eq!(host.value().state(), ConsumerGroupState::Stable);
-    // Nothing has changed, so nothing is told or written.
+    // Nothing has changed, so no assignment is returned and nothing is written.
     let end = host.group.partition().log().end_offset();
-    let answer = host.send(&beating("m", 2)).expect("a good heartbeat");
+    let answer = host.send(&beating("m", 2)).expect("a valid heartbeat");
     assert_eq!((answer.epoch, answer.assignment), (2, None));
     assert_eq!(host.group.partition().log().end_offset(), end);
 }
@@ -30,7 +30,7 @@ fn a_partition_is_revoked_before_it_is_reassigned() {
     host.join("m", "a");
     assert_eq!(host.join("n", "a"), (3, partitions(&[])));
     assert_eq!(host.value().state(), ConsumerGroupState::Reconciling);
-    // `m` stays at its epoch until it has given up what is not in its assignment.
+    // `m` stays at its epoch until it has revoked the partitions outside its assignment.
     let told = host.beat("m", partitions(&[(b'a', &[0, 1])]));
     assert_eq!(
         (told.epoch, told.assignment),
@@ -39,7 +39,7 @@ fn a_partition_is_revoked_before_it_is_reassigned() {
     assert_eq!(host.send(&beating("n", 3)).expect("waits").assignment, None);
     let told = host.beat("m", partitions(&[(b'a', &[0])]));
     assert_eq!((told.epoch, told.assignment), (3, None));
-    let told = host.send(&beating("n", 3)).expect("goes on");
+    let told = host.send(&beating("n", 3)).expect("a valid heartbeat");
     assert_eq!(told.assignment, Some(partitions(&[(b'a', &[1])])));
     assert_eq!(host.value().state(), ConsumerGroupState::Stable);
 }
@@ -72,14 +72,14 @@ fn a_wrong_epoch_returns_fenced_member_epoch_unless_a_response_was_lost() {
     assert_eq!(
         code(host.send(&beating("m", 2))),
         110,
-        "it does not say what it has"
+        "no owned partitions in the request"
     );
     let mut lost = beating("m", 2);
     lost.owned = Some(partitions(&[(b'a', &[0])]));
-    assert_eq!(host.send(&lost).expect("the answer was lost").epoch, 3);
+    assert_eq!(host.send(&lost).expect("the response was lost").epoch, 3);
     lost.owned = Some(partitions(&[(b'a', &[0, 1])]));
     assert_eq!(code(host.send(&lost)), 110);
-    // Whoever has given everything up joins again.
+    // A member that has revoked everything can rejoin.
     assert_eq!(host.join("m", "a"), (3, partitions(&[(b'a', &[0])])));
 }
 
@@ -108,18 +108,18 @@ fn a_rejoining_static_member_keeps_its_assignment() {
     away.instance_id = Some(GroupInstanceId::new("i"));
     assert_eq!(host.send(&away).expect("goes").epoch, -2);
     let epoch = host.value().epoch();
-    let back = host.send(&static_join("m2")).expect("is back");
+    let back = host.send(&static_join("m2")).expect("rejoins");
     assert_eq!(
         (back.epoch, host.value().epoch()),
         (epoch, epoch),
-        "nobody else is moved"
+        "no rebalance"
     );
     assert_eq!(back.assignment, Some(had));
     let held = host.member("m2").current.assigned.clone();
     let mut since = held.values().flat_map(|it| it.values());
     assert!(
         since.all(|it| *it == 0),
-        "any epoch is good for what it had"
+        "any epoch is valid for its previous partitions"
     );
     away.epoch = epoch;
     assert_eq!(code(host.send(&away)), 82, "FENCED_INSTANCE_ID");
@@ -144,7 +144,7 @@ fn session_and_rebalance_timeouts_remove_a_member() {
     );
     host.step(Input::Tick);
     assert_eq!(host.members(), ["n"]);
-    // `n` has all now, and keeps what it should give up to the next one.
+    // `n` now owns everything, and does not revoke any partition for the next member.
     host.settle();
     host.join("o", "a");
     let all = partitions(&[(b'a', &[0, 1])]);
@@ -166,13 +166,15 @@ fn new_topics_and_partitions_are_assigned() {
     assert_eq!(host.join("m", "ab"), (2, partitions(&[(b'a', &[0])])));
     host.set_topic('b', 1);
     host.set_topic('a', 2);
-    let answer = host.send(&beating("m", 2)).expect("a good heartbeat");
+    let answer = host.send(&beating("m", 2)).expect("a valid heartbeat");
     let all = partitions(&[(b'a', &[0, 1]), (b'b', &[0])]);
     assert_eq!((answer.epoch, answer.assignment), (3, Some(all)));
-    // A topic that nobody reads changes nothing.
+    // A topic without subscribers changes nothing.
     host.set_topic('c', 1);
     assert_eq!(
-        host.send(&beating("m", 3)).expect("a good heartbeat").epoch,
+        host.send(&beating("m", 3))
+            .expect("a valid heartbeat")
+            .epoch,
         3
     );
 }
@@ -187,7 +189,7 @@ fn a_regex_is_resolved_again_when_topics_change() {
     host.set_topic('b', 2);
     let answer = host
         .send(&beating("m", answer.epoch))
-        .expect("a good heartbeat");
+        .expect("a valid heartbeat");
     assert_eq!(answer.assignment, Some(partitions(&[(b'b', &[0, 1])])));
 }
 
@@ -200,7 +202,9 @@ fn the_assignment_interval_delays_the_next_assignment() {
     assert_eq!(host.join("n", "a").0, 2);
     host.now = 1001;
     assert_eq!(
-        host.send(&beating("n", 2)).expect("a good heartbeat").epoch,
+        host.send(&beating("n", 2))
+            .expect("a valid heartbeat")
+            .epoch,
         3
     );
 }
@@ -211,7 +215,7 @@ fn the_assignor_preferred_by_most_members_is_used() {
     host.join("m", "a");
     let mut beat = beating("m", 2);
     beat.assignor = Some("range".to_owned());
-    assert_eq!(host.send(&beat).expect("a good heartbeat").epoch, 3);
+    assert_eq!(host.send(&beat).expect("a valid heartbeat").epoch, 3);
     assert_eq!(
         host.value().assignor(&host.group.consumer_config),
         Assignor::Range
@@ -242,7 +246,7 @@ fn a_joining_heartbeat_must_have_all_required_fields() {
             .map_err(|it| it.code())
     };
     assert_eq!(check(|_| ()), Ok(2));
-    // Epoch 0 is for whoever joins, also where nothing is read.
+    // Epoch 0 is reserved for joining, even with an empty subscription.
     assert_eq!(check(|it| it.topics = Some(BTreeSet::new())), Ok(1));
     assert_eq!(check(|it| it.member_id = MemberId::new("")), Err(42));
     assert_eq!(check(|it| it.group = GroupId::new("")), Err(42));
@@ -255,7 +259,7 @@ fn a_joining_heartbeat_must_have_all_required_fields() {
     assert_eq!(check(|it| it.topics = None), Err(42));
     assert_eq!(check(|it| it.epoch = -3), Err(42));
     assert_eq!(check(|it| it.epoch = 1), Err(69), "GROUP_ID_NOT_FOUND");
-    // Version 0: the coordinator makes the id.
+    // Version 0: the coordinator generates the member ID.
     let mut join = joining("", "a");
     join.fresh_member_id = Some(MemberId::new("f"));
     assert_eq!(
@@ -287,7 +291,7 @@ fn leave_group_removes_consumer_protocol_members() {
             } => Some(result),
             _ => None,
         });
-        (answer.expect("an answer"), host.members())
+        (answer.expect("a response"), host.members())
     };
     let both = vec!["m".to_owned(), "n".to_owned()];
     let unknown = Err(ErrorCode::UnknownMemberId);
@@ -299,7 +303,7 @@ fn leave_group_removes_consumer_protocol_members() {
     assert_eq!(leave("n", None), (Ok(()), vec![]));
 }
 
-/// What JoinGroup of the classic protocol is told.
+/// The error of a classic JoinGroup.
 fn join_classic(host: &mut Host, member: &str) -> Option<ErrorCode> {
     let effects = host.step(Input::JoinGroup(JoinGroup {
         request: RequestId(1),
@@ -338,7 +342,7 @@ fn an_empty_group_can_change_its_protocol() {
     assert_eq!(join_classic(&mut host, ""), None);
     assert_eq!(host.group.consumer_group(&GroupId::new(G)), None);
     assert_eq!(code(host.send(&joining("m", "a"))), 69);
-    // The classic member does not ask for its assignment.
+    // The classic member never sends SyncGroup.
     for _ in 0..4 {
         host.now += 10_000;
         host.step(Input::Tick);

@@ -1,4 +1,4 @@
-//! A group goes from the classic protocol to that of KIP-848 while its members run, and back.
+//! Online migration of a group from the classic protocol to KIP-848, and back.
 
 use super::party::{Classic, Party, of_a};
 use super::*;
@@ -12,7 +12,7 @@ fn group() -> GroupId {
     GroupId::new(G)
 }
 
-/// The partitions of `a` that a member of KIP-848 is told, or has.
+/// The partitions of `a` that are assigned to a KIP-848 member.
 fn told(answer: HeartbeatAnswer) -> Vec<i32> {
     let partitions = answer.assignment.unwrap_or_default().into_values();
     partitions.flatten().collect()
@@ -27,29 +27,33 @@ fn members_of_both_protocols_share_the_partitions() {
     let mut party = Party::new(4);
     let mut old = party.classic(&[&[0, 1], &[2, 3]]);
     let answer = party.send(&joining("new", "a")).expect("joins");
-    assert_eq!((answer.epoch, told(answer)), (2, vec![]), "all are taken");
+    assert_eq!(
+        (answer.epoch, told(answer)),
+        (2, vec![]),
+        "all partitions are owned"
+    );
     assert_eq!(party.host.group.group(&group()), None);
     assert_eq!(party.host.value().state(), ConsumerGroupState::Reconciling);
     for member in &mut old {
-        // A SyncGroup that comes late is told the same.
+        // A late SyncGroup gets the same assignment.
         let late = party.syncs(member, &[]);
-        let late = party.synced(late).expect("an answer");
+        let late = party.synced(late).expect("a response");
         assert_eq!(late, Err(ErrorCode::RebalanceInProgress));
         assert_eq!(party.beats(member), Err(ErrorCode::RebalanceInProgress));
         party.catches_up(member, "a");
         assert_eq!(member.generation, 2);
         assert_eq!(party.beats(member), Ok(()));
     }
-    let answer = party.send(&beating("new", 2)).expect("goes on");
+    let answer = party.send(&beating("new", 2)).expect("a valid heartbeat");
     let mut all = told(answer);
-    assert!(!all.is_empty(), "the new member has something to do");
+    assert!(!all.is_empty(), "the new member has partitions");
     all.extend(old.iter().flat_map(|it| numbers(&it.has)));
     all.sort_unstable();
     assert_eq!(all, [0, 1, 2, 3]);
     assert_eq!(party.host.value().state(), ConsumerGroupState::Stable);
 }
 
-/// KIP-429: it reads on while it joins, and gives up only what it is to.
+/// KIP-429: it keeps consuming while it rejoins, and revokes only the reassigned partitions.
 #[test]
 fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
     let mut party = Party::new(2);
@@ -64,7 +68,7 @@ fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
     party.catches_up(&mut old, "a");
     assert_eq!((old.generation, old.has.clone()), (2, of_a(&[0])));
     assert_eq!(party.beats(&old), Ok(()));
-    let goes_on = party.send(&beating("new", 2)).expect("goes on");
+    let goes_on = party.send(&beating("new", 2)).expect("a valid heartbeat");
     assert_eq!(told(goes_on), [1]);
 }
 
@@ -90,7 +94,7 @@ fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
     assert_eq!(leaders.count(), 1, "one of them assigns");
 }
 
-/// Whoever was silent for too long, or did not come when it was called, goes; the group goes back for that too.
+/// A member is removed on a session or rebalance timeout, which can also downgrade the group.
 #[test]
 fn timed_out_members_are_removed_and_can_trigger_a_downgrade() {
     let mut party = Party::new(2);
@@ -143,7 +147,7 @@ fn each_migration_policy_is_enforced() {
         party.host.configure(|it| it.migration = policy);
         party.host.join("new", "a");
         let request = party.joins(&Classic::default(), "a");
-        let joined = party.joined(request).expect("an answer");
+        let joined = party.joined(request).expect("a response");
         let Ok(joined) = joined else {
             assert_eq!(joined, Err(ErrorCode::InconsistentGroupProtocol));
             assert_eq!(policy, MigrationPolicy::Disabled);
@@ -154,7 +158,7 @@ fn each_migration_policy_is_enforced() {
         let is_classic = party.host.group.group(&group()).is_some();
         assert_eq!(is_classic, downgrades, "{policy:?}");
         if !is_classic {
-            // Nobody is left who would make the next assignment by a heartbeat of KIP-848.
+            // No member remains whose ConsumerGroupHeartbeat would compute the next assignment.
             let mut member = Classic {
                 id: joined.member_id.as_str().to_owned(),
                 generation: joined.generation.get(),
@@ -173,7 +177,7 @@ fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
         let mut party = Party::new(2);
         party.classic(&[&[0, 1], &[]]);
         change(&mut party);
-        let refused = party.send(&joining("new", "a")).expect_err("a refusal");
+        let refused = party.send(&joining("new", "a")).expect_err("an error");
         assert_eq!(refused.code(), 69, "GROUP_ID_NOT_FOUND");
         assert!(
             party.host.group.group(&group()).is_some(),
@@ -205,11 +209,11 @@ fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
     assert!(others.contains("not consumer"), "{others}");
     let mut party = Party::new(2);
     party.classic(&[&[0, 1]]);
-    let late = party.send(&beating("new", 7)).expect_err("a refusal");
+    let late = party.send(&beating("new", 7)).expect_err("an error");
     assert!(late.to_string().contains("epoch 0"), "{late}");
 }
 
-/// By its static id a member is the same one, whatever it speaks.
+/// The instance ID identifies a member across both protocols.
 #[test]
 fn a_static_member_changes_its_protocol() {
     let mut party = Party::new(3);
@@ -225,10 +229,10 @@ fn a_static_member_changes_its_protocol() {
     assert!(!had.is_empty());
     let mut back = joining("new", "a");
     back.instance_id = Some(GroupInstanceId::new("i"));
-    let answer = party.send(&back).expect("takes its place");
+    let answer = party.send(&back).expect("replaces the static member");
     assert_eq!(told(answer), had);
     assert_eq!(party.beats(&member), Err(ErrorCode::FencedInstanceId));
-    // And back, without a word: the other one is still of KIP-848.
+    // And back, without leaving first. The other member still uses KIP-848.
     member.id.clear();
     party.catches_up(&mut member, "a");
     assert_eq!(numbers(&member.has), had);
@@ -236,7 +240,7 @@ fn a_static_member_changes_its_protocol() {
     assert!(party.host.group.group(&group()).is_some());
 }
 
-/// The last member of KIP-848 comes back by the classic protocol: the group is of that before the member joins it.
+/// The last KIP-848 member rejoins with the classic protocol: the group downgrades before the member joins.
 #[test]
 fn the_last_static_kip_848_member_rejoining_as_classic_downgrades_the_group() {
     let mut party = Party::new(1);
@@ -301,7 +305,7 @@ pub(super) fn read_again(party: &Party) -> GroupCoordinator {
     let batches: Vec<_> = log.batches_from(Offset::ZERO).cloned().collect();
     again
         .replay(leader_epoch, &batches, &no_codecs)
-        .expect("a good log");
+        .expect("a valid log");
     again.loaded(leader_epoch, now);
     again.set_topics(party.host.topics.clone());
     again
@@ -321,9 +325,9 @@ fn a_migrated_group_survives_a_restart() {
     assert_eq!(
         party.host.members(),
         ["new"],
-        "their sessions are as long as they asked for"
+        "classic members keep their session timeouts"
     );
-    // Members of a group that has just gone back have still to join again, or nobody reads what the last one had.
+    // The members of a just-downgraded group must still rejoin, or the departed member's partitions stay unassigned.
     let mut party = Party::new(2);
     party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
@@ -332,10 +336,14 @@ fn a_migrated_group_survives_a_restart() {
     let phase = |party: &Party| party.host.group.group(&group()).map(|it| it.phase());
     assert_eq!(phase(&party), Some(GroupPhase::PreparingRebalance));
     party.pass(20_000);
-    assert_eq!(phase(&party), None, "nobody came, and nothing was left");
+    assert_eq!(
+        phase(&party),
+        None,
+        "no member rejoined, so the group was removed"
+    );
 }
 
-/// What the disk has refused has not been: the group has the protocol that it had.
+/// A failed append is rolled back: the group keeps its previous protocol.
 #[test]
 fn a_failed_append_rolls_back_the_migration() {
     let mut party = Party::new(2);
@@ -373,5 +381,5 @@ fn a_failed_append_rolls_back_the_migration() {
     assert_eq!(party.host.group.group(&group()), None);
     let is_told = |it: &Effect| matches!(it, Effect::Reply { request, .. } if request.0 == 99);
     let told = effects.iter().any(is_told);
-    assert!(told, "nobody waits for ever");
+    assert!(told, "the waiting request gets a response");
 }

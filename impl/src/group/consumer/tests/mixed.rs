@@ -1,5 +1,5 @@
-//! Random lives of a group whose members speak both protocols: whatever they do, no two of them may move the offsets of one
-//! partition, the log says what the coordinator knows, and once nobody comes or goes each partition has a reader.
+//! Random histories of a group with members of both protocols: no two members can commit offsets for one partition, the
+//! log matches the coordinator's state, and once membership is stable each partition has an owner.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,15 +18,15 @@ const PARTITIONS: i32 = 4;
 
 #[derive(Clone, Debug)]
 enum Act {
-    /// Comes, by the classic protocol or not.
+    /// Joins, with the classic protocol or KIP-848.
     Come(u8, bool),
     Work(u8),
     Leave(u8),
     Vanish(u8),
     Pass(i64),
-    /// Somebody comes by KIP-848, and what that wrote is taken back.
+    /// A KIP-848 member joins, and the append is rolled back.
     FailToCome,
-    /// The same of somebody who leaves.
+    /// The same for a member that leaves.
     FailToLeave(u8),
 }
 
@@ -45,7 +45,7 @@ fn act() -> impl Strategy<Value = Act> {
 
 #[derive(Debug)]
 enum Waits {
-    /// For nothing: it has its partitions.
+    /// Not waiting: it has its partitions.
     No,
     ToJoin,
     Joined(RequestId),
@@ -67,7 +67,7 @@ fn numbers(of: &ByTopic) -> BTreeSet<i32> {
 }
 
 impl Client {
-    /// Who it is for the coordinator, and what it takes for its own.
+    /// Its member ID and generation, and the partitions that it believes it owns.
     fn holds(&self) -> (&str, i32, BTreeSet<i32>) {
         match self {
             Self::Old(member, _) => (&member.id, member.generation, numbers(&member.has)),
@@ -75,7 +75,7 @@ impl Client {
         }
     }
 
-    /// The next thing that it does.
+    /// Takes its next step.
     fn work(&mut self, party: &mut Party) {
         match self {
             Self::Old(member, waits) => work_as_classic(member, waits, party),
@@ -106,7 +106,7 @@ impl Client {
     }
 }
 
-/// It gives everything up before it joins again.
+/// It revokes everything before it rejoins.
 fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut Party) {
     let failed = |member: &mut Classic, code| {
         member.has.clear();
@@ -146,7 +146,7 @@ fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut Party) {
     };
 }
 
-/// What a leader gives to each member. Nobody else is told of members.
+/// The leader's assignment for each member. Only the leader receives the member list.
 fn shares(joined: &Joined) -> Vec<(String, ByTopic)> {
     let members = joined.members.iter().enumerate();
     let share = |(place, member): (usize, &crate::group::JoinedMember)| {
@@ -208,7 +208,7 @@ fn carry_out(party: &mut Party, clients: &mut Clients, act: &Act, turn: usize) {
     }
 }
 
-/// Whether the coordinator would take an offset of this partition.
+/// Whether the coordinator would accept an offset commit for this partition.
 fn may_move(party: &Party, (id, generation): (&str, i32), partition: i32) -> bool {
     let member = MemberIdentity {
         generation: GenerationId::from_wire(generation),
@@ -238,7 +238,7 @@ fn check(party: &Party, clients: &Clients) {
     let group = &party.host.group;
     assert!(
         group.consumer_group(&id).is_none() || group.group(&id).is_none(),
-        "it speaks one protocol"
+        "the group has one type"
     );
     for partition in 0..PARTITIONS {
         let movers = clients.values().filter(|client| {
@@ -262,7 +262,7 @@ proptest! {
             carry_out(&mut party, &mut clients, act, turn);
             check(&party, &clients);
         }
-        // Whoever has vanished is waited for until its session ends.
+        // A crashed member stays until its session times out.
         for _ in 0..200 {
             party.pass(500);
             clients.values_mut().for_each(|client| client.work(&mut party));

@@ -1,4 +1,4 @@
-//! Consumer groups: each rule by name, then random lives.
+//! Consumer groups: each rule by name, then random histories.
 
 mod assignors;
 mod events;
@@ -33,7 +33,7 @@ struct Host {
     now: i64,
 }
 
-/// An expression is a beginning of names.
+/// Treats a regex as a prefix of topic names.
 fn begins_with(prefix: &str, topics: &Topics) -> BTreeSet<TopicName> {
     let names = topics.names().filter(|it| it.as_str().starts_with(prefix));
     names.cloned().collect()
@@ -94,21 +94,26 @@ impl Host {
         Ok(turn.answer)
     }
 
-    /// Joins to read topics; the epoch, and what the member is to have.
+    /// Joins with this subscription. Returns the member epoch and assignment.
     fn join(&mut self, member: &str, topics: &str) -> (i32, TopicPartitions) {
         let answer = self.send(&joining(member, topics)).expect("joins");
-        (answer.epoch, answer.assignment.expect("told to who joins"))
+        (
+            answer.epoch,
+            answer
+                .assignment
+                .expect("a joining member gets an assignment"),
+        )
     }
 
-    /// Comes with the epoch that the coordinator knows, and says what it has.
+    /// Heartbeats with the current member epoch and these owned partitions.
     fn beat(&mut self, member: &str, owned: TopicPartitions) -> HeartbeatAnswer {
         let epoch = self.member(member).current.epoch;
         let mut beat = beating(member, epoch);
         beat.owned = Some(owned);
-        self.send(&beat).expect("a good heartbeat")
+        self.send(&beat).expect("a valid heartbeat")
     }
 
-    /// Comes again and does as it is told, until nobody is told anything new.
+    /// Heartbeats and follows the assignments until none changes.
     fn settle(&mut self) {
         for _ in 0..20 {
             let before = self.group.consumer_group(&GroupId::new(G)).cloned();
@@ -123,7 +128,7 @@ impl Host {
                 return;
             }
         }
-        panic!("the group does not come to rest");
+        panic!("the group does not converge");
     }
 
     fn value(&self) -> &ConsumerGroup {

@@ -1,4 +1,4 @@
-//! Offsets of consumer groups: who commits and fetches them, plainly and in a transaction, and what deletes them.
+//! Offsets of consumer groups: plain and transactional commits, fetches and deletion.
 
 use super::*;
 use crate::error_code::ErrorCode;
@@ -31,7 +31,7 @@ fn commit(host: &mut Host, member: &str, epoch: i32, partition: i32) -> Result<(
         } => Some(lines[0].1),
         _ => None,
     });
-    answer.expect("an answer")
+    answer.expect("a response")
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn an_older_member_epoch_can_commit_only_partitions_owned_since_then() {
     host.settle();
     assert_eq!(host.member("m").current.epoch, 3);
     assert_eq!(commit(&mut host, "m", 3, 0), Ok(()));
-    // It has had partition 0 since epoch 2; partition 1 is another's by now, and it is `n`'s only since epoch 3.
+    // `m` has owned partition 0 since epoch 2. Partition 1 now belongs to `n`, but only since epoch 3.
     assert_eq!(commit(&mut host, "m", 2, 0), Ok(()));
     assert_eq!(
         commit(&mut host, "m", 2, 1),
@@ -106,7 +106,7 @@ fn a_group_is_deleted_with_its_offsets() {
 }
 
 #[test]
-fn offsets_expire_once_no_member_subscribes_to_their_topic() {
+fn offsets_expire_after_the_last_member_leaves() {
     let mut host = Host::new(&[('a', 1)]);
     host.join("m", "a");
     assert_eq!(commit(&mut host, "m", 2, 0), Ok(()));

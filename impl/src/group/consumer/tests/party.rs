@@ -10,7 +10,7 @@ use crate::group::{Answer, Heartbeat, JoinGroup, Joined, LeaveGroup, SyncGroup};
 use crate::records::assignment::{Assignment, ByTopic, encode};
 use crate::types::{GenerationId, RequestId};
 
-/// A coordinator, and what it has answered.
+/// A coordinator and its responses.
 pub(super) struct Party {
     pub(super) host: Host,
     answers: BTreeMap<RequestId, Answer>,
@@ -38,7 +38,7 @@ fn subscription(topics: &str, owned: &ByTopic) -> Bytes {
     let mut bytes = vec![0, 1, 0, 0, 0, topics.len() as u8];
     topics.bytes().for_each(|name| bytes.extend([0, 1, name]));
     bytes.extend([0xff; 4]);
-    // Its partitions stand there as in an assignment, but for that one's version and data.
+    // Owned partitions are encoded as in an assignment, without its version and user data.
     let owned = encode(0, owned).expect("fits");
     bytes.extend(&owned[2..owned.len() - 4]);
     bytes.into()
@@ -105,7 +105,7 @@ impl Party {
         self.step(Input::Tick);
     }
 
-    /// A heartbeat of KIP-848, after which others may have heard something.
+    /// A ConsumerGroupHeartbeat, which may also complete requests of other members.
     pub(super) fn send(
         &mut self,
         beat: &ConsumerHeartbeat,
@@ -124,11 +124,11 @@ impl Party {
         self.ask(|request| Input::JoinGroup(member.join(topics, request)))
     }
 
-    /// What JoinGroup was answered, if it was yet.
+    /// The JoinGroup response, if it has arrived.
     pub(super) fn joined(&mut self, request: RequestId) -> Option<Result<Joined, ErrorCode>> {
         match self.answers.remove(&request)? {
             Answer::JoinGroup(answer) => Some(answer.map_err(|it| it.code)),
-            other => panic!("{other:?} is no answer to JoinGroup"),
+            other => panic!("{other:?} is not a JoinGroup response"),
         }
     }
 
@@ -156,7 +156,7 @@ impl Party {
                 let read = |it: Bytes| Assignment::decode(&it).expect("an assignment").partitions;
                 Some(answer.map(read))
             }
-            other => panic!("{other:?} is no answer to SyncGroup"),
+            other => panic!("{other:?} is not a SyncGroup response"),
         }
     }
 
@@ -172,7 +172,7 @@ impl Party {
         });
         match self.answers.remove(&request) {
             Some(Answer::Heartbeat(answer)) => answer,
-            other => panic!("{other:?} is no answer to Heartbeat"),
+            other => panic!("{other:?} is not a Heartbeat response"),
         }
     }
 
@@ -187,7 +187,7 @@ impl Party {
         });
     }
 
-    /// A member of KIP-848 gives up what it is told to.
+    /// A KIP-848 member revokes the partitions that are no longer assigned to it.
     pub(super) fn gives_up(&mut self, member: &str) {
         for _ in 0..2 {
             let has = self
@@ -202,16 +202,16 @@ impl Party {
         }
     }
 
-    /// Among members of KIP-848: joins again, and takes what it is assigned.
+    /// In a KIP-848 group: rejoins and accepts its assignment.
     pub(super) fn catches_up(&mut self, member: &mut Classic, topics: &str) {
         let request = self.joins(member, topics);
-        let joined = self.joined(request).expect("nobody is waited for");
+        let joined = self.joined(request).expect("an immediate response");
         let joined = joined.expect("joins");
         member.id = joined.member_id.as_str().to_owned();
         member.generation = joined.generation.get();
         assert_eq!((joined.leader.as_str(), joined.members.len()), ("", 0));
         let request = self.syncs(member, &[]);
-        let synced = self.synced(request).expect("nobody is waited for");
+        let synced = self.synced(request).expect("an immediate response");
         member.has = synced.expect("an assignment");
     }
 

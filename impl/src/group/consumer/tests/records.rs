@@ -100,7 +100,7 @@ proptest! {
             ConsumerGroupKey::Current(group, member),
         ] {
             if let Ok(value) = key.decode_value(&value) {
-                let again = value.encode().expect("what was read fits");
+                let again = value.encode().expect("a decoded value can be encoded");
                 prop_assert_eq!(key.decode_value(&again), Ok(value));
             }
         }

@@ -40,7 +40,7 @@ fn request(session_id: i32, epoch: i32) -> SessionRequest {
     }
 }
 
-/// A line with so many bytes of records.
+/// A partition response with this many bytes of records.
 fn line(high_watermark: i64, bytes: usize) -> PartitionData {
     PartitionData::default()
         .with_high_watermark(high_watermark)
@@ -93,11 +93,11 @@ fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
     assert_eq!(turn(|_| line(0, 0), &[], &[]), [0; 0]);
     let some = |it| if it < 2 { line(1, 9) } else { line(0, 0) };
     assert_eq!(turn(some, &[], &[]), [0, 1]);
-    // Both have gone behind the others.
+    // Both have moved behind the others.
     assert_eq!(turn(|_| line(2, 9), &[(0, 1), (1, 1)], &[]), [2, 3, 0, 1]);
-    // Whoever is new is told, and whoever is forgotten is not.
+    // An added partition is returned, and a forgotten one is not.
     assert_eq!(turn(|_| line(2, 0), &[(9, 0)], &[key(2), key(0)]), [9]);
-    // An error is told for as long as it lasts, and so is its end.
+    // An error is returned while it lasts, and the partition once more when it clears.
     let failed = |it| match it {
         3 => line(-1, 0).with_error_code(6),
         _ => line(2, 0),
@@ -105,7 +105,7 @@ fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
     assert_eq!(turn(failed, &[], &[]), [3]);
     assert_eq!(turn(failed, &[], &[]), [3]);
     assert_eq!(turn(|_| line(2, 0), &[], &[]), [3]);
-    // A log that was cut at its start.
+    // The log start offset has advanced.
     assert_eq!(
         turn(|_| line(2, 0).with_log_start_offset(1), &[], &[]),
         [3, 1, 9]
@@ -131,7 +131,7 @@ fn a_wrong_session_id_epoch_or_topic_id_mode_is_rejected() {
         ask(request(id, 1)),
         Ok(Context::Incremental { id, epoch: 2 })
     );
-    // Once more, since the response was lost.
+    // A retry after a lost response.
     assert_eq!(ask(request(id, 1)), Err(InvalidFetchSessionEpoch));
     assert_eq!(ask(request(id, -1)), Ok(Context::Sessionless));
     assert_eq!(ask(request(id, 2)), Err(FetchSessionIdNotFound));
@@ -197,7 +197,7 @@ fn session_ids_are_positive_and_unique_and_epochs_wrap() {
     assert_eq!(last.map(|(context, _)| context), Ok(expected));
 }
 
-/// A log as a reader sees it; each record is a byte.
+/// A log as a consumer sees it; each record is one byte.
 #[derive(Clone, Copy, Debug, Default)]
 struct Log {
     start: i64,
@@ -206,7 +206,7 @@ struct Log {
 }
 
 impl Log {
-    /// What a full fetch would tell, with at most so many records.
+    /// The response of a full fetch, limited to `most` records.
     fn read(&self, offset: i64, most: i64) -> PartitionData {
         if self.fails {
             return line(-1, 0).with_error_code(6).with_log_start_offset(-1);
@@ -217,14 +217,15 @@ impl Log {
     }
 }
 
-/// A client as Kafka's `FetchSessionHandler` is: it names what is new to the session, and believes that the rest is as it was.
+/// A client like Kafka's `FetchSessionHandler`: it sends only changes, and assumes that omitted partitions are
+/// unchanged.
 #[derive(Default)]
 struct Client {
     session: i32,
     epoch: i32,
     wanted: BTreeMap<i32, i64>,
     named: BTreeMap<i32, i64>,
-    /// High watermark, log start and error of each partition, as it was last told.
+    /// The last reported high watermark, log start offset and error of each partition.
     view: BTreeMap<i32, (i64, i64, i16)>,
 }
 
@@ -268,7 +269,7 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
             let metadata = request(client.session, client.epoch);
             let begun = sessions.begin(metadata, changed, &gone, NOW);
             let Ok((context, partitions)) = begun else {
-                // It names everything again.
+                // It falls back to a full fetch.
                 (client.session, client.epoch) = (0, 0);
                 continue;
             };
