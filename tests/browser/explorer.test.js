@@ -314,7 +314,7 @@ test('the chart has a lane for each actor, the markers and the last stable offse
 
 test('the state shows what the last step changed', async () => {
     await open('/explore/smoke/tv2/none/#/steps/0');
-    assert.match(await text('.change'), /the run begins here/);
+    assert.match(await text('.change'), /Initial state/);
     assert.equal(await count('.actors .changed'), 0);
     await page.click('nav.steps ul li a');
     await isAt('Step 1 of 1');
@@ -400,7 +400,7 @@ test('a bookmark outlives the process', async () => {
 test('an address of a step that there is not says so', async () => {
     await page.goto(new URL('/explore/smoke/tv2/none/#/steps/0/7', server.url).href);
     await page.waitForSelector('#problem:visible');
-    assert.match(await text('#problem'), /a step that the model does not have/);
+    assert.match(await text('#problem'), /a step that does not exist in the model/);
 });
 
 test('it is readable in the dark', async () => {

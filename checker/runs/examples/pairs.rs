@@ -22,7 +22,7 @@ type Run = (&'static Entry, Strike, RuleSet);
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut words = std::env::args().skip(1);
-    let file = words.next().ok_or("expected the file of the table")?;
+    let file = words.next().ok_or("expected the path of found.txt")?;
     let words: Vec<_> = words.collect();
     let most = words.iter().find_map(|word| word.parse().ok());
     let wanted = |pair: Strike| {
@@ -46,7 +46,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                 .map(move |(rules, _)| (entry, pair, *rules))
         })
         .collect();
-    let table = Mutex::new(found::read(&std::fs::read_to_string(&file)?).ok_or("no table")?);
+    let table = Mutex::new(
+        found::read(&std::fs::read_to_string(&file)?).ok_or("cannot parse the fault-pair table")?,
+    );
     let next = AtomicUsize::new(0);
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {

@@ -191,8 +191,8 @@ impl Bench {
         ];
         let is_broker = self.subject == Subject::Broker;
         let (wrong, says) = match is_broker {
-            true => (&of_others[..], "does not go with `broker`"),
-            false => (&of_broker[..], "goes with `broker` alone"),
+            true => (&of_others[..], "cannot be used with `broker`"),
+            false => (&of_broker[..], "can only be used with `broker`"),
         };
         match wrong.iter().find(|(_, given)| *given) {
             Some((flag, _)) => Err(Failure::Usage(format!("{flag} {says}"))),

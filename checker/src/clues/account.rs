@@ -1,6 +1,6 @@
 //! Summarises the file's own evidence: which producer has an open transaction on which partition, since when, and the remedy.
 
-use super::incident::{Fate, Held, Incident, Transaction, is_named};
+use super::incident::{Fate, Held, Incident, Rejection, Transaction, is_named};
 use super::question::TWO_PHASE_TIMEOUT_MS;
 use crate::numbers::{several, utc};
 use serde::Serialize;
@@ -64,7 +64,7 @@ pub(super) fn open(incident: &Incident) -> Vec<Open> {
 }
 
 /// Formats the open transactions and the rejected requests as text.
-pub(super) fn told(open: &[Open], refused: &[String]) -> String {
+pub(super) fn told(open: &[Open], refused: &[Rejection]) -> String {
     let mut text = String::new();
     for it in open.iter().take(SHOWN) {
         // Writing to a string does not fail.
@@ -78,7 +78,7 @@ pub(super) fn told(open: &[Open], refused: &[String]) -> String {
     }
     text += &more(open.len());
     for it in refused.iter().take(SHOWN) {
-        let _ = writeln!(text, "{it}");
+        let _ = writeln!(text, "{}", it.text());
     }
     text + &more(refused.len())
 }
@@ -87,7 +87,7 @@ fn more(all: usize) -> String {
     let left = all.saturating_sub(SHOWN);
     match left {
         0 => String::new(),
-        _ => format!("And {left} more, which --json lists.\n"),
+        _ => format!("And {left} more; --json lists all.\n"),
     }
 }
 

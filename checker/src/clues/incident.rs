@@ -97,8 +97,37 @@ pub(super) struct Incident {
     pub held: Vec<Held>,
     /// Partitions with a marker, and whether it commits.
     pub markers: Vec<(String, bool)>,
-    /// Descriptions of the requests that failed with a non-retriable error.
-    pub refused: Vec<String>,
+    /// The requests that failed with a non-retriable error.
+    pub refused: Vec<Rejection>,
+}
+
+/// A request that failed with a non-retriable error.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Rejection {
+    /// The transactional ID, escaped for printing.
+    pub id: Option<String>,
+    /// The request and, for Produce, its partition.
+    pub request: String,
+    pub error: &'static str,
+    pub exchange: u64,
+}
+
+impl Rejection {
+    /// Its line in the text report.
+    pub fn text(&self) -> String {
+        self.describe("a producer without a transactional ID", "was rejected with")
+    }
+
+    /// Its entry in the JSON field `refused`, whose wording is stable because scripts parse it.
+    pub fn json_text(&self) -> String {
+        self.describe("a producer without an id", "was answered")
+    }
+
+    fn describe(&self, without_id: &str, verb: &str) -> String {
+        let producer = self.id.as_deref().unwrap_or(without_id);
+        let (request, error, exchange) = (&self.request, self.error, self.exchange);
+        format!("{producer}: {request} {verb} {error} (exchange {exchange})")
+    }
 }
 
 /// Whether this is the name of a partition. No topic's has a blank.

@@ -25,7 +25,7 @@ use outputs::{Output, outputs};
 use std::path::Path;
 
 pub use account::{Open, printable};
-pub use incident::is_open;
+pub use incident::{Rejection, is_open};
 pub use question::Clues;
 
 /// How many ranges of skipped lines are printed.
@@ -42,7 +42,7 @@ pub struct Evidence {
     /// The open transactions.
     pub open: Vec<Open>,
     /// The requests that failed with a non-retriable error.
-    pub refused: Vec<String>,
+    pub refused: Vec<Rejection>,
     /// The numbers of the lines that were not parsed, from 1.
     pub skipped: Vec<usize>,
     /// What to search the model for, or the all-clear if there is nothing to explain.

@@ -1,7 +1,7 @@
 //! Extracts evidence from a recording: non-retriable errors, transactions left open, and how far consumers could finally read.
 
 use super::account::printable;
-use super::incident::{Held, Incident, Transaction};
+use super::incident::{Held, Incident, Rejection, Transaction};
 use super::question::{Clues, Weight};
 use crate::causes::Seen;
 use crate::exit::Failure;
@@ -79,11 +79,10 @@ pub(super) fn read(
                 let Some(word) = request.as_ref().and_then(word) else {
                     continue;
                 };
-                let asked = request.as_ref().map(|it| refusals(it, word, &answer));
-                let told = asked.into_iter().flatten();
-                incident
-                    .refused
-                    .extend(told.map(|it| format!("{it} (exchange {exchange})")));
+                let rejected = request
+                    .as_ref()
+                    .map(|it| rejections(it, word, &answer, exchange));
+                incident.refused.extend(rejected.into_iter().flatten());
                 for error in errors(&answer).into_iter().filter_map(refusal) {
                     clues.answered(format!("{word} answered {}", newest(word, error).name()));
                 }
@@ -270,8 +269,8 @@ fn errors(answer: &Answered) -> Vec<i16> {
     }
 }
 
-/// Describes each error in a response.
-fn refusals(request: &Asked, word: &str, answer: &Answered) -> Vec<String> {
+/// The non-retriable errors in a response.
+fn rejections(request: &Asked, word: &str, answer: &Answered, exchange: u64) -> Vec<Rejection> {
     let id = match request {
         Asked::InitProducerId { id, .. } | Asked::Produce { id, .. } => id.as_deref(),
         Asked::AddPartitions { id, .. }
@@ -280,22 +279,26 @@ fn refusals(request: &Asked, word: &str, answer: &Answered) -> Vec<String> {
         | Asked::TxnOffsetCommit { id, .. } => Some(id.as_str()),
         _ => None,
     };
-    let who = printable(id.unwrap_or("a producer without an id"));
-    let told = |place: Option<&Place>, error: i16| {
+    let rejection = |place: Option<&Place>, error: i16| {
         let to = place.map(|at| format!(" to {}", printable(&named(at))));
         let (to, error) = (to.unwrap_or_default(), refusal(error)?.name());
-        Some(format!("{who}: {word}{to} was answered {error}"))
+        Some(Rejection {
+            id: id.map(printable),
+            request: format!("{word}{to}"),
+            error,
+            exchange,
+        })
     };
     match answer {
         Answered::Produce { written } => {
             let written = written.iter();
             written
-                .filter_map(|it| told(Some(&it.at), it.error))
+                .filter_map(|it| rejection(Some(&it.at), it.error))
                 .collect()
         }
         _ => errors(answer)
             .into_iter()
-            .filter_map(|it| told(None, it))
+            .filter_map(|it| rejection(None, it))
             .collect(),
     }
 }

@@ -3,7 +3,7 @@
 use super::find::{runs, told};
 use crate::args::Explain;
 use crate::causes::{Cause, Causes, causes};
-use crate::clues::{Clues, Evidence, Open, printable};
+use crate::clues::{Clues, Evidence, Open, Rejection, printable};
 use crate::exit::{Exit, Failure};
 use crate::numbers::{count, several};
 use crate::output::{bold, say, say_json};
@@ -76,7 +76,7 @@ pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> 
         file: args.file.display().to_string(),
         notes: evidence.note().into_iter().collect(),
         open: evidence.open,
-        refused: evidence.refused,
+        refused: evidence.refused.iter().map(Rejection::json_text).collect(),
         skipped_lines: evidence.skipped,
         ..Explained::default()
     };

@@ -110,7 +110,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
     let Some(Match { trace, replay }) = found else {
         let never = match report.incomplete.as_slice() {
             [] if report.searched == 0 => {
-                "No scenario has everything that this refers to.".to_owned()
+                "No scenario has all the actors and faults in this condition.".to_owned()
             }
             [] => format!("Never, within these bounds: {within}, searched exhaustively."),
             _ => format!("Inconclusive: not found in {within}, but the search is incomplete."),
@@ -125,9 +125,9 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
             .checked_sub(SHOWN)
             .filter(|n| *n > 0)
         {
-            let _ = writeln!(text, "  and {more} more, which --json lists");
+            let _ = writeln!(text, "  and {more} more; --json lists all");
         }
-        let _ = writeln!(text, "  `fencepost scenarios` has the bounds.");
+        let _ = writeln!(text, "  `fencepost scenarios` lists the bounds.");
         return text;
     };
     let (target, run) = (trace.target, &replay.execution);
@@ -204,8 +204,8 @@ Conditions are joined by and, or, not and ( ).
 Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P epoch, reader/0 position,
            group committed offset, group generation; with < <= = != >= >
 Faults     election happened, timer happened: any that `fencepost scenarios` and `fencepost explain` name
-Names      P to S are producers, P0 to P2 the transactions of P, p0 and on the partitions, id 0 and on the
-           transactional ids; it is one transaction, the same throughout the condition
+Names      P to S are producers, P0 to P2 the transactions of P, p0, p1, ... the partitions, id 0, id 1, ... the
+           transactional IDs; `it` stands for any one transaction, the same throughout the condition
 Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED
 Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
            cluster scenarios likewise add stale-request, rejected-proposal and absent-replica;

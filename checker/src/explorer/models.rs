@@ -140,7 +140,8 @@ impl Process {
             .stdout(Stdio::piped())
             .kill_on_drop(true)
             .spawn();
-        let mut child = spawned.map_err(|error| internal("cannot start a process", &error))?;
+        let mut child =
+            spawned.map_err(|error| internal("cannot start the model server process", &error))?;
         let (Some(lifeline), Some(says)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(Failure::Internal(
                 "the child process has no pipes".to_owned(),

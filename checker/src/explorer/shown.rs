@@ -2,7 +2,7 @@
 
 use crate::export::{Chart, svg};
 use crate::model::Model;
-use crate::traces::Execution;
+use crate::traces::{Execution, readable};
 use stateright::Path;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -57,7 +57,8 @@ impl<M: Model> fmt::Debug for Facts<M> {
                     fact.actor == *partition && fact.field == format!("offset {offset}")
                 });
                 let mark = if is_blamed { BLAMED } else { "" };
-                writeln!(f, "    {} = {}{mark}", fact.field, fact.value)?;
+                let (field, value) = (readable(&fact.field), readable(&fact.value));
+                writeln!(f, "    {field} = {value}{mark}")?;
             }
         }
         Ok(())

@@ -181,7 +181,7 @@ fn notes(step: &traces::Step) -> Vec<(Note, String)> {
     let faults = fault.into_iter().chain(step.divergence.clone());
     let changes = step.major_changes().map(|it| match it.field.as_str() {
         "last_stable_offset" => (Note::StableOffset, it.to_string()),
-        _ => (Note::Change, it.to_string()),
+        _ => (Note::Change, traces::readable(it)),
     });
     let violations = step.violates.iter().map(|id| {
         (

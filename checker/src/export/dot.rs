@@ -1,6 +1,6 @@
 //! A run as a path in Graphviz's language.
 
-use crate::traces::Execution;
+use crate::traces::{Execution, readable};
 use std::fmt::Write;
 
 /// The path: a node for each state with what changed, an edge for each step.
@@ -12,7 +12,7 @@ pub fn dot(run: &Execution, story: &str) -> String {
         let changes: Vec<_> = step
             .changes
             .iter()
-            .map(|change| quote(&change.to_string()))
+            .map(|change| quote(&readable(change)))
             .collect();
         let to = i + 1;
         let _ = writeln!(text, "  s{to} [label=\"{}\"];", changes.join("\\l") + "\\l");

@@ -2,7 +2,7 @@
 
 use super::chart::Chart;
 use super::svg::svg;
-use crate::traces::{Cause, Execution, Replay, Trace, key_steps, text};
+use crate::traces::{Cause, Execution, Replay, Trace, key_steps, readable, text};
 use fencepost_spec::properties::Kind;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -85,7 +85,7 @@ fn state(run: &Execution, at: usize) -> Markup {
                 ul { @for effect in step.effects() { li { (effect) } } }
             }
             h2 { "State" }
-            pre { @for fact in &run.states[at] { (fact) "\n" } }
+            pre { @for fact in &run.states[at] { (readable(fact)) "\n" } }
         }
     }
 }

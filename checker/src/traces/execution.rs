@@ -103,7 +103,7 @@ impl Step {
         // No later step shows the response to a client outside the scenario.
         let is_external = self.line.field("stranger").is_some();
         let result = self.result.filter(|_| is_external).or(self.rejection());
-        let changes = self.changes.iter().map(Change::to_string);
+        let changes = self.changes.iter().map(readable);
         result.map(result_text).into_iter().chain(changes).collect()
     }
 
@@ -126,6 +126,27 @@ impl Step {
 /// Whether a producer fails, or a batch loses its verification guard.
 pub(super) fn is_setback(change: &Change) -> bool {
     matches!(change.after.as_deref(), Some("Fatal" | "guard is gone"))
+}
+
+/// JSON and ITF exports keep the names and values of facts stable, so only text for people uses these replacements.
+const TERMS: [(&str, &str); 10] = [
+    ("waits for the coordinator:", "awaiting verification:"),
+    ("guard stands", "verification guard valid"),
+    ("guard is gone", "verification guard cleared"),
+    ("decided, staged by", "decided offset of"),
+    ("staged by", "pending offset of"),
+    ("parked", "delayed"),
+    ("has the bound", "bounded at offset"),
+    ("has the data below", "read up to offset"),
+    ("plain data", "non-transactional data"),
+    ("broken by a step", "violated by a step"),
+];
+
+/// A fact, a part of one, or a change, in Kafka's terms.
+pub fn readable<T: ToString>(item: &T) -> String {
+    TERMS.iter().fold(item.to_string(), |text, (key, term)| {
+        text.replace(key, term)
+    })
 }
 
 pub(super) fn result_text(result: ErrorCode) -> String {

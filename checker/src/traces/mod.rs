@@ -8,7 +8,7 @@ mod replay;
 pub mod text;
 
 pub use cause::Cause;
-pub use execution::{Execution, Step};
+pub use execution::{Execution, Step, readable};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
 pub use replay::{NotEnabled, Replay, from_choices, replay};

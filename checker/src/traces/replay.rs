@@ -1,6 +1,6 @@
 //! Runs a trace on its model.
 
-use super::execution::{Execution, notable_changes, result_text};
+use super::execution::{Execution, notable_changes, readable, result_text};
 use super::file::Trace;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
@@ -109,7 +109,7 @@ fn divergence<M: Model>(
         (Some(result), _) if Some(result) != model.result(before, &action) => result_text(result),
         (_, None) => "this step is not enabled".to_owned(),
         (_, Some(next)) => match notable_changes(&M::facts(after), &M::facts(&next)).first() {
-            Some(change) => change.to_string(),
+            Some(change) => readable(change),
             None => "the internal state differs".to_owned(),
         },
     })

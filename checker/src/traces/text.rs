@@ -1,6 +1,6 @@
 //! A run as numbered steps, for the terminal.
 
-use super::execution::{Execution, Step, result_text};
+use super::execution::{Execution, Step, readable, result_text};
 use super::file::Trace;
 use super::key_steps::key_steps;
 use fencepost_spec::properties::Id;
@@ -33,7 +33,7 @@ pub fn brief(run: &Execution, property: Option<Id>) -> String {
         notes.extend(
             step.major_changes()
                 .take(CHANGES_PER_KEY_STEP)
-                .map(ToString::to_string),
+                .map(readable),
         );
         notes.extend(step.divergence.clone());
         text += &numbered(at, &step.summary, step, notes);

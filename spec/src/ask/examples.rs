@@ -37,12 +37,12 @@ pub const EXAMPLES: &[Example] = &[
         "leaderless",
     ),
     yes(
-        "the application was told committed, and a reader passed it by",
+        "the application was told committed, and a consumer skipped it",
         "a commit is lost",
         "leaderless",
     ),
     never(
-        "P0 was told aborted and a reader returned P0",
+        "P0 was told aborted and a consumer received P0",
         "an aborted record is read",
         "timer-once",
     ),
@@ -62,7 +62,7 @@ pub const EXAMPLES: &[Example] = &[
         "zombie",
     ),
     yes(
-        "P end_txn answered PRODUCER_FENCED",
+        "P EndTxn is rejected with PRODUCER_FENCED",
         "a request is rejected",
         "zombie",
     ),
@@ -81,7 +81,7 @@ pub const EXAMPLES: &[Example] = &[
         "records in an empty log",
         "timer-once",
     ),
-    never("S2 broken", "a property is violated", "timer-once"),
+    never("S2 is violated", "a property is violated", "timer-once"),
     yes(
         "reader/0 position > 0 and not p0 log end > 2",
         "a consumer reads before the third record is written",

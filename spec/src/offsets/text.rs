@@ -35,7 +35,9 @@ impl Action {
             Self::End(TransactionResult::Commit) => "P: commits its transaction".to_owned(),
             Self::End(TransactionResult::Abort) => "P: aborts its transaction".to_owned(),
             Self::CommitPlainly(topic, offset) => {
-                format!("somebody: commits offset {offset} of topic {topic} without a transaction")
+                format!(
+                    "another client: commits offset {offset} of topic {topic} without a transaction"
+                )
             }
             Self::Delete(topic) => format!("cluster: deletes topic {topic}"),
             Self::Create(topic) => format!("cluster: creates topic {topic} again"),

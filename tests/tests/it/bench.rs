@@ -173,12 +173,12 @@ fn the_light_client_commits_over_tls_and_under_acls() {
 fn a_flag_that_would_change_nothing_is_refused() {
     refused(
         &["broker", "--repeats", "2"],
-        "--repeats does not go with `broker`",
+        "--repeats cannot be used with `broker`",
     );
     refused(&["broker", "--large"], "--large");
     refused(
         &["core", "--seconds", "2"],
-        "--seconds goes with `broker` alone",
+        "--seconds can only be used with `broker`",
     );
     refused(&["search", "--against", "kafka"], "--against");
     refused(&["broker", "--producers", "1,0"], "0");

@@ -247,12 +247,15 @@ impl Model for InitPid {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("who is done was answered", |_, state: &InitPidState| {
-                let answered = (0..MAX_CLIENTS)
-                    .map(|client| u8::from(state.answers[client] != 0) << client)
-                    .sum::<u8>();
-                state.done & !answered == 0
-            }),
+            Property::always(
+                "a finished client has a response",
+                |_, state: &InitPidState| {
+                    let answered = (0..MAX_CLIENTS)
+                        .map(|client| u8::from(state.answers[client] != 0) << client)
+                        .sum::<u8>();
+                    state.done & !answered == 0
+                },
+            ),
             Property::always(
                 "no two clients are given the same id and epoch",
                 |_, state: &InitPidState| {

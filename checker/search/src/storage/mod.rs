@@ -49,7 +49,7 @@ pub enum StorageError {
         source: io::Error,
     },
     /// The file is not a checkpoint in a supported format.
-    #[error("{path} is not a checkpoint, or one of another version")]
+    #[error("{path} is not a checkpoint in a supported format")]
     NotACheckpoint {
         /// The file.
         path: PathBuf,

@@ -15,7 +15,8 @@ pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
         let report = lockstep::run(cases, Options::default());
         let seconds = began.elapsed().as_secs_f64();
         if !report.ok {
-            let message = "the sides differ, so there is nothing to measure: see fencepost conform";
+            let message =
+                "the model and the implementation diverge; run `fencepost conform` for details";
             return Err(Failure::Internal(message.to_owned()));
         }
         let states = report.runs.iter().map(|run| run.model_states).sum();

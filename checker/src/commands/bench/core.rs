@@ -123,7 +123,7 @@ impl Office {
                 return Ok(());
             }
         }
-        Err(unexpected("an id has no producer id"))
+        Err(unexpected("InitProducerId returned no producer ID"))
     }
 
     /// Runs one transaction per ID, and measures both the decision time and the total time.
@@ -188,7 +188,7 @@ impl Office {
         let took = began.elapsed();
         for effects in decided {
             if !matches!(effects.as_slice(), [Effect::Append { .. }]) {
-                return Err(unexpected("a request was refused"));
+                return Err(unexpected("the coordinator rejected a request"));
             }
             self.finish(effects)?;
         }
@@ -248,7 +248,7 @@ impl Office {
                 Effect::Loaded { .. }
                 | Effect::LoadFailed { .. }
                 | Effect::MarkerAbandoned { .. } => {
-                    return Err(unexpected("a marker or a load failed"));
+                    return Err(unexpected("unexpected log load or abandoned marker"));
                 }
             };
             left.extend(self.coordinator.step(input, NOW));
@@ -268,7 +268,9 @@ impl Office {
             | Answer::AddPartitionsToTxn(Err(_))
             | Answer::AddOffsetsToTxn(_)
             | Answer::DescribeTransactions(_)
-            | Answer::ListTransactions(_) => return Err(unexpected("a request was refused")),
+            | Answer::ListTransactions(_) => {
+                return Err(unexpected("the coordinator rejected a request"));
+            }
         };
         self.claims[id] = Claim {
             producer_id: Some(producer.producer_id),
@@ -279,5 +281,5 @@ impl Office {
 }
 
 fn unexpected(what: &str) -> Failure {
-    Failure::Internal(format!("the benchmark is broken: {what}"))
+    Failure::Internal(format!("the benchmark failed: {what}"))
 }

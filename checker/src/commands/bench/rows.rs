@@ -71,7 +71,7 @@ pub fn tell(rows: &[Row], json: bool) -> Result<(), Failure> {
     }
     let mut text = bold(&format!(
         "{:<24} {:>7} {:>9} {:>10} {:>8} {:>10} {:>7}",
-        "measured", "threads", "of", "steps", "seconds", "steps/s", "B each"
+        "benchmark", "threads", "size", "steps", "seconds", "steps/s", "B/ID"
     ));
     text.push('\n');
     for row in rows {

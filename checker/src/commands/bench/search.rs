@@ -82,7 +82,11 @@ fn world(
     let entry = CATALOGUE
         .iter()
         .find(|entry| entry.name == name && entry.profile != Profile::Nightly);
-    let gone = || Failure::Internal(format!("the measured scenario {name} is gone"));
+    let gone = || {
+        Failure::Internal(format!(
+            "the benchmark scenario {name} is not in the catalogue"
+        ))
+    };
     let world = run::world((entry.ok_or_else(gone)?, rules), None);
     Ok(World::new(change(world.scenario), world.rules))
 }
@@ -100,7 +104,7 @@ fn against_actors(
     })?;
     let Some(actors) = actor_model(&world) else {
         return Err(Failure::Internal(
-            "the actor model lacks something of the scenario retry".to_owned(),
+            "the actor model does not support scenario `retry`".to_owned(),
         ));
     };
     let judged = Judged(world);

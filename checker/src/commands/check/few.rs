@@ -36,7 +36,7 @@ impl Sets {
 pub fn told(sets: &[Sets]) -> String {
     let parts = sets.iter().map(|it| {
         let sets = several(it.of, "set");
-        format!("{} of {sets} of {}", it.struck, it.faults)
+        format!("{} of {sets} of {} faults", it.struck, it.faults)
     });
     let mut text = String::new();
     if !sets.is_empty() {

@@ -48,7 +48,7 @@ window.Fencepost = (() => {
         // The reader is told here; a script's error in the console would tell nobody.
         event.preventDefault();
         if (document.getElementById('problem').hidden) {
-            tell('This address leads to a step that the model does not have.');
+            tell('This URL refers to a step that does not exist in the model.');
         }
     });
     window.addEventListener('hashchange', () => {
@@ -202,11 +202,11 @@ window.Fencepost = (() => {
 
     function unchanged() {
         if (place() > 0) {
-            return 'Nothing that the state shows.';
+            return 'No visible state change.';
         }
         return steps().length > 1
-            ? 'Nothing: the run begins here. “Next →” takes one step, and “⇥” goes to the last.'
-            : 'Nothing: the run begins here.';
+            ? 'Initial state. “Next →” takes one step, and “⇥” goes to the last.'
+            : 'Initial state.';
     }
 
     function where() {

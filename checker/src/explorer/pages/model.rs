@@ -100,7 +100,7 @@ fn guide(number: usize) -> Markup {
             " " span.stops {
                 @if number > 1 { a rel="prev" href={ "/tour/" (number - 1) } { "← Stop " (number - 1) } }
                 @if number < STOPS.len() { a rel="next" href={ "/tour/" (number + 1) } { "Stop " (number + 1) " →" } }
-                @else { a href="/" { "To the start" } }
+                @else { a href="/" { "Start page" } }
             }
         }
     }

@@ -53,7 +53,7 @@ impl IntoResponse for Problem {
                 main {
                     h1 { (title) }
                     p { (self.says) }
-                    p { a href="/" { "To the start" } }
+                    p { a href="/" { "Start page" } }
                 }
             }
         };

@@ -32,16 +32,21 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     check(
         (1..=7).contains(partitions) && all <= 8,
         &["partitions"],
-        "too many partitions, or none",
+        "the number of partitions is out of range",
         "1 to 7",
     )?;
     check(
         (1..=4).contains(brokers),
         &["brokers"],
-        "too many brokers, or none",
+        "the number of brokers is out of range",
         "1 to 4",
     )?;
-    check(*ids <= 8, &["ids"], "too many ids", "at most 8")?;
+    check(
+        *ids <= 8,
+        &["ids"],
+        "too many transactional IDs",
+        "at most 8",
+    )?;
     for workload in workloads {
         let sends = workload.items.iter().all(|item| match item {
             Item::Send(p) => p.0 < 3 && p.0 < *partitions,
@@ -78,7 +83,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         check(
             (1..=5).contains(&workload.max_in_flight),
             PRODUCERS,
-            "too many batches in flight, or none",
+            "the number of batches in flight is out of range",
             "1 to 5",
         )?;
         check(
@@ -109,13 +114,13 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         workloads.len() <= most,
         PRODUCERS,
         "too many producers",
-        "at most 4, and 3 beside a stranger",
+        "at most 4, or 3 with the fault `stranger`",
     )?;
     let read = readers.iter().all(|(p, _)| p.0 < *partitions);
     check(
         read && readers.len() <= 4,
         &["reader"],
-        "too many readers, or a reader of a partition that does not exist",
+        "too many consumers, or a consumer of a partition that does not exist",
         "at most 4, each of an existing partition",
     )?;
     let seeded = match seed {

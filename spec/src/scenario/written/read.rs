@@ -125,7 +125,7 @@ impl Definition {
             };
             if usize::from(producer(name).map_err(wrong)?.0) != workloads.len() {
                 return Err(wrong((
-                    format!("{name} without the producer before it"),
+                    format!("{name} is defined, but the preceding producer is not"),
                     "P, then Q, R and S".to_owned(),
                 )));
             }
@@ -268,7 +268,7 @@ impl Definition {
             None => {
                 return Err((
                     format!("it does not run under {}", set.name()),
-                    "`rules` before `breaks`, with this one in it".to_owned(),
+                    "a `rules` line that includes this rule set".to_owned(),
                 ));
             }
         }

@@ -66,7 +66,11 @@ impl Program {
             .spawn()
             .map_err(|error| Failure::Unreachable(format!("java: {error}")))?;
         let ends = process.stdin.take().zip(process.stdout.take());
-        let (rows, says) = ends.ok_or_else(|| failed(io::Error::other("no pipes")))?;
+        let (rows, says) = ends.ok_or_else(|| {
+            failed(io::Error::other(
+                "the Java client has no stdin or stdout pipe",
+            ))
+        })?;
         Ok(Client {
             process,
             rows,
@@ -106,7 +110,7 @@ impl Client {
             let mut line = String::new();
             if self.says.read_line(&mut line).map_err(failed)? == 0 {
                 let status = self.process.wait().map_err(failed)?;
-                let why = format!("the clients' program has ended: {status}");
+                let why = format!("the Java client exited: {status}");
                 return Err(Failure::Internal(why));
             }
             if line.starts_with(beginning) {
@@ -125,5 +129,5 @@ impl Drop for Client {
 }
 
 fn failed(error: io::Error) -> Failure {
-    Failure::Internal(format!("the clients' program: {error}"))
+    Failure::Internal(format!("communicating with the Java client: {error}"))
 }

@@ -51,7 +51,9 @@ pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<F
             let end = broker.used().cpu_ms;
             let mut commits = 0;
             for client in clients {
-                commits += client.join().map_err(|_| failed("a thread has ended"))??;
+                commits += client
+                    .join()
+                    .map_err(|_| failed("a client thread panicked"))??;
             }
             Ok::<_, Failure>((commits, begin.zip(end)))
         })?;
@@ -114,5 +116,5 @@ fn open(broker: &Broker, client: usize, ids: usize) -> Result<Vec<Producer>, Err
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {
-    Failure::Internal(format!("the client of many ids: {error}"))
+    Failure::Internal(format!("the `ids` workload failed: {error}"))
 }

@@ -11,7 +11,7 @@ use crate::numbers::count;
 
 /// Above the rows that are printed as they are measured.
 pub const HEAD: &str = "
-| broker             | fsync | workload                     | commits/s |  p50 ms |  p99 ms | CPU µs each | fsyncs each | bytes each | failed |
+| broker             | fsync | workload                     | commits/s |  p50 ms |  p99 ms |  CPU µs/txn |  fsyncs/txn |  bytes/txn | failed |
 |--------------------|-------|------------------------------|----------:|--------:|--------:|------------:|------------:|-----------:|-------:|
 ";
 
