@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_of_the_pen_is_understood_and_nothing_else() {
+    fn only_near_misspellings_get_a_suggestion() {
         let known = ["late", "late-bump", "election", "M01a", "smoke"];
         for (name, expected) in [
             ("lte", None),

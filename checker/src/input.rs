@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_the_same_however_it_was_saved() {
+    fn utf8_and_utf16_decode_with_or_without_a_byte_order_mark() {
         const TEXT: &str = "story: Zoë is fenced 🦀\nscenario: smoke\n";
         let units = || TEXT.encode_utf16();
         let little: Vec<u8> = units().flat_map(u16::to_le_bytes).collect();
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused_and_an_empty_file_is_empty() {
+    fn invalid_encodings_are_rejected_and_an_empty_file_is_accepted() {
         assert!(saved(b"story: \xff").is_err());
         assert!(saved(b"\xff\xfe\x00\xd8").is_err());
         assert_eq!(saved(b"").ok().as_deref(), Some(""));

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_as_long_as_they_need_be() {
+    fn counts_and_durations_are_formatted_compactly() {
         let counts = [0, 999, 1_000, 45_006, 999_999, 1_000_000, 8_460_000];
         let told = [
             "0",
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_those_of_a_calendar() {
+    fn timestamps_are_formatted_as_utc_dates() {
         for (seconds, expected) in [
             (1, "1970-01-01 00:00:01 UTC"),
             (951_782_400, "2000-02-29 00:00:00 UTC"),

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scenario_is_named_as_briefly_as_it_can_be() {
+    fn a_scenario_argument_uses_the_shortest_form() {
         let late = scenario::find("late").expect("the catalogue has it");
         let rule = Setting::read("log.timer_bumps_epoch=off").expect("a rule");
         let changed = late.with_settings(std::slice::from_ref(&rule));

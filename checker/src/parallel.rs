@@ -57,7 +57,7 @@ mod tests {
     use std::sync::atomic::AtomicBool;
 
     #[test]
-    fn results_are_told_in_order_whoever_is_done_first() {
+    fn results_are_reported_in_job_order() {
         let both = Barrier::new(2);
         let last_is_done = AtomicBool::new(false);
         let work = |at| {
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_failure_in_order_ends_the_work() {
+    fn the_first_error_in_job_order_stops_further_jobs() {
         let begun = AtomicUsize::new(0);
         let work = |at| {
             begun.fetch_add(1, Ordering::Relaxed);

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scenario_keeps_its_name_beside_a_fault_of_that_name() {
+    fn a_scenario_name_takes_precedence_over_a_fault_name() {
         for entry in scenario::CATALOGUE {
             let runs = runs(&[entry.name.to_owned()], RulesArg::All).expect("it runs");
             let names = runs.iter().map(|(run, _)| run.name);

@@ -27,7 +27,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_trace_is_found_by_its_path_and_by_its_own_name() {
+    fn every_built_in_trace_is_found_by_path_and_by_file_name() {
         let names = names();
         assert!(names.len() > 100, "{}", names.len());
         let own: BTreeSet<_> = names

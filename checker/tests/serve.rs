@@ -45,7 +45,7 @@ fn ended(mut process: Child) -> (Option<i32>, String) {
 /// Also where the tests themselves are to outlive their terminal.
 #[test]
 #[cfg(target_os = "linux")]
-fn a_hangup_ends_the_broker_in_order() {
+fn sighup_shuts_the_broker_down_cleanly() {
     let process = started("exec env --default-signal=HUP", &[]);
     send("-HUP", &process);
     let (code, log) = ended(process);
@@ -57,7 +57,7 @@ fn a_hangup_ends_the_broker_in_order() {
 /// As `nohup` starts it.
 #[test]
 #[cfg(target_os = "linux")]
-fn a_broker_that_is_to_outlive_its_terminal_does() {
+fn sighup_is_ignored_under_nohup() {
     let process = started("trap '' HUP; exec", &[]);
     send("-HUP", &process);
     send("-TERM", &process);
@@ -74,7 +74,7 @@ fn serve(arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn all_that_is_wrong_with_the_settings_is_told_at_once() {
+fn all_configuration_errors_are_reported_together() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("server.properties");
     fs::write(&file, "node.id=1\nnum.partitons=3\nlisteners=SSL://a\n").expect("a file");
@@ -91,7 +91,7 @@ fn all_that_is_wrong_with_the_settings_is_told_at_once() {
 }
 
 #[test]
-fn what_changes_nothing_is_named_in_a_warning() {
+fn ignored_settings_are_logged_as_warnings() {
     let folder = tempfile::tempdir().expect("a folder");
     let data = folder.path().to_string_lossy();
     let data = format!("log.dirs={data}");

@@ -95,7 +95,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn any_two_guards_of_a_request_change_places() {
+    fn swaps_cover_every_pair_of_guards_of_a_request() {
         let swaps = Precedence::swaps();
         let texts: BTreeSet<_> = swaps.iter().map(Swap::to_string).collect();
         assert_eq!(texts.len(), 21 + 15 + 10 + 10);

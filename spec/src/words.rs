@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_come_first_and_all_where_none_is_near() {
+    fn suggestions_are_sorted_by_similarity_and_fall_back_to_all_words() {
         let near =
             |word: &str| nearest(word, ["commit", "abort", "committed", "state"].into_iter());
         assert_eq!(near("comit"), ["commit"]);

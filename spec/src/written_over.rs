@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_equal_whatever_it_is_written_over() {
+    fn clone_from_gives_an_equal_value_for_any_target() {
         for length in 0..5 {
             let source = sample(1, length);
             assert_eq!(source.clone(), source);

@@ -313,13 +313,13 @@ mod tests {
     }
 
     #[test]
-    fn faults_that_have_not_struck_together_come_first() {
+    fn guided_fault_sampling_covers_more_triples_than_random_sampling() {
         let (leaning, by_lot) = (threes(Together::choose), threes(Together::draw));
         assert!(leaning * 10 > by_lot * 11, "{leaning} and {by_lot}");
     }
 
     #[test]
-    fn a_walk_with_every_fault_shows_no_few_of_them() {
+    fn an_unrestricted_walk_injects_more_faults_than_the_sampling_limit() {
         let crowd = watched("crowd", RuleSet::Tv2);
         for walk in 0..5 {
             let seed = Random::new(0, walk).number();
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn one_seed_has_one_report_and_every_counterexample_its_faults() {
+    fn fault_sampling_is_deterministic_and_counterexamples_list_their_faults() {
         let scenario = "like: smoke;faults: leaderless-partition, timer, resent-marker, resent-request, resent-batch, \
                         given-up-produce";
         let walked = || {

@@ -269,7 +269,7 @@ mod tests {
     use fencepost_spec::scenario::{RuleSet, find};
 
     #[test]
-    fn what_is_done_is_noted_once() {
+    fn coverage_records_taken_actions_and_distinct_cells() {
         let entry = find("smoke").expect("a scenario of the catalogue");
         let rules = RuleSet::Tv2;
         let watched = Watched::new(World::new(entry.scenario(rules), entry.rules(rules)));

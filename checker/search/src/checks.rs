@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn more_than_64_names_are_refused() {
+    fn more_than_64_properties_are_rejected() {
         let given = Checks::<()>::new(vec!["p"; 65], |_, _| 0, |_, _| 0).err();
         assert_eq!(given.map(|error| error.given), Some(65));
         assert!(Checks::<()>::new(vec!["p"; 64], |_, _| 0, |_, _| 0).is_ok());

@@ -105,7 +105,7 @@ mod tests {
     use crate::{Checks, Options, run_bfs};
 
     #[test]
-    fn what_is_small_is_counted_and_what_is_large_is_near() {
+    fn estimates_are_exact_for_small_models_and_approximate_for_large_ones() {
         let model = TwoPhase::new(6);
         let states = run_bfs(&model, &Checks::none(), &Options::default()).distinct as f64;
         let all = estimate(&model, usize::MAX);

@@ -276,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pinned_so_that_runs_debug_and_release_agree() {
+    fn fingerprints_are_pinned_across_runs_and_build_profiles() {
         assert_eq!(Fingerprint::of(&()).to_string(), PIN_UNIT);
         assert_eq!(
             Fingerprint::of(&(1u8, -1i16, "text", Some(7u64), vec![1u8, 2, 3])).to_string(),
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn what_differs_in_a_word_is_not_made_up_for_by_the_next() {
+    fn a_difference_in_one_word_is_not_cancelled_by_the_next() {
         for word in 0..1000u64 {
             let (one, other) = (stir(START, word), stir(START, word + 1));
             // The next words that would make the low halves equal.

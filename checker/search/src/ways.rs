@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lowest_number_wins_whoever_saw_it() {
+    fn merging_keeps_the_lowest_numbered_violation() {
         let (mut one, mut other) = (Ways::default(), Ways::default());
         one.record(0b101, 7, 30);
         other.record(0b1, 7, 20);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lowest_terminal_states_are_kept_in_whatever_order_they_come() {
+    fn the_lowest_terminal_states_are_kept_regardless_of_insertion_order() {
         let most = MOST_TERMINAL as u64;
         let mut ways = Ways::default();
         for state in (most..2 * most).chain(0..most / 2) {

@@ -323,7 +323,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_one_word_of_a_shell() {
+    fn names_are_shell_quoted() {
         assert_eq!(quoted("billing-7"), "billing-7");
         assert_eq!(quoted("it's; rm\u{1b}"), "'it'\\''s; rm\\u{1b}'");
     }

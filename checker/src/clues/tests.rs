@@ -22,7 +22,7 @@ fn asked(text: &str) -> String {
 }
 
 #[test]
-fn a_transaction_past_its_timeout_stays_as_it_is() {
+fn a_transaction_past_its_timeout_is_treated_as_stuck() {
     let describe = "CoordinatorId\tTransactionalId\tProducerId\tProducerEpoch\tTransactionState\tTransactionTimeoutMs\t\
                     CurrentTransactionStartTimeMs\tTransactionDurationMs\tTopicPartitions     \t\n\
                     0            \tshop           \t3546      \t0            \tPrepareCommit   \t60000               \t\
@@ -52,7 +52,7 @@ fn a_transaction_past_its_timeout_stays_as_it_is() {
 }
 
 #[test]
-fn of_a_whole_cluster_only_the_worst_is_asked_about() {
+fn only_the_most_severe_transactions_of_a_listing_are_queried() {
     let row = |id: u8, state: &str, passed: u32| {
         format!("0\tid-{id}\t{id}\t0\t{state}\t60000\t{passed}\n")
     };
@@ -77,7 +77,7 @@ fn of_a_whole_cluster_only_the_worst_is_asked_about() {
 }
 
 #[test]
-fn an_open_transaction_of_a_partition_is_seen() {
+fn describe_producers_and_find_hanging_show_open_transactions() {
     let producers = "ProducerId\tProducerEpoch\tLatestCoordinatorEpoch\tLastSequence\tLastTimestamp\tCurrentTransactionStartOffset\n\
                      3546\t0\t-1\t0\t1758202920271\tNone\n";
     assert_eq!(asked(producers), "");
@@ -94,7 +94,7 @@ fn an_open_transaction_of_a_partition_is_seen() {
 }
 
 #[test]
-fn a_dumped_log_is_read_by_its_markers_and_what_is_open() {
+fn a_log_dump_yields_its_markers_and_open_transactions() {
     let batch = |offset: u8, control: bool| {
         format!(
             "baseOffset: {offset} lastOffset: {offset} count: 1 baseSequence: 0 lastSequence: 0 producerId: 4000 \

@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_no_part_of_an_error() {
+    fn a_request_name_does_not_match_inside_an_error_name() {
         let found = asked(&["Produce"], false);
         assert!(!found.is_empty());
         for story in &found {
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn words_name_a_request_in_a_state() {
+    fn search_terms_filter_by_request_and_state() {
         let found = asked(&["endtxn", "v5", "CompleteAbort"], false);
         assert!(!found.is_empty());
         for story in &found {

@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_says_what_really_happened() {
+    fn a_single_node_report_counts_faults_and_commits() {
         let report = report(0, 12, 1, Pace::of(false)).expect("seeds can be run");
         let json = serde_json::to_value(&report).expect("it can be written");
         for field in ["seeds", "crashes", "power_losses", "commits_acknowledged"] {

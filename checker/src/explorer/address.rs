@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_address_would_read_otherwise_is_encoded() {
+    fn reserved_url_characters_are_percent_encoded() {
         assert_eq!(encode("a/S1_x.trace"), "a/S1_x.trace");
         assert_eq!(encode("a b?#%é"), "a%20b%3F%23%25%C3%A9");
     }

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_names_of_this_machine_are_loopback() {
+    fn only_loopback_host_headers_are_accepted() {
         let loopback = |host| is_loopback(&HeaderValue::from_static(host));
         for host in [
             "localhost",

@@ -96,7 +96,7 @@ mod tests {
     use fencepost_spec::scenario::RuleSet;
 
     #[test]
-    fn a_port_that_is_taken_after_it_was_chosen_is_given_up_for_another() {
+    fn startup_retries_on_another_port_if_the_bind_fails() {
         let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
         let shown = || Shown::new(run::world(run, None), String::new());
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");

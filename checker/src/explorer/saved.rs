@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn traces_are_found_below_the_folder_and_nowhere_else() {
+    fn trace_lookup_is_confined_to_the_directory() {
         let saved = Saved::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests"));
         let list = saved.list();
         assert!(list.len() > 100);

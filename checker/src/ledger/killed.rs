@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn every_value_breaks_something_or_has_a_reason_why_not() {
+    fn every_end_txn_rule_value_is_killed_or_a_listed_survivor() {
         for value in values_of(&["end_txn.cell", "end_txn.guards"]) {
             let has_reason = SURVIVORS.iter().any(|it| it.covers(&value));
             assert_eq!(lines_of(&value), usize::from(!has_reason), "{value}");
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn every_line_is_of_one_value_that_has_no_reason_to_survive() {
+    fn every_line_of_killed_txt_names_a_distinct_non_surviving_value() {
         let killed = values_of(&[]);
         let killed = killed.iter().filter(|value| lines_of(value) == 1);
         let killed: Vec<_> = killed.collect();
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_broke_something_breaks_it_again() {
+    fn recorded_kills_are_reproducible() {
         let limits = Limits::default();
         let guards = [
             "end_txn.guards",

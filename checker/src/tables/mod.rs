@@ -164,7 +164,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn what_is_asked_and_met_tells_the_answer() {
+    fn each_request_and_state_has_exactly_one_row() {
         for version in [TransactionVersion::Tv1, TransactionVersion::Tv2] {
             for request in Request::ALL {
                 let rows = rows(request, &Rules::kafka(version));
@@ -180,7 +180,7 @@ mod tests {
     /// Under both versions: every cell has a case that drives it on a broker, or a reason why none
     /// can.
     #[test]
-    fn every_cell_is_toured_or_has_a_reason() {
+    fn every_cell_has_a_conformance_case_or_an_exemption() {
         for version in [TransactionVersion::Tv1, TransactionVersion::Tv2] {
             for cell in printed() {
                 let driven = is_toured(version, &cell);

@@ -49,7 +49,7 @@ fn way(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
 }
 
 #[test]
-fn the_steps_that_make_a_condition_true_are_known() {
+fn the_steps_that_satisfy_a_condition_are_identified() {
     let turned = |text: &str| {
         let (world, actions) = way(text, "smoke").expect(text);
         let condition = read(text).expect(text);
@@ -80,7 +80,7 @@ fn the_steps_that_make_a_condition_true_are_known() {
 }
 
 #[test]
-fn every_example_is_answered() {
+fn every_example_query_has_its_expected_result() {
     for example in EXAMPLES {
         let steps = shortest(example.asks, example.scenario);
         assert_eq!(
@@ -93,7 +93,7 @@ fn every_example_is_answered() {
 }
 
 #[test]
-fn what_was_is_told_from_what_is() {
+fn temporal_operators_distinguish_past_from_current_states() {
     let told = shortest("P0 told committed", "smoke");
     assert!(told > shortest("P0 asked to commit", "smoke"));
     // A transaction that was asked about stays so; an open one does not.
@@ -121,7 +121,7 @@ fn what_was_is_told_from_what_is() {
 }
 
 #[test]
-fn a_wrong_word_gets_the_nearest_right_ones() {
+fn parse_errors_suggest_corrections() {
     for (text, expected) in [
         ("p0 last stable ofset < 2", "offset"),
         ("id 0 CompletCommit", "CompleteCommit"),
@@ -143,7 +143,7 @@ fn a_wrong_word_gets_the_nearest_right_ones() {
 }
 
 #[test]
-fn a_fault_has_the_name_that_scenarios_give_it() {
+fn conditions_accept_the_fault_names_of_scenarios() {
     for fault in Fault::ALL {
         let question = format!("{} happened", fault.name());
         assert_eq!(read(&question).map(|it| it.to_string()), Ok(question));
@@ -159,7 +159,7 @@ fn a_fault_has_the_name_that_scenarios_give_it() {
 }
 
 #[test]
-fn a_question_reads_as_the_stories_print() {
+fn conditions_accept_the_spelling_of_printed_traces() {
     for (one, other) in [
         (
             "p0 last_stable_offset < high_watermark forever",
@@ -250,7 +250,7 @@ fn conditions() -> impl Strategy<Value = Condition> {
 }
 
 #[test]
-fn what_is_printed_reads_back() {
+fn conditions_round_trip_through_text() {
     let config = Config {
         cases: 2_000,
         failure_persistence: None,
@@ -269,7 +269,7 @@ fn what_is_printed_reads_back() {
 }
 
 #[test]
-fn standard_terms_are_understood() {
+fn standard_terms_parse_as_synonyms() {
     for (text, meaning) in [
         (
             "EndTxn returns INVALID_TXN_STATE",

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_bug_that_is_seeded_was_reported() {
+    fn every_injected_bug_has_a_public_report() {
         for mutant in MUTANTS.iter().filter(|mutant| mutant.bug != "-") {
             assert!(!mutant.reports().is_empty(), "{}", mutant.bug);
         }

@@ -386,7 +386,7 @@ mod tests {
     use crate::types::TransactionVersion::Tv2;
 
     #[test]
-    fn every_row_speaks_of_a_value() {
+    fn every_survivor_matches_a_rule_value_or_guard_swap() {
         let right = Rules::kafka(Tv2);
         let others = Rules::all().flat_map(|rule| rule.others(&right));
         let others: Vec<_> = others.map(|it| it.to_string()).collect();

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn the_right_rules_break_what_each_scenario_says() {
+    fn unmutated_rules_violate_exactly_the_expected_properties() {
         for entry in catalogue::CATALOGUE {
             for (rules, expected) in entry.runs {
                 let found = search(&entry.group(*rules, None));

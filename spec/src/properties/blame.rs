@@ -54,7 +54,7 @@ mod tests {
 
     /// In the first state that violates each of these properties, a record demonstrates the violation.
     #[test]
-    fn what_a_marker_breaks_is_shown_by_a_record() {
+    fn violations_of_s1_to_s4_identify_an_affected_record() {
         let entry = find("retry").expect("a scenario of the catalogue");
         let rules = RuleSet::Tv1;
         let world = World::new(entry.scenario(rules), entry.rules(rules));

@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn no_state_at_the_start_is_a_witness() {
+    fn no_initial_state_is_a_witness() {
         for witness in WITNESSES {
             let world = world(witness);
             assert!(

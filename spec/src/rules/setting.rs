@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn every_field_is_listed_once_and_says_where_it_comes_from() {
+    fn every_rule_is_listed_once_with_a_description_and_source() {
         let listed: Vec<_> = Rules::all().map(|rule| rule.key.to_owned()).collect();
         let unique: BTreeSet<_> = listed.iter().cloned().collect();
         assert_eq!(listed.len(), unique.len());
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn every_rule_has_other_values_and_each_is_a_change() {
+    fn every_rule_has_alternative_values_that_take_effect() {
         for version in [Tv1, Tv2] {
             let right = Rules::kafka(version);
             for rule in Rules::all() {

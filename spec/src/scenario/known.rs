@@ -162,7 +162,7 @@ mod tests {
     use crate::scenario::CATALOGUE;
 
     #[test]
-    fn each_run_that_breaks_a_property_says_why_once() {
+    fn every_run_with_a_known_violation_has_exactly_one_explanation() {
         let is_of = |known: &KnownBreak, name: &str, rules: RuleSet| {
             known.scenario == name && known.rules.is_none_or(|only| only == rules)
         };

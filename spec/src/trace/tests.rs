@@ -72,14 +72,14 @@ fn seen() -> Reads {
 }
 
 #[test]
-fn every_action_is_read_back_as_it_was_written() {
+fn every_action_round_trips_through_text() {
     let reads = seen();
     assert_eq!(reads.wrong.first(), None);
     assert!(reads.verbs.len() > 10, "{:?}", reads.verbs);
 }
 
 #[test]
-fn each_word_stands_once_for_an_actor() {
+fn verbs_are_unique_per_actor() {
     for verb in VERBS {
         assert_eq!(find_verb(verb.actor, verb.word), Some(verb));
         assert!(verb.keys.iter().filter(|k| k.name == "error").count() <= 1);
@@ -88,7 +88,7 @@ fn each_word_stands_once_for_an_actor() {
 }
 
 #[test]
-fn every_actor_of_every_scenario_is_of_its_kind() {
+fn every_actor_name_parses_to_its_kind() {
     for entry in CATALOGUE {
         for (rules, _) in entry.runs {
             for (name, kind) in actors(&entry.scenario(*rules)) {
@@ -127,7 +127,7 @@ fn actions_of_one_state_have_different_texts() {
 
 /// Two facts of one name would have a step told of the wrong one.
 #[test]
-fn every_fact_of_a_state_has_a_name_of_its_own() {
+fn fact_names_are_unique_within_a_state() {
     let folder = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../tests/traces/counterexample"
@@ -165,7 +165,7 @@ fn a_trace_is_read_written_and_replayed() -> Result<(), Unreadable> {
 }
 
 #[test]
-fn a_trace_that_was_typed_or_saved_anew_is_the_same() -> Result<(), Unreadable> {
+fn trace_parsing_ignores_case_spacing_and_line_endings() -> Result<(), Unreadable> {
     let text = format!(
         "{HEADER}\nP start\ncoordinator/0 init_producer_id from=P number=1\n\
          log append_txn_record broker=0 epoch=0 id=0 state=Empty identity=1/0 prev_producer_id=1 partitions={{}} version=tv2\n"
@@ -190,7 +190,7 @@ fn a_trace_that_was_typed_or_saved_anew_is_the_same() -> Result<(), Unreadable> 
 }
 
 #[test]
-fn an_unknown_word_is_unreadable_and_the_message_names_what_was_expected() {
+fn an_unknown_word_is_a_parse_error_that_lists_the_alternatives() {
     let cases = [
         ("X start", "no actor `X`", "P, coordinator/0"),
         ("Q start", "no actor `Q`", "P, coordinator/0"),
@@ -217,7 +217,7 @@ fn an_unknown_word_is_unreadable_and_the_message_names_what_was_expected() {
 }
 
 #[test]
-fn a_bad_header_is_unreadable() {
+fn an_invalid_header_is_a_parse_error() {
     let cases = [
         ("scenario: smoke", "scenario: smok", "no scenario `smok`"),
         ("rules: tv2", "rules: tv3", "no rules `tv3`"),
@@ -239,7 +239,7 @@ fn a_bad_header_is_unreadable() {
 }
 
 #[test]
-fn a_step_that_is_not_enabled_says_what_was() {
+fn a_disabled_step_reports_the_enabled_actions() {
     let file = TraceFile::read(&format!("{HEADER}P start\nP start\n"));
     let error = file.map(|f| f.replay().err());
     assert!(matches!(
@@ -250,7 +250,7 @@ fn a_step_that_is_not_enabled_says_what_was() {
 
 /// A stranger's line names the id, unless it is the first; before it did, the first that fitted was taken.
 #[test]
-fn a_stranger_names_an_id() {
+fn an_arbitrary_clients_request_selects_its_transactional_id() {
     let replay = |line: &str| {
         let header = HEADER.replace("smoke", "crowd");
         let file = TraceFile::read(&format!("{header}{line}\n")).expect("it is readable");
@@ -265,7 +265,7 @@ fn a_stranger_names_an_id() {
 }
 
 #[test]
-fn a_step_changes_what_its_actor_and_the_network_hold() {
+fn the_changes_of_a_step_cover_its_actor_and_the_network() {
     let file = TraceFile::read(&format!("{HEADER}P start\n"));
     let changed = file.ok().and_then(|f| {
         let run = f.replay().ok()?;

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_is_that_of_the_value_sealed_or_not() {
+    fn sealing_does_not_change_the_hash() {
         let mut part = Part::from(vec![1u8, 2]);
         let unsealed = hash_of(&part);
         part.seal();
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_copied_whichever_side_is_sealed() {
+    fn clone_from_copies_changes_whether_or_not_either_side_is_sealed() {
         let mut source = Part::from(vec![1u8]);
         source.seal();
         let mut copy = source.clone();

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn handlers_follow_the_order() {
+    fn handlers_follow_the_guard_order() {
         for run in RUNS {
             assert!(
                 !breaks(run, Precedence::KAFKA, has_wrong_prediction),
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn other_orders_violate_s7() {
+    fn other_guard_orders_violate_s7() {
         let s7 = |world: &World, state: &State| violated(world, state) & Id::S7.bit() != 0;
         for (run, text) in [
             (RUNS[0], "add.guards=same_producer_id,"),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 #[test]
-fn names_are_unique_and_say_something() {
+fn scenarios_have_unique_names_and_descriptions() {
     let names: BTreeSet<_> = CATALOGUE.iter().map(|e| e.name).collect();
     assert_eq!(names.len(), CATALOGUE.len());
     assert!(CATALOGUE.iter().all(|e| e.says.ends_with('.')));

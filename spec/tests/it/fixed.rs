@@ -80,7 +80,7 @@ fn only_waived_violations_remain_known() {
 }
 
 #[test]
-fn a_fixed_scenario_reads_back_from_its_text() {
+fn a_tv2_fixed_scenario_round_trips_through_text() {
     let files = CATALOGUE
         .iter()
         .map(|it| named(&it.file()).expect("a scenario"));

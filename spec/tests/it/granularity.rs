@@ -75,7 +75,7 @@ fn eager_delivery_keeps_verdicts_and_terminal_states() {
 }
 
 #[test]
-fn dropping_what_nobody_waits_for_keeps_verdicts() {
+fn pruning_unawaited_messages_keeps_verdicts() {
     for name in SMALL {
         let entry = fencepost_spec::scenario::find(name).expect("a scenario of the catalogue");
         for (set, _) in entry.runs {
@@ -96,7 +96,7 @@ fn dropping_what_nobody_waits_for_keeps_verdicts() {
 }
 
 #[test]
-fn renamed_ghosts_change_nothing() {
+fn renumbering_ghost_state_changes_no_count_or_verdict() {
     for entry in CATALOGUE.iter().filter(|e| SMALL.contains(&e.name)) {
         for (set, _) in entry.runs {
             let with_key = |ghost_key| {

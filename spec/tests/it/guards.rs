@@ -35,7 +35,7 @@ fn rules() -> BTreeSet<String> {
 }
 
 #[test]
-fn every_rule_is_a_guard_or_is_said_to_be_none() {
+fn every_rule_is_classified_as_guard_or_non_guard() {
     let guards = GUARDS.iter().map(|guard| guard.rule);
     let known: BTreeSet<String> = guards
         .chain(NO_GUARDS.iter().copied())
@@ -97,7 +97,7 @@ fn news(cannot: &Cannot, kind: Kind) -> Vec<String> {
 }
 
 #[test]
-fn either_side_of_every_guard_is_broken_or_cannot_be() {
+fn every_guard_has_safety_and_liveness_mutants_or_a_verified_exemption() {
     let mut wrong = Vec::new();
     for guard in GUARDS {
         for (kind, side) in [

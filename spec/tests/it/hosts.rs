@@ -38,14 +38,14 @@ fn counts_agree(scenario: Scenario, version: TransactionVersion) -> u64 {
 }
 
 #[test]
-fn one_producer_without_faults() {
+fn actor_model_counts_agree_without_faults() {
     for version in [Tv1, Tv2] {
         assert!(counts_agree(plain(&[0, 1], 2), version) > 300);
     }
 }
 
 #[test]
-fn one_producer_that_sends_a_request_again() {
+fn actor_model_counts_agree_with_a_retried_request() {
     for version in [Tv1, Tv2] {
         let scenario = plain(&[0, 1], 2).fault(Fault::ResendRequest, 1).answering();
         assert!(counts_agree(scenario, version) > 2_000);
@@ -53,7 +53,7 @@ fn one_producer_that_sends_a_request_again() {
 }
 
 #[test]
-fn markers_that_are_sent_again() {
+fn actor_model_counts_agree_with_resent_markers() {
     for version in [Tv1, Tv2] {
         let scenario = plain(&[0, 1], 2).fault(Fault::ResendMarker, 1);
         assert!(counts_agree(scenario, version) > 1_000);
@@ -61,7 +61,7 @@ fn markers_that_are_sent_again() {
 }
 
 #[test]
-fn two_instances_and_a_time_out() {
+fn actor_model_counts_agree_with_two_instances_and_a_timeout() {
     for version in [Tv1, Tv2] {
         let p = Workload::sending(&[0], 1);
         let scenario = Scenario::plain(vec![p.clone(), p], 1)
@@ -72,7 +72,7 @@ fn two_instances_and_a_time_out() {
 }
 
 #[test]
-fn staged_offsets() {
+fn actor_model_counts_agree_with_transactional_offsets() {
     for version in [Tv1, Tv2] {
         let scenario = Scenario::plain(vec![Workload::sending(&[0], 2).with_offset()], 1)
             .fault(Fault::ResendRequest, 1)
@@ -82,14 +82,14 @@ fn staged_offsets() {
 }
 
 #[test]
-fn what_the_actor_model_lacks_is_refused() {
+fn actor_model_rejects_unsupported_scenarios() {
     let election = plain(&[0], 1).fault(Fault::Election, 1);
     assert!(actor_model(&world(election, Tv2)).is_none());
     assert!(actor_model(&world(plain(&[0], 1).eager(), Tv2)).is_none());
 }
 
 #[test]
-fn staterights_own_search_counts_the_same_world() {
+fn stateright_bfs_gives_the_same_state_counts() {
     for (name, rules) in [("smoke", Tv1), ("smoke", Tv2), ("timer-once", Tv1)] {
         let entry = fencepost_spec::scenario::find(name).expect("a scenario of the catalogue");
         let set = match rules {

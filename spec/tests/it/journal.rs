@@ -78,7 +78,7 @@ fn news(node: &Node, known: &[Id]) -> Vec<Id> {
 }
 
 #[test]
-fn every_mutant_comes_out_as_its_plans_say() {
+fn every_mutant_has_its_expected_result() {
     for mutant in MUTANTS {
         let kills = |plan: &Plan| matches!(plan.expect, Expect::Killed(_));
         assert!(mutant.plans.iter().any(kills), "{}", mutant.id);
@@ -108,7 +108,7 @@ fn every_mutant_comes_out_as_its_plans_say() {
 
 /// What the cores say to each other may take steps of its own, or none: the verdicts are the same.
 #[test]
-fn a_request_taken_to_its_end_in_one_step_keeps_the_verdicts() {
+fn atomic_and_stepwise_request_handling_give_the_same_verdicts() {
     for name in [
         "power-cut",
         "power-cut-twice",
@@ -138,7 +138,7 @@ fn a_request_taken_to_its_end_in_one_step_keeps_the_verdicts() {
 
 /// What TV1 breaks while the power fails, it breaks without that.
 #[test]
-fn a_power_cut_adds_nothing_to_what_late_copies_break() {
+fn power_loss_adds_no_violation_to_those_of_late_duplicates() {
     let entry = find("power-cut-retry").expect("a scenario of the catalogue");
     for (set, expected) in entry.runs {
         let node = entry.node(*set, None);
@@ -150,7 +150,7 @@ fn a_power_cut_adds_nothing_to_what_late_copies_break() {
 /// A connection does not go on to a batch while an earlier one waits for the coordinator: else the later one may be
 /// appended first, and is refused.
 #[test]
-fn batches_of_one_connection_wait_for_each_other() {
+fn reordering_the_batches_of_one_connection_violates_s7() {
     let entry = find("power-cut-pipeline").expect("a scenario of the catalogue");
     for (set, _) in entry.runs {
         let node = entry.node(*set, None);
@@ -192,7 +192,7 @@ impl Observer<World> for Ends {
 }
 
 #[test]
-fn a_node_that_never_fails_ends_as_its_actors_do_without_a_journal() {
+fn a_failure_free_node_has_the_terminal_states_of_the_protocol_model() {
     for name in ["smoke", "zombie", "offsets-only"] {
         let entry = fencepost_spec::scenario::find(name).expect("a scenario of the catalogue");
         for (set, version) in [

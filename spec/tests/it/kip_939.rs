@@ -85,7 +85,7 @@ fn tuple(m: &TransactionMetadata) -> Tuple {
 const MAX: i16 = i16::MAX;
 
 #[test]
-fn a_crash_and_a_take_over_at_the_last_epoch() {
+fn a_prepared_transaction_is_taken_over_after_a_crash_at_the_last_epoch() {
     use TransactionState::*;
     let mut run = Run::of("two-phase-rotation");
     run.take("P start");

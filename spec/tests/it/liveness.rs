@@ -51,7 +51,7 @@ pub fn judge(world: &World) -> LivenessOutcome<State, Action> {
 }
 
 #[test]
-fn fair_runs_settle_under_the_right_rules() {
+fn unmutated_rules_have_only_known_liveness_violations() {
     for name in FAIR_SCENARIOS {
         for (set, known) in find(name).expect("a scenario of the catalogue").runs {
             let outcome = judge(&world(name, *set, None));

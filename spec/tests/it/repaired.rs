@@ -13,7 +13,7 @@ fn breaks(name: &str, set: RuleSet, repair: fn(&mut Rules)) -> Vec<String> {
 }
 
 #[test]
-fn a_logged_last_epoch_keeps_the_retry_of_a_bump() {
+fn persisting_the_last_epoch_lets_a_retried_bump_succeed() {
     let none: [&str; 0] = [];
     for (name, set) in [
         ("bump-retry", RuleSet::Tv1),
@@ -25,7 +25,7 @@ fn a_logged_last_epoch_keeps_the_retry_of_a_bump() {
 }
 
 #[test]
-fn a_late_bump_that_is_compared_fences_nobody_newer() {
+fn checking_the_epoch_of_a_late_bump_protects_the_newer_instance() {
     assert_eq!(breaks("late-bump", RuleSet::Tv1, |_| {}), ["S7"]);
     let none: [&str; 0] = [];
     assert_eq!(
@@ -37,7 +37,7 @@ fn a_late_bump_that_is_compared_fences_nobody_newer() {
 }
 
 #[test]
-fn a_marker_for_a_leaderless_partition_is_sent_again() {
+fn retrying_the_marker_of_a_leaderless_partition_removes_the_violation() {
     for set in [RuleSet::Tv1, RuleSet::Tv2] {
         assert!(!breaks("leaderless", set, |_| {}).is_empty());
         let repaired = breaks("leaderless", set, |r| r.markers.drop_leaderless = false);

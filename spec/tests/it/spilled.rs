@@ -23,7 +23,7 @@ const WORLDS: [(&str, RuleSet); 6] = [
 ];
 
 #[test]
-fn every_state_is_read_back_as_it_was() {
+fn every_state_round_trips_through_its_encoding() {
     for (name, rules) in WORLDS {
         let world = world(name, rules);
         let mut waiting = vec![world.initial()];
@@ -50,7 +50,7 @@ fn every_state_is_read_back_as_it_was() {
 }
 
 #[test]
-fn a_frontier_on_disk_changes_nothing() {
+fn spilling_the_frontier_does_not_change_the_result() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     for (name, rules) in WORLDS {
         let world = world(name, rules);

@@ -52,7 +52,7 @@ mod tests {
     use std::cell::RefCell;
 
     #[test]
-    fn searches_take_turns_and_the_fastest_of_each_counts() {
+    fn searches_are_interleaved_and_the_fastest_sample_is_kept() {
         let row = bench_bfs("three", &TwoPhase::new(3), &Checks::none(), 1);
         let took = RefCell::new([3.0, 5.0, 2.0, 4.0, 7.0, 6.0].into_iter());
         let search = || BenchRow {
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_search_is_made_until_its_turn_is_over() {
+    fn a_short_search_is_repeated_for_the_minimum_duration() {
         let row = bench_bfs("three", &TwoPhase::new(3), &Checks::none(), 1);
         let made = RefCell::new(0);
         let search = || {

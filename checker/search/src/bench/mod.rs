@@ -114,7 +114,7 @@ mod tests {
     use crate::models::TwoPhase;
 
     #[test]
-    fn both_tools_count_the_same_and_only_then_is_there_a_ratio() {
+    fn a_speedup_is_reported_only_for_equal_state_counts() {
         let model = TwoPhase::new(5);
         let own = bench_bfs("five", &model, &Checks::of_model(&model).unwrap(), 1);
         let other = bench_spawn_bfs("five", model, 1);

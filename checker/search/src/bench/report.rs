@@ -74,7 +74,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn every_search_has_a_row_and_every_comparison_a_name() {
+    fn a_comparison_reports_a_row_per_search_and_named_ratios() {
         let model = TwoPhase::new(4);
         let checks = Checks::of_model(&model).unwrap();
         let mut report = BenchReport::default();

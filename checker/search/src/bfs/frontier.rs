@@ -179,12 +179,12 @@ mod tests {
     }
 
     #[test]
-    fn in_memory() {
+    fn an_in_memory_frontier_numbers_states_in_order() {
         numbers_follow_the_states(None);
     }
 
     #[test]
-    fn on_disk() {
+    fn a_spilled_frontier_numbers_states_in_order_and_leaves_no_files() {
         let directory = tempfile::tempdir().unwrap();
         for keep in [0, 2, 3, 4, 100] {
             let spill = Spill {

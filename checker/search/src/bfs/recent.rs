@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_knows_nothing_that_it_was_not_asked_for() {
+    fn the_cache_has_no_false_positives() {
         let mut recent = Recent::new();
         let prints: Vec<_> = (0..20_000u32)
             .map(|value| Fingerprint::of(&value))

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn slots_are_used_again() {
+    fn slots_are_reused() {
         let mut room = Room::from(vec![1, 2, 3]);
         room.clear();
         assert_eq!(*room.slot(&9), 1);
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn states_are_kept_in_order_and_room_is_kept_for_all() {
+    fn retain_preserves_order_and_capacity() {
         for size in [1, 2, ROOM] {
             for left in 0..=size {
                 let mut room = Room::from((0..size).collect::<Vec<_>>());
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn only_empty_rooms_are_given_away() {
+    fn only_empty_buffers_are_recycled() {
         let mut spare = Vec::new();
         let mut rooms = Rooms::new();
         for mut state in 0..=ROOM {

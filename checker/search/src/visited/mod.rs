@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn shards_share_the_set_out() {
+    fn shards_partition_the_visited_set() {
         let prints: Vec<_> = (0..5000u32).map(|value| Fingerprint::of(&value)).collect();
         for count in [1, 2, 3, 7, 256, 1000] {
             let mut visited = Visited::new();
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn of_equal_fingerprints_in_one_claim_the_first_is_marked() {
+    fn a_claim_marks_only_the_first_of_duplicate_fingerprints() {
         let mut visited = Visited::new();
         let prints = [1u8, 2, 1, 3, 2, 1].map(|value| Fingerprint::of(&value));
         assert_eq!(

@@ -254,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_with_one_home_for_all_still_finds_them() {
+    fn lookups_succeed_when_all_keys_collide() {
         let mut page = Page::new(0);
         let prints: Vec<_> = (0..200u32)
             .map(|value| Fingerprint::of(&value).sharing_home())
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_that_grows_loses_nothing_at_any_size() {
+    fn resizing_a_page_preserves_all_keys() {
         let mut page = Page::new(100);
         let mut inserted = Vec::new();
         let mut lines = page.lines.len();

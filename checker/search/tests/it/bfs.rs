@@ -145,7 +145,7 @@ fn grid_checks() -> Checks<Grid> {
 }
 
 #[test]
-fn any_number_of_threads_gives_the_very_same_result() {
+fn results_do_not_depend_on_the_thread_count() {
     let grid = Grid { side: 1200 };
     let alone = run_bfs(&grid, &grid_checks(), &threads(1));
     assert_eq!(
@@ -200,7 +200,7 @@ impl Model for Broom {
 
 /// A round of many threads has many parents: their successors must still have numbers.
 #[test]
-fn a_wide_level_is_searched_to_its_end_by_many_threads() {
+fn a_wide_level_is_searched_exhaustively_by_many_threads() {
     for count in [1, 8, 16] {
         let outcome = run_bfs(&Broom(1 << 16), &Checks::none(), &threads(count));
         assert_eq!(outcome.verdict(), Verdict::Holds, "{count} threads");
@@ -225,7 +225,7 @@ fn a_visited_state_costs_at_most_32_bytes() {
 }
 
 #[test]
-fn bounds_make_a_run_incomplete_never_holding() {
+fn reaching_a_limit_gives_an_incomplete_verdict() {
     let model = TwoPhase::new(7);
     let checks = Checks::of_model(&model).unwrap();
     let cases = [
@@ -275,7 +275,7 @@ fn bounds_make_a_run_incomplete_never_holding() {
 }
 
 #[test]
-fn memory_is_a_bound_too() {
+fn reaching_the_memory_limit_gives_an_incomplete_verdict() {
     let grid = Grid { side: 3000 };
     let options = Options {
         max_memory: Some(1),
@@ -286,7 +286,7 @@ fn memory_is_a_bound_too() {
 }
 
 #[test]
-fn stopping_at_a_hit_still_gives_the_shortest_trace() {
+fn stopping_at_a_violation_still_gives_the_shortest_counterexample() {
     let grid = Grid { side: 1200 };
     let first = Options {
         stop_at_first: true,

@@ -81,7 +81,7 @@ fn init_pid_with_two_transactional_ids_and_partitions() {
 
 /// Steps written over older states lead where the model's own lead, and count alike.
 #[test]
-fn a_model_that_steps_in_place_counts_the_same() {
+fn in_place_stepping_gives_the_same_counts() {
     let model = InitPid::new(3, 2, 2);
     let checks = Checks::of_model(&model)
         .unwrap()
@@ -104,7 +104,7 @@ fn a_model_that_steps_in_place_counts_the_same() {
 }
 
 #[test]
-fn a_queue_and_a_set_find_the_same_levels() {
+fn a_naive_bfs_confirms_the_pinned_counts() {
     for (model, counts) in [
         (InitPid::new(1, 1, 1), (14, 15, 8)),
         (InitPid::new(2, 1, 1), (484, 861, 18)),

@@ -211,7 +211,7 @@ impl Model for Owner {
 }
 
 #[test]
-fn trap_2_a_cycle_a_self_loop_and_a_join_are_seen() {
+fn liveness_violations_through_cycles_self_loops_and_joins_are_found() {
     let cycle = vec![vec![Some(1)], vec![Some(0), Some(2)], vec![]];
     let self_loop = vec![vec![Some(0)]];
     // Two ways to 3; only the one by 2 is good, whichever is listed first.
@@ -235,7 +235,7 @@ fn trap_2_a_cycle_a_self_loop_and_a_join_are_seen() {
 }
 
 #[test]
-fn weak_fairness_is_not_enough_where_strong_is() {
+fn an_intermittently_enabled_action_needs_strong_fairness() {
     // 0 and 1 alternate; from 0 action 1 leads to the good state 2: enabled again and again, but never for ever.
     let model = graph(vec![vec![Some(1), Some(2)], vec![Some(0)], vec![]], &[0, 1]);
     let any = (0, Strength::Weak);
@@ -271,7 +271,7 @@ fn without_fairness_every_run_may_stop() {
 }
 
 #[test]
-fn a_forged_lasso_is_refused() {
+fn a_forged_lasso_is_rejected() {
     let model = graph(vec![vec![Some(1), Some(2)], vec![Some(0)], vec![]], &[0, 1]);
     let liveness = liveness(&vec![(0, Strength::Weak)]);
     let outcome = run_liveness(&model, &liveness, &Options::default());

@@ -50,7 +50,7 @@ proptest! {
     }
 
     #[test]
-    fn simulation_finds_only_what_is_there(graph in graphs()) {
+    fn simulation_is_deterministic_and_reports_only_real_violations(graph in graphs()) {
         let broad = run_bfs(&graph, &graph_checks(), &Options::default());
         let walked = run_simulation(&graph, &graph_checks(), &Options::default(), WALKS);
         prop_assert!(walked.distinct <= broad.distinct);
@@ -97,7 +97,7 @@ fn below_goal() -> Checks<Distracted> {
 }
 
 #[test]
-fn trap_6_traces_of_a_simulation_replay_though_actions_are_ignored() {
+fn simulation_traces_replay_when_some_actions_are_disabled() {
     let model = Distracted { goal: 3 };
     for seed in 0..50 {
         let simulation = Simulation {
@@ -116,7 +116,7 @@ fn trap_6_traces_of_a_simulation_replay_though_actions_are_ignored() {
 }
 
 #[test]
-fn the_minimiser_leaves_only_what_is_needed() {
+fn minimisation_removes_irrelevant_actions() {
     let model = Distracted { goal: 5 };
     let simulation = Simulation {
         seed: 1,
@@ -155,7 +155,7 @@ proptest! {
 }
 
 #[test]
-fn a_trace_that_is_not_bad_is_given_back() {
+fn minimisation_returns_a_non_violating_trace_unchanged() {
     let model = Distracted { goal: 5 };
     let trace = Trace::from_actions(&model, 0, [0, 1, 3]).unwrap();
     assert_eq!(minimise(&model, &trace, |_| false), trace);
@@ -179,7 +179,7 @@ fn depth_first_search_counts_two_phase_commit() {
 }
 
 #[test]
-fn bounds_hold_in_every_mode() {
+fn limits_apply_in_every_search_mode() {
     let model = TwoPhase::new(9);
     let checks = Checks::of_model(&model).unwrap();
     let states = Options {

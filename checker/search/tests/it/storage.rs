@@ -187,7 +187,7 @@ fn checkpoints_of_every_released_format_resume() {
 }
 
 #[test]
-fn a_search_that_met_a_bound_goes_on_where_it_stopped() {
+fn a_search_stopped_by_a_limit_resumes_from_its_checkpoint() {
     let model = Triangle { side: 120 };
     let plain = run_bfs(&model, &checks(), &threads(1));
     let directory = tempfile::tempdir().unwrap();
@@ -217,7 +217,7 @@ fn a_search_that_met_a_bound_goes_on_where_it_stopped() {
 }
 
 #[test]
-fn a_checkpoint_cut_or_spoilt_anywhere_resumes_to_the_same_result() {
+fn a_truncated_or_corrupt_checkpoint_resumes_to_the_same_result() {
     let model = Triangle { side: 5 };
     let plain = run_bfs(&model, &checks(), &threads(1));
     let directory = tempfile::tempdir().unwrap();
@@ -249,7 +249,7 @@ fn a_checkpoint_cut_or_spoilt_anywhere_resumes_to_the_same_result() {
 }
 
 #[test]
-fn a_checkpoint_of_something_else_is_refused() {
+fn a_checkpoint_of_another_search_is_rejected() {
     let model = Triangle { side: 30 };
     let directory = tempfile::tempdir().unwrap();
     let mut storage = storage(directory.path(), true, None);

@@ -55,7 +55,7 @@ impl Model for Ring {
 }
 
 #[test]
-fn trap_1_a_later_hit_does_not_overwrite_the_shortest() {
+fn a_later_violation_does_not_overwrite_the_shortest_counterexample() {
     // Hit in two steps by the short cut, and again after 30 and 31 steps on the long way.
     let ring = Ring::new(vec![Property::always("low", |ring: &Ring, state| {
         *state <= ring.states / 2
@@ -73,7 +73,7 @@ fn trap_1_a_later_hit_does_not_overwrite_the_shortest() {
 }
 
 #[test]
-fn trap_3_symmetry_works_in_breadth_first_search() {
+fn symmetry_reduction_works_in_breadth_first_search() {
     // The orbits, counted by others; stateright's depth-first search finds 665 and 1,521, its breadth-first all.
     for (rms, orbits) in [(5, 314), (6, 553)] {
         let model = TwoPhase::new(rms);
@@ -94,7 +94,7 @@ fn trap_3_symmetry_works_in_breadth_first_search() {
 }
 
 #[test]
-fn trap_4_the_time_limit_binds_a_single_thread() {
+fn the_time_limit_applies_to_a_single_threaded_search() {
     let model = TwoPhase::new(12);
     let options = Options {
         time_limit: Some(Duration::from_millis(300)),
@@ -107,7 +107,7 @@ fn trap_4_the_time_limit_binds_a_single_thread() {
 }
 
 #[test]
-fn trap_5_decided_properties_do_not_end_the_search() {
+fn decided_properties_do_not_end_the_search() {
     let ring = Ring::new(vec![Property::sometimes("two", |_, state| *state == 2)]);
     let outcome = run_bfs(
         &ring,
@@ -126,7 +126,7 @@ fn trap_5_decided_properties_do_not_end_the_search() {
 }
 
 #[test]
-fn trap_10_a_successor_outside_the_boundary_makes_no_terminal_state() {
+fn a_state_with_a_successor_outside_the_boundary_is_not_terminal() {
     let ring = Ring {
         inside: 10,
         ..Ring::new(Vec::new())
@@ -140,7 +140,7 @@ fn trap_10_a_successor_outside_the_boundary_makes_no_terminal_state() {
 }
 
 #[test]
-fn a_self_loop_is_a_successor_and_a_disabled_action_is_none() {
+fn a_self_loop_counts_as_a_successor_but_a_disabled_action_does_not() {
     let graph = Graph {
         initial: vec![0],
         edges: vec![vec![Some(1), Some(2)], vec![Some(1)], vec![None]],

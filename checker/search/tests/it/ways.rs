@@ -62,7 +62,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn every_engine_tells_ways_that_are_there(graph in graphs()) {
+    fn every_engine_reports_valid_counterexamples_per_last_action(graph in graphs()) {
         let checks = graph_checks().ways(last_action);
         let plain = run_bfs(&graph, &graph_checks(), &Options::default());
         prop_assert!(plain.ways.is_empty());
@@ -83,7 +83,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn a_resumed_search_tells_the_same_ways(graph in graphs(), depth in 1u32..5) {
+    fn a_resumed_search_reports_the_same_counterexamples_per_last_action(graph in graphs(), depth in 1u32..5) {
         let checks = graph_checks().ways(last_action);
         let whole = run_bfs(&graph, &checks, &Options::default());
         let directory = tempfile::tempdir().unwrap();

@@ -96,7 +96,7 @@ fn assert_same(text: &str, expected: &Incident, seed: u64) {
 }
 
 #[test]
-fn a_table_says_the_same_however_it_was_saved() {
+fn table_parsing_tolerates_wrapping_prefixes_and_delimiters() {
     for seed in 0..ROUNDS {
         let random = &mut Random::new(1, seed);
         let rows = table(random);
@@ -202,7 +202,7 @@ fn records(random: &mut Random) -> [String; 3] {
 }
 
 #[test]
-fn a_dumped_log_says_the_same_however_it_was_saved() {
+fn log_dump_parsing_tolerates_wrapping_and_prefixes() {
     for seed in 0..ROUNDS {
         let random = &mut Random::new(2, seed);
         let mut lines = dump(random);
@@ -226,7 +226,7 @@ fn a_dumped_log_says_the_same_however_it_was_saved() {
 }
 
 #[test]
-fn the_transaction_log_says_the_same_in_every_version() {
+fn every_transaction_log_format_parses_to_the_same_result() {
     for seed in 0..ROUNDS {
         let random = &mut Random::new(3, seed);
         let records: Vec<_> = (0..6).map(|_| records(random)).collect();
@@ -245,7 +245,7 @@ fn the_transaction_log_says_the_same_in_every_version() {
 }
 
 #[test]
-fn what_was_cut_anywhere_is_read_without_a_panic() {
+fn truncated_input_does_not_panic() {
     for seed in 0..ROUNDS {
         let random = &mut Random::new(4, seed);
         let mut lines = dump(random);

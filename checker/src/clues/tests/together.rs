@@ -20,7 +20,7 @@ fn told(text: &str) -> String {
 }
 
 #[test]
-fn a_producer_whose_id_is_done_hangs_and_no_other_is_blamed() {
+fn only_the_open_transaction_of_a_completed_id_is_reported_as_hanging() {
     for text in [format!("{LIST}{PRODUCERS}"), format!("{PRODUCERS}\n{LIST}")] {
         assert_eq!(
             asked(&text),
@@ -45,7 +45,7 @@ fn the_command_line_names_the_partition_of_a_table() {
 }
 
 #[test]
-fn outputs_that_tell_of_one_transaction_tell_of_it_once() {
+fn a_transaction_in_several_outputs_is_reported_once() {
     for text in [
         format!("{HANGING}{DUMP}"),
         format!("{DUMP}{HANGING}"),
@@ -65,7 +65,7 @@ fn outputs_that_tell_of_one_transaction_tell_of_it_once() {
 }
 
 #[test]
-fn an_open_transaction_has_a_time_at_which_it_ends() {
+fn an_open_transaction_is_reported_with_its_timeout_deadline() {
     let record = |state: u8, partitions: &str| {
         format!(
             "| offset: 1 CreateTime: 5 keySize: 13 valueSize: 45 sequence: -1 headerKeys: [] key: \
@@ -92,7 +92,7 @@ fn an_open_transaction_has_a_time_at_which_it_ends() {
 }
 
 #[test]
-fn a_row_that_is_not_understood_is_no_good_news() {
+fn an_unparsable_row_is_not_ignored() {
     let read = |text: &str| parse(text).map_or((false, 0), |it| (true, it.skipped.len()));
     assert_eq!(read(HANGING), (true, 0));
     // An offset that a spreadsheet has rounded, a number in letters, an id that is missing.
@@ -106,7 +106,7 @@ fn a_row_that_is_not_understood_is_no_good_news() {
 }
 
 #[test]
-fn of_many_that_are_open_the_oldest_comes_first() {
+fn open_transactions_are_sorted_overdue_first_then_by_age() {
     let head = "TransactionalId\tProducerId\tTransactionState\tTransactionTimeoutMs\tCurrentTransactionStartTimeMs\tTransactionDurationMs\n";
     let rows = "young\t1\tOngoing\t900000\t1798032990000\t10\nold\t2\tOngoing\t900000\t1798032900000\t90010\n\
                 overdue\t3\tOngoing\t5000\t1798032970000\t20010\n";

@@ -54,7 +54,7 @@ fn each_output_of_each_release_shows_the_open_transaction() {
 }
 
 #[test]
-fn a_healthy_transaction_does_not_hang_wherever_its_segment_lies() {
+fn a_healthy_transaction_is_not_reported_as_hanging_for_any_segment_path() {
     let ours = "topics/e1fe385a-4738-45bc-a8fe-36ea2645fe70-0/";
     for dump in DUMPS {
         for directory in ["orders-0/", "", "./", "/tmp/", "C:\\logs\\", ours] {

@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn many_runs_go_side_by_side_and_few_one_after_the_other() {
+    fn runs_execute_concurrently_only_if_there_are_many() {
         assert_eq!(sharing("--threads 1", Profile::Default, 100), (1, 1));
         assert_eq!(sharing("--threads 2", Profile::Default, 100), (2, 1));
         assert_eq!(sharing("--threads 2", Profile::Default, 7), (1, 2));
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_may_need_everything_goes_alone() {
+    fn nightly_and_resource_limited_runs_execute_sequentially() {
         assert_eq!(sharing("--threads 2", Profile::Nightly, 100), (1, 2));
         for flags in [
             "--spill 9",

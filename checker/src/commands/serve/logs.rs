@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_forges_a_line() {
+    fn control_characters_are_escaped_to_prevent_log_injection() {
         let name = "a\nERROR b\r\u{1b}[2J\u{2028}\u{202e}c\"";
         let text = logged("info", || tracing::info!(name, "said {name}"));
         assert_eq!(text.matches('\n').count(), 1, "{text}");
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_is_a_level_or_levels_of_modules() {
+    fn log_filters_accept_a_level_or_per_target_levels() {
         let both = || {
             tracing::debug!(target: "fencepost_broker::server", "small");
             tracing::info!("large");

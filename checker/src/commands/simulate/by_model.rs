@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_forgets_what_only_its_log_has_is_refused() {
+    fn validation_detects_partitions_missing_from_the_transaction_log() {
         let of_version_2 = |it: &Plan| it.transaction_version == TransactionVersion::V2;
         let mut plans = (0..).map(Plan::new).filter(of_version_2);
         let mut plan = plans.next().expect("there is no end of them");

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn the_coordinators_state_decides() {
+    fn the_coordinator_state_determines_whether_a_transaction_is_hanging() {
         for (state, epoch, included, expected) in [
             ("Ongoing", 5, 0, Verdict::Healthy),
             ("PrepareCommit", 6, 0, Verdict::Healthy),
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_or_unknown_state_is_no_evidence() {
+    fn a_stale_or_unknown_coordinator_state_is_inconclusive() {
         for (state, epoch) in [("CompleteAbort", 4), ("", 5), ("Suspended", 6)] {
             assert!(matches!(verdict(state, epoch, 1), Verdict::Inconclusive(_)));
         }

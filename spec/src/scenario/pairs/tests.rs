@@ -17,7 +17,7 @@ fn every_pair_of_faults_has_its_scenarios() {
 }
 
 #[test]
-fn more_faults_are_made_when_they_are_named() {
+fn larger_fault_combinations_are_built_on_demand() {
     let three = named("two.timer.producer-eviction.election");
     let names: Vec<_> = three.iter().map(|it| it.name).collect();
     assert_eq!(names, ["two.timer.election.producer-eviction"]);
@@ -40,7 +40,7 @@ fn searched() -> impl Iterator<Item = (Strike, RuleSet, &'static found::Found)> 
 }
 
 #[test]
-fn every_run_was_searched_and_what_it_breaks_has_a_reason() {
+fn every_pair_has_a_recorded_result_and_every_violation_a_reason() {
     let place = |reason| reasons::REASONS.iter().position(|it| it == reason);
     let mut needed = BTreeSet::new();
     for (strike, rules, found) in searched() {
@@ -59,7 +59,7 @@ fn every_run_was_searched_and_what_it_breaks_has_a_reason() {
 }
 
 #[test]
-fn faults_meet_somewhere_or_it_is_said_why_not() {
+fn every_fault_pair_interacts_or_has_a_reason_not_to() {
     for square in Square::all() {
         let meet = !square.meets.is_empty();
         assert_ne!(meet, square.apart().is_some(), "{}", square.faults);
@@ -67,7 +67,7 @@ fn faults_meet_somewhere_or_it_is_said_why_not() {
 }
 
 #[test]
-fn the_table_reads_as_it_is_written() {
+fn found_txt_round_trips() {
     let text = include_str!("found.txt");
     let table = found::read(text).expect("a table");
     assert_eq!(found::write(&table), text);

@@ -97,7 +97,7 @@ mod tests {
     use crate::scenario::{CATALOGUE, named};
 
     #[test]
-    fn every_scenario_reads_back_from_its_file_and_from_one_line() {
+    fn every_scenario_round_trips_as_a_file_and_as_one_line() {
         for entry in CATALOGUE {
             let file = entry.file();
             for text in [file.clone(), file.trim().replace('\n', ";")] {

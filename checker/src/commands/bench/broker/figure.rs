@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_figure_is_compared_with_the_same_of_the_other_broker() {
+    fn ratios_compare_matching_measurements_of_both_brokers() {
         let figure = |broker, fsync, value| Figure {
             broker,
             fsync,

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_linux_says_of_a_process_is_understood() {
+    fn proc_stat_and_diskstats_are_parsed() {
         let stat = "4242 (a b) c) S 1 4242 4242 0 -1 4194560 99 0 0 0 123 45 6 7 20 0 8 0 99 1 2";
         assert_eq!(cpu_ms(stat), Some(1_680));
         assert_eq!(cpu_ms("4242 (cut off) S 1"), None);
