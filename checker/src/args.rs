@@ -33,7 +33,7 @@ use fencepost_spec::scenario::{Entry, RuleSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Where `fencepost explore` listens unless it is told otherwise.
+/// The default listen address of `fencepost explore`.
 pub const DEFAULT_ADDRESS: &str = "127.0.0.1:3000";
 
 /// A bounded model checker, conformance suite and broker for Kafka transactions.
@@ -230,7 +230,7 @@ pub struct Find {
     /// The rule set.
     #[arg(long, ignore_case = true, default_value = "tv2")]
     pub rules: RulesArg,
-    /// Scenarios and rules of one's own.
+    /// Custom scenarios and rules.
     #[command(flatten)]
     pub own: Own,
     /// The bounds.
@@ -303,7 +303,7 @@ pub struct Table {
     /// The rule set.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
-    /// Rules of one's own: those that a scenario changes, and those changed by hand.
+    /// Rule overrides, from a scenario or from `--rule`.
     #[command(flatten)]
     pub own: Own,
 }
@@ -317,7 +317,7 @@ pub struct Answers {
     /// The `transaction.version` at which Kafka was observed.
     #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(i16).range(0..=2))]
     pub transaction_version: i16,
-    /// Only where Kafka does not do what the KIPs and its public sources promise.
+    /// Show only responses that differ from the KIPs and Kafka's public sources.
     #[arg(long)]
     pub differing: bool,
 }
@@ -328,7 +328,7 @@ pub struct Coverage {
     /// Scenarios by name; by default those of the default profile and those that mutants name.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
-    /// Scenarios and rules of one's own: which cells they reach.
+    /// Custom scenarios and rules whose coverage to report.
     #[command(flatten)]
     pub own: Own,
     /// Print the grid of fault pairs without searching.
@@ -356,7 +356,7 @@ pub struct Explore {
     /// The rule set; by default the scenario's last rule set.
     #[arg(long, ignore_case = true)]
     pub rules: Option<RulesArg>,
-    /// A scenario and rules of one's own.
+    /// A custom scenario and rules.
     #[command(flatten)]
     pub own: Own,
     /// Enable this mutant, and open its counterexample if it has one.
@@ -365,13 +365,13 @@ pub struct Explore {
     /// Find the shortest counterexample of this property and open it.
     #[arg(long, value_name = "PROPERTY")]
     pub at: Option<String>,
-    /// Where to listen; loopback only. Port 0 takes a free one.
+    /// The listen address; loopback only. Port 0 picks a free port.
     #[arg(long, value_name = "HOST:PORT", default_value = DEFAULT_ADDRESS)]
     pub address: String,
-    /// List the traces under this folder, in place of the current one.
+    /// List the traces under this directory instead of the current one.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
-    /// How many models are open at a time, each in a process of its own.
+    /// The maximum number of open models, each in its own process.
     #[arg(long, value_name = "N", default_value = "4", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub models: u16,
     /// Stop a model's process after this idle time, such as 90s, 5m or 1h. It restarts on demand.
@@ -390,7 +390,7 @@ pub struct ServeModel {
     pub mutant: String,
 }
 
-/// On what to replay.
+/// The replay target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum On {
     /// The model.

@@ -1,4 +1,4 @@
-//! How the program ends.
+//! Exit codes and errors.
 
 use crate::progress;
 use fencepost_search::StorageError;
@@ -23,7 +23,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// The exit of a report.
+    /// The exit code of a report.
     pub fn of_report(ok: bool) -> Self {
         if ok { Self::AsExpected } else { Self::Finding }
     }
@@ -44,7 +44,7 @@ impl From<Exit> for ExitCode {
 /// An error that prevented a command from producing a report.
 #[derive(Debug, Error)]
 pub enum Failure {
-    /// Something was named that there is not.
+    /// An unknown name.
     #[error("no {what} `{name}`; {expected}")]
     Unknown {
         /// The kind of name that was expected.
@@ -54,7 +54,7 @@ pub enum Failure {
         /// A spelling suggestion, or the valid names.
         expected: String,
     },
-    /// The arguments do not fit together.
+    /// Invalid or conflicting arguments.
     #[error("{0}")]
     Usage(String),
     /// A trace with an unknown word.
@@ -95,7 +95,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// Something was named that is not among `expected`.
+    /// The error for a name that is not among `expected`.
     pub fn unknown<'a>(
         what: &'static str,
         name: &str,
@@ -148,7 +148,7 @@ pub fn abbreviated(message: &str) -> String {
     format!("{head} [...] {tail}")
 }
 
-/// The name that a misspelt one is nearest to, if it is near. Ids of a few letters are all near each other.
+/// The closest match for a misspelt name, if it is close enough. Short IDs are all similar to each other.
 pub fn meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     // Edit distance is quadratic, and no known name is nearly this long.
     let name = name[..name.floor_char_boundary(200)].to_lowercase();

@@ -13,9 +13,9 @@ use std::fmt::Write;
 pub struct Row {
     /// The one or two faults.
     faults: Vec<&'static str>,
-    /// The runs in which they meet: who takes part, and the rules.
+    /// The runs in which they interact: the clients and the rule set.
     meet: Vec<String>,
-    /// Why they never do.
+    /// Why they never interact.
     apart: Option<&'static str>,
     /// The properties that the pair violates and neither fault violates alone.
     breaks: Vec<Broken>,
@@ -88,7 +88,7 @@ pub fn text() -> String {
         }
     });
     let ones = numbers.map(|n| (n % 10).to_string());
-    // A string takes every write.
+    // Writing to a string does not fail.
     let _ = writeln!(
         text,
         "{:width$}    {}",

@@ -19,7 +19,7 @@ impl From<TooManyProperties> for Failure {
     }
 }
 
-/// The world of a run, with a mutant on.
+/// The world of a run, optionally with a mutant.
 pub fn world((entry, rules): Run, mutant: Option<&Mutant>) -> World {
     let mut edited = entry.rules(rules);
     if let Some(mutant) = mutant {
@@ -70,7 +70,7 @@ pub fn name((entry, rules): Run, mutant: Option<&Mutant>) -> String {
     }
 }
 
-/// The rules that were changed by hand, as they are written; `None` where there are none.
+/// The rule overrides as `KEY=VALUE`; `None` if there are none.
 pub fn changes(entry: &Entry) -> Option<String> {
     let changes: Vec<_> = entry.settings().iter().map(ToString::to_string).collect();
     (!changes.is_empty()).then(|| changes.join(" "))

@@ -1,4 +1,4 @@
-//! The saved traces of this project, in the program itself: it has them wherever it runs.
+//! The project's saved traces, embedded in the binary.
 
 use include_dir::{Dir, include_dir};
 use std::path::Path;
@@ -12,7 +12,7 @@ pub fn names() -> Vec<&'static str> {
     names.filter(|name| name.ends_with(".trace")).collect()
 }
 
-/// The text of the trace of this name: its path, or the file's own name, which no two of them share.
+/// The text of a trace, by its path or its unique file name.
 pub fn find(name: &Path) -> Option<&'static str> {
     let is_it = |path: &&str| {
         Path::new(path) == name || Path::new(path).file_name() == Some(name.as_os_str())

@@ -22,7 +22,7 @@ pub struct Report {
     /// The scenario in which the shortest path was found.
     pub scenario: Option<&'static str>,
     pub rules: Option<&'static str>,
-    /// The rules that were changed by hand: KEY=VALUE.
+    /// The rule overrides, as KEY=VALUE.
     pub changed_rules: Vec<String>,
     pub steps: Option<usize>,
     pub trace: Vec<String>,
@@ -31,7 +31,7 @@ pub struct Report {
     /// How many runs were searched, and how many of their states.
     pub searched: usize,
     pub distinct: u64,
-    /// Runs that were not searched to the end, each with the reason.
+    /// Runs whose search was incomplete, each with the reason.
     pub incomplete: Vec<String>,
 }
 

@@ -1,4 +1,4 @@
-//! `fencepost serve` as a process: what it says before it starts, and the signals that end it.
+//! `fencepost serve` as a process: its startup messages and signal handling.
 
 #![cfg(unix)]
 
@@ -15,7 +15,7 @@ fn send(signal: &str, process: &Child) {
     assert!(sent.expect("kill runs").success());
 }
 
-/// A broker with these arguments that a shell starts by `how`. It is ready.
+/// Starts a broker with these arguments through the shell command `how`, and waits until it is ready.
 fn started(how: &str, arguments: &[&str]) -> Child {
     let line = format!("{how} \"$0\" serve --listen 127.0.0.1:0 \"$@\"");
     let mut process = Command::new("sh")
@@ -42,7 +42,7 @@ fn ended(mut process: Child) -> (Option<i32>, String) {
     (process.wait().expect("its state").code(), log)
 }
 
-/// Also where the tests themselves are to outlive their terminal.
+/// Resets SIGHUP to its default, in case the tests run under `nohup`.
 #[test]
 #[cfg(target_os = "linux")]
 fn sighup_shuts_the_broker_down_cleanly() {

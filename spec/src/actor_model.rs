@@ -1,8 +1,8 @@
 //! The cross-check: the same step functions as stateright actors.
 //!
-//! [`World`] is the checked model; this thin [`ActorModel`] exists so that two hosts of one set of
-//! actors can be compared. It covers what a single actor can spend on its own: no elections, no
-//! pruning, every delivery a step (E0). A test holds unique and generated counts equal.
+//! [`World`] is the checked model; this thin [`ActorModel`] runs the same actors, so that the two can be compared. It
+//! supports only faults that are local to one actor: no elections, no pruning, and every delivery is a step (E0). A
+//! test checks that the distinct and generated state counts are equal.
 
 use crate::fault::{Budgets, Fault};
 use crate::message::Message;
@@ -61,11 +61,10 @@ pub enum Tick {
     Materialise,
 }
 
-/// The faults that this host supports.
+/// The faults that the actor model supports.
 const FAULTS: [Fault; 3] = [Fault::ResendRequest, Fault::ResendMarker, Fault::Timer];
 
-/// The scenario of `world` as an [`ActorModel`]; `None` where the scenario needs more than this
-/// host has.
+/// The scenario of `world` as an [`ActorModel`]; `None` if it needs an unsupported feature.
 pub fn actor_model(world: &World) -> Option<ActorModel<Role>> {
     let scenario = &world.scenario;
     let known = scenario.budgets.iter().all(|(f, _)| FAULTS.contains(&f));
@@ -84,7 +83,7 @@ pub fn actor_model(world: &World) -> Option<ActorModel<Role>> {
     for p in 0..scenario.partitions + u8::from(scenario.offsets) {
         model = model.actor(Role::Partition(shared.clone(), PartitionIndex(p)));
     }
-    // Without a property that holds, stateright's search stops before it has seen everything.
+    // stateright's search stops early unless some property holds.
     Some(
         model
             .init_network(Network::new_unordered_nonduplicating([]))

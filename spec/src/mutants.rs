@@ -21,7 +21,7 @@ pub use survivors::{SURVIVORS, Survivor};
 pub struct Mutant {
     /// Its id in the mutation plan: `M01a`.
     pub id: &'static str,
-    /// The public bug that it seeds: `B01`.
+    /// The public bug that it reproduces: `B01`.
     pub bug: &'static str,
     /// The bug, in one sentence.
     pub says: &'static str,

@@ -4,8 +4,8 @@
 //! cargo run --release -p fencepost-runs --example pairs -- spec/src/scenario/pairs/found.txt
 //! ```
 //!
-//! Words after the file limit it: casts, faults, pairs (`two`, `timer`, `timer.election`); a number is the most states of a
-//! run. A run that is not searched to its end is not written.
+//! Further arguments filter by cast, fault or pair (`two`, `timer`, `timer.election`); a number sets the state limit
+//! per run. The result of an incomplete search is not written.
 
 use fencepost_runs::watched::{self, Watched};
 use fencepost_search::Options;
@@ -67,7 +67,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
-/// Searches a run; `None` where it was not searched to its end.
+/// Searches a run; `None` if the search was incomplete.
 fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found> {
     let watched = Watched::new(World::new(entry.scenario(rules), entry.rules(rules)));
     let options = Options {

@@ -306,7 +306,7 @@ mod tests {
             let one = Simulation { seed, ..walks(1) };
             let (_, struck) = crowd
                 .walk_once(&world, &Options::default(), one)
-                .expect("the model has few properties");
+                .expect("the model has at most 64 properties");
             together.note(chosen, struck);
         }
         together.count(3).0
@@ -326,7 +326,7 @@ mod tests {
             let one = Simulation { seed, ..walks(1) };
             let (_, struck) = crowd
                 .walk_once(&crowd.world, &Options::default(), one)
-                .expect("the model has few properties");
+                .expect("the model has at most 64 properties");
             assert!(struck.count() > AT_ONCE, "{struck}");
         }
     }
@@ -338,7 +338,7 @@ mod tests {
         let walked = || {
             let crowd = watched(scenario, RuleSet::Tv1);
             let found = crowd.walk_with_few_faults(&Options::default(), walks(WALKS), |_| 0);
-            found.expect("the model has few properties")
+            found.expect("the model has at most 64 properties")
         };
         let ((found, together), (again, _)) = (walked(), walked());
         assert_eq!(found.digest, again.digest);

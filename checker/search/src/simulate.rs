@@ -124,7 +124,7 @@ impl<M: SearchModel> Walker<'_, M> {
         self.hits.judge(self.model, self.checks, ends, path);
     }
 
-    /// A random one of the steps that lead somewhere, with its action's position in the model's list.
+    /// A random enabled step, with its action's position in the model's list.
     fn random_step(&self, random: &mut Random, state: &M::State) -> Option<(u16, M::State)> {
         let mut listed = Vec::new();
         self.model.actions(state, &mut listed);

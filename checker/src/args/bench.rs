@@ -154,7 +154,7 @@ pub enum FsyncArg {
 }
 
 impl FsyncArg {
-    /// The word of the broker's setting, and of reports.
+    /// Its value in the broker's setting and in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::Group => "group",
@@ -202,28 +202,28 @@ impl Bench {
 }
 
 impl BrokerLoad {
-    /// What is measured, one after the other.
+    /// The workloads, in order.
     pub fn loads(&self) -> &[LoadArg] {
         or(&self.load, &[LoadArg::Commits])
     }
 
-    /// How many producers, row by row.
+    /// The producer counts to measure.
     pub fn producers(&self) -> &[u16] {
         or(&self.producers, &[1, 8, 64])
     }
 
-    /// How many partitions a transaction, row by row.
+    /// The numbers of partitions per transaction to measure.
     pub fn partitions(&self) -> &[u16] {
         or(&self.partitions, &[1, 10])
     }
 
-    /// The modes, one after the other.
+    /// The durability modes, in order.
     pub fn fsync(&self) -> Vec<FsyncArg> {
         let one = self.fsync.map(|it| vec![it]);
         one.unwrap_or_else(|| vec![FsyncArg::Never, FsyncArg::Group])
     }
 
-    /// For how long a row is measured.
+    /// The measured duration of a row.
     pub fn seconds(&self) -> u16 {
         self.seconds.unwrap_or(20)
     }

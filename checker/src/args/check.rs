@@ -1,4 +1,4 @@
-//! `fencepost check`, as clap reads it.
+//! The arguments of `fencepost check`.
 
 use super::{Limits, RulesArg, Shard};
 use crate::own::Own;
@@ -61,7 +61,7 @@ pub struct Check {
     /// Enable this mutant; `fencepost mutants --list` lists them.
     #[arg(long, value_name = "ID")]
     pub mutant: Option<String>,
-    /// Scenarios and rules of one's own.
+    /// Custom scenarios and rules.
     #[command(flatten)]
     pub own: Own,
     /// Which set of scenarios.
@@ -115,7 +115,7 @@ impl Check {
         self.scenarios.is_empty() && self.own.files.is_empty()
     }
 
-    /// How to search: three faults at once are too many to search but at random.
+    /// The search mode. Fault triples are too large for exhaustive search, so they use random walks.
     pub fn mode(&self) -> Mode {
         match self.is_of_all() && self.profile == CheckProfile::Triples {
             true => Mode::Simulate,

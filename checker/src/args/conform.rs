@@ -103,7 +103,7 @@ pub fn report_file(text: &str) -> Result<ReportFile, String> {
     })
 }
 
-/// Reads a level's word.
+/// Parses a level name.
 pub fn level(word: &str) -> Result<Level, String> {
     Level::parse(word).ok_or_else(|| {
         let words: Vec<_> = Level::ALL.into_iter().map(Level::name).collect();
@@ -111,7 +111,7 @@ pub fn level(word: &str) -> Result<Level, String> {
     })
 }
 
-/// Reads a configuration's word.
+/// Parses a configuration name.
 pub fn configuration(word: &str) -> Result<Configuration, String> {
     Configuration::parse(word).ok_or_else(|| {
         let words: Vec<_> = Configuration::ALL

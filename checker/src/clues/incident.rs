@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// The last that is known of a transactional id.
+/// The last known state of a transactional ID.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Transaction {
     pub id: String,
@@ -53,7 +53,7 @@ impl Transaction {
 /// A transaction that a partition has open.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Held {
-    /// `TOPIC-N`; words where the file does not name it.
+    /// `TOPIC-N`, or a description if the file does not name the partition.
     pub partition: String,
     pub producer: Option<i64>,
     pub epoch: Option<i64>,
@@ -81,15 +81,15 @@ pub(super) enum Source {
 /// The expected outcome of a transaction that is open on a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate<'a> {
-    /// No coordinator will end it. The id is the producer's, where it has one.
+    /// No coordinator will end it. Holds the producer's transactional ID, if it has one.
     Hangs(Option<&'a Transaction>),
-    /// This transaction has it.
+    /// It belongs to this transaction.
     Known(&'a Transaction),
     /// The file has too little evidence.
     Unknown,
 }
 
-/// All of it.
+/// The combined evidence.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Incident {
     /// By id.
@@ -130,7 +130,7 @@ impl Rejection {
     }
 }
 
-/// Whether this is the name of a partition. No topic's has a blank.
+/// Whether this is a partition name rather than a description. Topic names contain no spaces.
 pub(super) fn is_named(partition: &str) -> bool {
     !partition.contains(' ')
 }

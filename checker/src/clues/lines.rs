@@ -1,12 +1,12 @@
-//! Lines as a tool printed them, whatever a terminal, a page or a log collector has made of them since.
+//! Restores a tool's output lines after a terminal, web page or log collector has altered them.
 
-/// A line without colours, and with plain blanks.
+/// A line without colour codes, and with ASCII spaces.
 pub(super) fn plain(line: &str) -> String {
     let mut plain = String::with_capacity(line.len());
     let mut rest = line.chars();
     while let Some(sign) = rest.next() {
         match sign {
-            // ECMA-48: a control sequence ends with its first letter or sign from @ on.
+            // ECMA-48: a control sequence ends with its first character from `@` upwards.
             '\u{1b}' => {
                 if rest.next() == Some('[') {
                     let _ = rest.find(|it| ('@'..='~').contains(it));
@@ -24,9 +24,9 @@ pub(super) fn plain(line: &str) -> String {
 /// The prefix of each line of an output: a log collector's timestamp and source, or an email's `> `.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Prefix {
-    /// Whole words. Times differ in length, so that words are counted.
+    /// The number of whole words. Timestamps differ in length, so characters cannot be counted.
     words: usize,
-    /// Signs before the first word of the output that no blank parts from it.
+    /// The characters directly before the output's first word.
     signs: usize,
 }
 
@@ -40,7 +40,7 @@ impl Prefix {
         }
     }
 
-    /// A line without it.
+    /// Strips the prefix from a line.
     pub(super) fn cut(self, line: &str) -> &str {
         if self == Self::default() {
             return line;

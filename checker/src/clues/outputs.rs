@@ -28,7 +28,7 @@ const MOST_LINES: usize = 12;
 
 /// The outputs in order. The indexes of lines that belong to none are added to `skipped`.
 pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
-    // Old spreadsheets end lines so.
+    // Old spreadsheets use CR line endings.
     let end = if text.contains('\n') { '\n' } else { '\r' };
     let lines: Vec<String> = text.split(end).map(plain).collect();
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
@@ -90,13 +90,13 @@ fn partition_of(line: &str) -> Option<String> {
     Some(format!("{topic}-{partition}"))
 }
 
-/// The head of a table.
+/// The header of a table.
 struct Head {
     prefix: Prefix,
     columns: Columns,
-    /// The lines of the file that it is.
+    /// The header's lines in the file.
     parts: Vec<String>,
-    /// How many they are.
+    /// The number of those lines.
     lines: usize,
 }
 

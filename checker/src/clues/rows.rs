@@ -31,7 +31,7 @@ const NUMBERS: [&str; 15] = [
     "TransactionDurationMs",
     "TransactionTimeoutMs",
 ];
-/// Those that name a transaction, so that nothing stands for them.
+/// Columns that identify a transaction, and so must have a value.
 const EXACT: [&str; 4] = [
     "CurrentTransactionStartOffset",
     "Partition",
@@ -133,7 +133,7 @@ impl Columns {
         (is_head || begins).then(|| start - usize::from(line[..start].ends_with('"')))
     }
 
-    /// Whether a table that has this head is followed by another, of which only the head is there.
+    /// Whether these columns are followed by the header of another table.
     pub(super) fn is_followed(head: &str, next: &str) -> bool {
         let mut names = words(head).into_iter().filter_map(|(_, word)| column(word));
         let is_whole = names.any(|it| HEADS.contains(&it));
@@ -154,7 +154,7 @@ impl Columns {
         whole.iter().all(|(_, word)| column(word).is_some()) && names().any(begins)
     }
 
-    /// Reads the head of a table.
+    /// Parses a table header.
     pub(super) fn read(head: &str) -> Option<Self> {
         let words = words(head);
         let [(_, first), (second, _), ..] = words.as_slice() else {
@@ -174,7 +174,7 @@ impl Columns {
         is_head.then_some(Self { names, between })
     }
 
-    /// Which table has them.
+    /// The table that has these columns.
     pub(super) fn kind(&self) -> Kind {
         let has = |name: &str| self.names.iter().any(|it| it == name);
         match (has("TransactionState"), has("StartOffset")) {
@@ -184,7 +184,7 @@ impl Columns {
         }
     }
 
-    /// A line as a row of this table; `None` if it is none.
+    /// Parses a row of this table; `None` if the line is not one.
     pub(super) fn row(&self, line: &str) -> Option<Row> {
         let cells = self.between.cells(line);
         let id = self.names.iter().position(|it| it == "TransactionalId");
@@ -243,12 +243,12 @@ impl Columns {
         (starts.len() == self.names.len()).then_some(starts)
     }
 
-    /// A row whose cells begin there.
+    /// Parses a row whose cells start at these positions.
     pub(super) fn row_at(&self, starts: &[usize], line: &[char]) -> Option<Row> {
         let ends = starts[1..].iter().copied().chain([line.len()]);
         let cells = starts.iter().zip(ends).map(|(start, end)| {
             let cell = line.get(*start..end)?;
-            // The last column is as wide as it needs to be, and a blank parts all others.
+            // The last column has any width, and spaces separate the others.
             let is_whole = end == line.len() || cell.ends_with(&[' ']);
             is_whole.then(|| cell.iter().collect::<String>().trim().to_owned())
         });
@@ -270,7 +270,7 @@ impl Columns {
 impl Between {
     fn cells(self, line: &str) -> Vec<String> {
         let sign = match self {
-            // A page or a chat may have made spaces of the tabs; then an empty cell is not seen.
+            // A web page or chat may have converted tabs to spaces, which hides empty cells.
             Self::Blanks if !line.contains('\t') => {
                 return line.split_whitespace().map(str::to_owned).collect();
             }
@@ -290,7 +290,7 @@ impl Between {
     }
 }
 
-/// The words of a head, each with where it begins.
+/// The words of a header, each with its start position.
 fn words(line: &str) -> Vec<(usize, &str)> {
     let is_between = |it: char| it.is_whitespace() || [',', ';', '|', '"', '>'].contains(&it);
     let mut words = Vec::new();

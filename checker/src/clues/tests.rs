@@ -1,4 +1,4 @@
-//! What is asked about a file.
+//! Tests of the conditions derived from a file.
 
 use super::*;
 
@@ -6,7 +6,7 @@ mod saved;
 mod together;
 mod versions;
 
-/// What the outputs in a text say.
+/// The evidence in a text.
 fn incident(text: &str) -> Incident {
     parse(text)
         .unwrap_or_else(|why| panic!("{why}: {text}"))
@@ -35,7 +35,7 @@ fn a_transaction_past_its_timeout_is_treated_as_stuck() {
     let clues = clues(&describe.replace("PrepareCommit", "Ongoing      "));
     assert_eq!(clues.facts(), ["id 0 Ongoing"]);
     assert!(clues.is_overdue());
-    // The timer comes every few seconds, and a decision after it has its markers to write.
+    // Allow for the interval of the timeout check, and for the time to write markers.
     for (state, open_for, overdue) in [
         ("PrepareAbort ", "60200  ", false),
         ("PrepareAbort ", "400000 ", true),
@@ -67,7 +67,7 @@ fn only_the_most_severe_transactions_of_a_listing_are_queried() {
     let clues = clues(&ill);
     assert_eq!(clues.names(), ["id 0 is id-9"]);
     assert_eq!((clues.left_out(), clues.lasts()), (4, true));
-    // A partition holds what its producer's id is done with: nobody will end that.
+    // The transaction is open on a partition but complete on its coordinator, so it hangs.
     let producers = "ProducerId\tCurrentTransactionStartOffset\n7\t17\n";
     let beside = format!("{head}{}{producers}", row(7, "CompleteAbort", 20));
     assert_eq!(

@@ -34,7 +34,7 @@ fn page() -> io::Result<String> {
         if command.get_after_help().is_some() {
             man.render_extra_section(&mut section)?;
         }
-        // Below the command's own heading these are parts of it.
+        // Demote these sections to subsections of the command.
         let section = String::from_utf8_lossy(&section).replace(".SH ", ".SS ");
         roff.extend(section.into_bytes());
     }

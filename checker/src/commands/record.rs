@@ -13,7 +13,8 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-/// An input that has ended by then was none: `/dev/null`, as services and containers have, or a closed pipe.
+/// EOF within this time means that there is no interactive stdin: `/dev/null`, as in services and containers, or a
+/// closed pipe.
 const ENDED_BEFORE: Duration = Duration::from_millis(200);
 
 /// Runs the command until EOF on standard input, or until the process is terminated.
@@ -28,9 +29,9 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
         )));
     }
     let no_listener = |error| Failure::Usage(format!("cannot listen on {listen}: {error}"));
-    // An older recording of this name is lost only once there can be a new one.
+    // Overwrite an existing recording only once the proxy is listening.
     let listener = TcpListener::bind(listen).map_err(no_listener)?;
-    // Each event is written at once, so that a stopped recording is whole.
+    // Each event is written immediately, so that an interrupted recording is complete.
     let file = File::create(&args.out).map_err(|source| Failure::File {
         verb: "write",
         path: shown.clone(),
@@ -57,7 +58,7 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
             thread::park();
         }
     }
-    // Whatever ends the input ends the recording.
+    // Stop recording when stdin ends, for any reason.
     let _ = ended.recv();
     Ok(Exit::AsExpected)
 }
@@ -66,7 +67,7 @@ pub fn run(args: &Record) -> Result<Exit, Failure> {
 fn end_of_input() -> mpsc::Receiver<()> {
     let (ends, ended) = mpsc::channel();
     thread::spawn(move || {
-        // An input that cannot be read has ended, too.
+        // Treat a read error as EOF.
         let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
         let _ = ends.send(());
     });

@@ -1,4 +1,4 @@
-//! `fencepost replay --list`: the traces that the program has with it.
+//! `fencepost replay --list`: the built-in traces.
 
 use crate::exit::{Exit, Failure};
 use crate::output::print_report;
@@ -17,7 +17,7 @@ struct Report {
 struct Row {
     trace: &'static str,
     story: String,
-    /// Whether clients can cause all of it, so that `--bootstrap` takes it.
+    /// Whether clients can cause every step, so that `--bootstrap` accepts it.
     drivable: bool,
 }
 

@@ -289,8 +289,8 @@ mod tests {
 
     #[test]
     fn a_cluster_report_counts_replication() {
-        let report = report(0, 6, 3, Pace::of(false)).expect("seeds can be run");
-        let json = serde_json::to_value(&report).expect("it can be written");
+        let report = report(0, 6, 3, Pace::of(false)).expect("the simulation runs");
+        let json = serde_json::to_value(&report).expect("the report serializes");
         for field in ["elections", "snapshots_installed", "commits_acknowledged"] {
             assert!(json[field].as_u64() > Some(0), "{field}: {json}");
         }
@@ -299,8 +299,8 @@ mod tests {
 
     #[test]
     fn a_single_node_report_counts_faults_and_commits() {
-        let report = report(0, 12, 1, Pace::of(false)).expect("seeds can be run");
-        let json = serde_json::to_value(&report).expect("it can be written");
+        let report = report(0, 12, 1, Pace::of(false)).expect("the simulation runs");
+        let json = serde_json::to_value(&report).expect("the report serializes");
         for field in ["seeds", "crashes", "power_losses", "commits_acknowledged"] {
             assert!(json[field].as_u64() > Some(0), "{field}: {json}");
         }

@@ -106,7 +106,7 @@ fn changed(version: TransactionVersion, settings: &[Setting]) -> Rules {
     rules
 }
 
-/// The versions that rule sets run through: an upgrade has both.
+/// The transaction versions of these rule sets: an upgrade has both.
 fn versions(rules: RulesArg) -> Vec<TransactionVersion> {
     let sets = rules.sets();
     let upgrade = sets.contains(&RuleSet::Upgrade);
@@ -122,7 +122,7 @@ fn versions(rules: RulesArg) -> Vec<TransactionVersion> {
 
 fn text(report: &Report) -> String {
     let mut text = String::new();
-    // Versions that decide alike have one table.
+    // Versions with identical rows share one table.
     for tables in report.tables.chunk_by(|a, b| a.rows == b.rows) {
         let rules: Vec<_> = tables.iter().map(|table| table.rules.as_str()).collect();
         let title = format!("# {} under {}", report.request, rules.join(" and "));

@@ -94,7 +94,7 @@ pub fn fragment(choices: &[usize], step: Option<usize>) -> String {
     }
 }
 
-/// A text as part of an address.
+/// Percent-encodes a text for a URL.
 pub fn encode(text: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte);
     text.bytes()

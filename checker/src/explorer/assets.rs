@@ -1,4 +1,4 @@
-//! The files of our pages, in the program itself.
+//! The static assets, embedded in the binary.
 
 use axum::http::header;
 use axum::response::{IntoResponse, Response};

@@ -103,7 +103,7 @@ mod tests {
         let taken_at = taken.local_addr().expect("a bound socket has an address");
         let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];
         let pick = || choices.pop().map_or_else(free_address, Ok);
-        let (address, server) = start(&shown(), pick).expect("the third is free");
+        let (address, server) = start(&shown(), pick).expect("the third port is free");
         assert_ne!(address, taken_at);
         assert!(!server.is_finished());
         assert!(start(&shown(), || Ok(taken_at)).is_err());

@@ -8,7 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 /// The maximum directory depth to scan.
 const DEEPEST: usize = 6;
-/// No more entries than this are looked at, and no more traces listed.
+/// The limits on directory entries scanned and on traces listed.
 const MOST_ENTRIES: usize = 20_000;
 const MOST_TRACES: usize = 2_000;
 
@@ -43,7 +43,7 @@ impl Saved {
     pub fn list(&self) -> Vec<Listed> {
         let mut names = self.names();
         if names.is_empty() {
-            // Their own names are enough to find them.
+            // Their file names are unique.
             let own = |name| Path::new(name).file_name().map(PathBuf::from);
             let shipped = shipped::names().into_iter();
             return shipped

@@ -1,4 +1,4 @@
-//! The tour: from a plain commit to the end of the epochs, in a few saved runs.
+//! The tour: a few built-in traces, from a plain commit to epoch exhaustion.
 
 use crate::exit::Failure;
 use crate::traces::Trace;
@@ -10,7 +10,7 @@ pub struct Stop {
     pub title: &'static str,
     /// Two sentences about it.
     pub says: &'static str,
-    /// The run, among the traces that the program has with it.
+    /// The name of its built-in trace.
     trace: &'static str,
 }
 

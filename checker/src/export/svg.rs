@@ -15,11 +15,11 @@ const TOP: usize = 62;
 const ROW: usize = 18;
 /// The width of the step number column on the left.
 const NUMBERS: usize = 36;
-/// Between a dot and its words.
+/// The gap between a dot and its label.
 const GAP: usize = 9;
 const BLUE: &str = "#1a4b8c";
 const RED: &str = "#b3261e";
-/// Keeps words readable where an arrow passes below them.
+/// Keeps labels readable where an arrow passes below them.
 const HALO: &str = "stroke=\"#fff\" stroke-width=\"3\" paint-order=\"stroke\"";
 
 /// The chart. `id` must be unique among the charts of a page.
@@ -72,7 +72,7 @@ pub fn svg(chart: &Chart, story: &str, id: &str) -> String {
     text
 }
 
-/// The names of the lanes, last: a page may move them along when it scrolls.
+/// The lane names are drawn last, so that a page can keep them on top while it scrolls.
 fn draw_names(text: &mut String, chart: &Chart, width: usize) {
     let _ = writeln!(
         text,
@@ -97,7 +97,7 @@ fn draw_names(text: &mut String, chart: &Chart, width: usize) {
     text.push_str("</g>\n");
 }
 
-/// All lanes, and the words that reach furthest to the right.
+/// The total width: all lanes, and the rightmost label.
 fn width(chart: &Chart) -> usize {
     let lanes = lane_x(chart.lanes.len().max(2) - 1) + RIGHT;
     let steps = chart.steps.iter().enumerate().flat_map(|(i, step)| {
@@ -187,7 +187,7 @@ fn is_free_on_the_left(chart: &Chart, i: usize) -> bool {
     (!others.is_empty() || lane > 2) && others.iter().all(|other| *other > lane)
 }
 
-/// How wide words are at the most: which font a reader has is not known.
+/// An upper bound on the text's width, since the viewer's font is unknown.
 fn letters(words: &str) -> usize {
     let halves = words.chars().map(|letter| match letter {
         'A'..='Z' => 16,
@@ -197,7 +197,7 @@ fn letters(words: &str) -> usize {
     halves.sum::<usize>() / 2
 }
 
-/// Words that end where they are anchored.
+/// Right-aligns a label.
 const END: &str = " text-anchor=\"end\"";
 
 /// The position and text anchor of a label next to a dot at `x`.

@@ -43,7 +43,7 @@ mod tests {
 
     fn values_of(keys: &[&str]) -> Vec<Value> {
         let keys: Vec<_> = keys.iter().map(|key| (*key).to_owned()).collect();
-        values::all(&keys).expect("there are such rules")
+        values::all(&keys).expect("the prefixes match some rules")
     }
 
     fn lines_of(value: &Value) -> usize {
@@ -83,7 +83,7 @@ mod tests {
         let cells = cells.filter(|it| lines_of(it) > 0).step_by(20);
         let orders = values_of(&guards).into_iter();
         for value in cells.chain(orders.filter(|it| lines_of(it) > 0)) {
-            let tried = again(&value, &limits).expect("it is searched");
+            let tried = again(&value, &limits).expect("the search runs");
             assert!(tried.is_some_and(|it| it.killed.is_some()), "{value}");
         }
     }

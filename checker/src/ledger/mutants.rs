@@ -17,7 +17,7 @@ pub enum Status {
     Killed,
     /// It violates no more than the unmodified rules do, unless the guard that masks it is also disabled.
     Equivalent,
-    /// A known limitation of the right rules showed, as it must.
+    /// A known limitation of the unmutated rules occurred, as expected.
     Expected,
     /// Only fair-cycle liveness can see it.
     Pending,
@@ -35,7 +35,7 @@ impl Status {
         Self::Survived,
     ];
 
-    /// Its word in reports.
+    /// Its name in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::Killed => "killed",
@@ -47,7 +47,7 @@ impl Status {
     }
 }
 
-/// A row of the ledger.
+/// A row of the report.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
     #[serde(flatten)]

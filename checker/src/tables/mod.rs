@@ -1,5 +1,5 @@
-//! Decision tables, by running the actors of the model: every prepared state of an id, a producer
-//! or a group meets a request that names each identity, and the decision is written down.
+//! Generates decision tables by running the model's actors: each request, with each producer ID and epoch, is sent to
+//! each prepared state of a transactional ID, producer or group, and the result is recorded.
 
 mod coordinator;
 mod group;
@@ -72,7 +72,7 @@ impl Request {
 pub struct Row {
     /// The form of the request, as coverage counts it.
     pub request: String,
-    /// The state that it meets.
+    /// The state in which the request is handled.
     pub state: String,
     /// The request's parameters.
     pub given: String,

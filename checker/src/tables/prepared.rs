@@ -1,5 +1,5 @@
-//! Worlds and states prepared for a table. One id, one partition, one group; the stored identity
-//! is 5/3, and 5/2 is the identity before the last bump.
+//! Worlds and states prepared for a table, with one transactional ID, partition and group. The stored producer ID and
+//! epoch are 5/3; before the last bump they were 5/2.
 
 use fencepost_spec::client::Workload;
 use fencepost_spec::coverage::Cell;
@@ -9,13 +9,13 @@ use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Action, State, World};
 
-/// The stored identity.
+/// The stored producer ID and epoch.
 pub const CURRENT: Identity = identity(5, 3);
-/// The identity before the last bump.
+/// The producer ID and epoch before the last bump.
 pub const LAST: Identity = identity(5, 2);
-/// An identity before that.
+/// An older epoch.
 pub const OLDER: Identity = identity(5, 1);
-/// An epoch that was never given.
+/// An epoch that was never issued.
 pub const NEWER: Identity = identity(5, 4);
 /// Another producer id.
 pub const OTHER: Identity = identity(6, 3);

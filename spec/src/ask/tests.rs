@@ -1,4 +1,4 @@
-//! Every example has its answer, whatever is printed reads back, and a wrong word gets the right ones.
+//! Tests of conditions: the examples, round trips through text, and suggestions for parse errors.
 
 use super::*;
 use crate::coordinator::TransactionState;
@@ -19,12 +19,12 @@ fn read(text: &str) -> Result<Condition, String> {
         .map_err(|error: NotUnderstood| error.to_string())
 }
 
-/// How many steps the shortest way to where a condition holds has.
+/// The length of the shortest trace that satisfies a condition.
 fn shortest(text: &str, scenario: &str) -> Option<usize> {
     way(text, scenario).map(|(_, actions)| actions.len())
 }
 
-/// The world and the steps of the shortest way to where a condition holds.
+/// The world and the shortest trace that satisfies a condition.
 fn way(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
     let condition = read(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = find(scenario).unwrap_or_else(|| panic!("no scenario {scenario}"));
@@ -67,12 +67,12 @@ fn the_steps_that_satisfy_a_condition_are_identified() {
         parts.iter().all(|part| !part.contains("it ")),
         "which transaction it was: {parts:?}"
     );
-    // What held all along has no such step.
+    // A part that held from the start has no such step.
     assert_eq!(
         turned("not P Fatal and P0 told committed"),
         ["P0 told committed"]
     );
-    // Of alternatives, one is enough.
+    // One alternative of a disjunction is enough.
     assert_eq!(
         turned("P Fatal or P0 told committed"),
         ["P0 told committed"]
@@ -96,7 +96,7 @@ fn every_example_query_has_its_expected_result() {
 fn temporal_operators_distinguish_past_from_current_states() {
     let told = shortest("P0 told committed", "smoke");
     assert!(told > shortest("P0 asked to commit", "smoke"));
-    // A transaction that was asked about stays so; an open one does not.
+    // `ever` stays true after the transaction has ended; the plain fact does not.
     let open = "p0 has an open transaction and p1 has an open transaction";
     assert!(
         shortest(
@@ -113,7 +113,7 @@ fn temporal_operators_distinguish_past_from_current_states() {
         ),
         None
     );
-    // Both at once, of one transaction.
+    // `it` binds both facts to the same transaction.
     assert_eq!(
         shortest("it told committed and it told aborted", "smoke"),
         None
@@ -151,7 +151,7 @@ fn conditions_accept_the_fault_names_of_scenarios() {
     let steps = |question: &str| shortest(question, "timer");
     assert!(steps("timer happened").is_some());
     assert_eq!(steps("timer happened"), steps("timeout happened"));
-    // A producer and a coordinator crash in other ways, under one verb.
+    // Producer and coordinator crashes are different faults with the same verb.
     let steps = |question: &str| shortest(question, "two-phase");
     assert!(steps("crash happened").is_some());
     assert_eq!(steps("producer-crash happened"), steps("crash happened"));

@@ -71,7 +71,7 @@ const REPORTS: &[Reports] = &[
 ];
 
 impl Mutant {
-    /// The public reports of the bug that it seeds, Kafka's own first.
+    /// The public reports of the bug that it reproduces, Kafka's own first.
     pub fn reports(&self) -> &'static [&'static str] {
         let of_it = REPORTS.iter().find(|(bug, _)| *bug == self.bug);
         of_it.map_or(&[], |(_, reports)| reports)

@@ -80,7 +80,11 @@ mod tests {
     fn search(group: &Group) -> Outcome<State, offsets::Action> {
         let violated = |group: &Group, state: &State| u64::from(offsets::violated(group, state));
         let checks = Checks::new(NAMES.iter().copied(), violated, |_, _| 0);
-        run_bfs(group, &checks.expect("there are few"), &Options::default())
+        run_bfs(
+            group,
+            &checks.expect("there are fewer than 64 properties"),
+            &Options::default(),
+        )
     }
 
     #[test]

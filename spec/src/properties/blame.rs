@@ -66,7 +66,9 @@ mod tests {
         .expect("there are fewer than 64 properties");
         let found = run_bfs(&world, &checks, &Options::default());
         for id in [Id::S1, Id::S2, Id::S3, Id::S4] {
-            let hit = found.violation(id.name()).expect("TV1 breaks it");
+            let hit = found
+                .violation(id.name())
+                .expect("TV1 violates the property");
             let (last, before) = (hit.trace.states.last(), hit.trace.states.first());
             let shown = |state: Option<&State>| blamed(&world, state.expect("a state"), id);
             assert!(!shown(last).is_empty(), "{}", id.name());

@@ -135,7 +135,7 @@ mod tests {
         let rules = changed(&all);
         let differs = |cell: &EndTxnCell| rules.end_txn.overridden_row(*cell).is_some();
         assert_eq!(EndTxnCell::all().filter(differs).count(), 3);
-        // In any order, and as one text, they are the same rules.
+        // Neither their order nor joining them into one setting changes the result.
         assert_eq!(changed(&[TWO, ONE, LATE]), rules);
         let [written] = &Setting::between(&Rules::kafka(Tv2), &rules)[..] else {
             panic!("one rule is changed");

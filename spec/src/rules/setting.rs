@@ -185,7 +185,7 @@ mod tests {
     use crate::types::TransactionVersion::{Tv1, Tv2};
     use std::collections::BTreeSet;
 
-    /// The paths of all fields, by the text that is derived from the struct itself.
+    /// The paths of all fields, from the struct's `Debug` output.
     fn fields(rules: &Rules) -> BTreeSet<String> {
         let (mut found, mut group) = (BTreeSet::new(), String::new());
         for line in format!("{rules:#?}").lines() {

@@ -35,7 +35,7 @@ impl Workload {
         }
     }
 
-    /// The same without an id: only idempotent.
+    /// The same without a transactional ID: an idempotent producer.
     pub fn idempotent(self) -> Self {
         Self {
             transactional_id: None,
@@ -202,7 +202,7 @@ impl Scenario {
         }
     }
 
-    /// The same with clients and leaders that do not share what they know of the coordinator.
+    /// The same with clients and leaders that may disagree about the coordinator.
     pub fn stale_routing(self) -> Self {
         Self {
             stale_routing: true,

@@ -5,11 +5,11 @@ use crate::world::World;
 use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
 use std::collections::{BTreeSet, HashSet};
 
-/// Reads every action's text back, and notes the verbs.
+/// Parses the text of every action, and records the verbs.
 struct Reads {
     verbs: BTreeSet<String>,
     wrong: Vec<String>,
-    /// The texts of this run that were read before.
+    /// The lines that have already been parsed in this run.
     read: HashSet<String>,
 }
 
@@ -106,14 +106,14 @@ fn actions_of_one_state_have_different_texts() {
         for (rules, _) in entry.runs {
             let world = World::new(entry.scenario(*rules), entry.rules(*rules));
             let mut state = world.initial();
-            // Always the last action: the faults stand behind the deliveries.
+            // Always take the last action, because faults are listed after deliveries.
             for _ in 0..60 {
                 let enabled = world.enabled(&state);
                 let texts: BTreeSet<_> = enabled
                     .iter()
                     .map(|(a, _)| Line::from(a).to_string())
                     .collect();
-                // Two ids of which nothing is known bring a stranger to the same request.
+                // For two unknown transactional IDs, an arbitrary client sends the same request.
                 let actions: HashSet<_> = enabled.iter().map(|(a, _)| a).collect();
                 assert_eq!(texts.len(), actions.len(), "{} {texts:?}", entry.name);
                 match enabled.into_iter().next_back() {
@@ -125,7 +125,7 @@ fn actions_of_one_state_have_different_texts() {
     }
 }
 
-/// Two facts of one name would have a step told of the wrong one.
+/// With duplicate fact names, a change could be attributed to the wrong fact.
 #[test]
 fn fact_names_are_unique_within_a_state() {
     let folder = concat!(
@@ -133,11 +133,11 @@ fn fact_names_are_unique_within_a_state() {
         "/../tests/traces/counterexample"
     );
     let mut seen = 0;
-    for entry in std::fs::read_dir(folder).expect("the saved traces are there") {
+    for entry in std::fs::read_dir(folder).expect("the trace directory exists") {
         let path = entry.expect("an entry").path();
         let text = std::fs::read_to_string(&path).expect("a trace is text");
-        let file = TraceFile::read(&text).expect("it is saved as it is read");
-        let run = file.replay().expect("it runs");
+        let file = TraceFile::read(&text).expect("a saved trace parses");
+        let run = file.replay().expect("a saved trace replays");
         for state in &run.states {
             let mut names = BTreeSet::new();
             for fact in facts(state) {
@@ -248,13 +248,14 @@ fn a_disabled_step_reports_the_enabled_actions() {
     ));
 }
 
-/// A stranger's line names the id, unless it is the first; before it did, the first that fitted was taken.
+/// An arbitrary client's line includes the transactional ID unless it is the first. Without one, the first match is
+/// taken.
 #[test]
 fn an_arbitrary_clients_request_selects_its_transactional_id() {
     let replay = |line: &str| {
         let header = HEADER.replace("smoke", "crowd");
-        let file = TraceFile::read(&format!("{header}{line}\n")).expect("it is readable");
-        let run = file.replay().expect("it is enabled");
+        let file = TraceFile::read(&format!("{header}{line}\n")).expect("the trace parses");
+        let run = file.replay().expect("the step is enabled");
         let slots = &run.last().coordinators[0].slots;
         let pending = |id: &usize| slots[*id].pending.is_some();
         (0..slots.len()).filter(pending).collect::<Vec<_>>()

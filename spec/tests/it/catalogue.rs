@@ -1,4 +1,4 @@
-//! The catalogue: counts are pinned, and each rule set breaks exactly what its row says.
+//! The catalogue: state counts are pinned, and each run violates exactly its expected properties.
 
 use super::large;
 use super::search::{broken, search};
@@ -45,7 +45,7 @@ fn counts_and_verdicts_are_pinned() {
                     expected.join(" ")
                 },
             )
-            .expect("a string takes every write");
+            .expect("writing to a String cannot fail");
         }
     }
     assert_eq!(unexpected, []);

@@ -1,6 +1,6 @@
 //! Digests of the reachable sets are pinned: the same in every run, on any number of threads, in debug and in release.
 //!
-//! A change of the rules changes them; `INSTA_UPDATE=always cargo test -p fencepost-spec digests` pins them anew.
+//! A change of the rules changes them; `INSTA_UPDATE=always cargo test -p fencepost-spec digests` regenerates them.
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
@@ -8,7 +8,7 @@ use fencepost_spec::scenario::find;
 use fencepost_spec::world::World;
 use std::fmt::Write;
 
-/// Small, and between them with every kind of state: two instances, an election, offsets, readers, a rotation.
+/// Small scenarios that together cover two instances, an election, offsets, consumers and a producer ID rotation.
 const PINNED: [&str; 7] = [
     "smoke",
     "timer-once",
@@ -44,7 +44,7 @@ fn digests_are_pinned_for_any_number_of_threads() {
                 "{name:<18}{:<8}{distinct:>7} {generated:>7} {depth:>3}  {digest}",
                 set.name()
             )
-            .expect("a string takes every write");
+            .expect("writing to a String cannot fail");
         }
     }
     insta::assert_snapshot!(table);

@@ -1,5 +1,5 @@
-//! Eager delivery changes counts, not verdicts: every small scenario has the same broken properties
-//! and the same terminal states at E0 and at E2. Renaming the ghosts changes nothing at all.
+//! Eager delivery changes counts, not verdicts: every small scenario has the same violations and the same terminal
+//! states at E0 and at E2. Renumbering ghost state changes nothing.
 
 use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs_observed};

@@ -1,4 +1,5 @@
-//! The guards: each has a mutant on either side, or a search to the end shows that none can be.
+//! Each guard has a safety and a liveness mutant, or an exhaustive search shows that disabling it causes no such
+//! violation.
 
 use super::liveness;
 use super::search::search;
@@ -9,7 +10,7 @@ use fencepost_spec::scenario::find;
 use fencepost_spec::types::TransactionVersion;
 use std::collections::BTreeSet;
 
-/// The places of all rules, as the structure itself prints them.
+/// The keys of all rules, from the struct's `Debug` output.
 fn rules() -> BTreeSet<String> {
     let printed = format!("{:#?}", Rules::kafka(TransactionVersion::Tv2));
     let mut group = None;
@@ -45,16 +46,16 @@ fn every_rule_is_classified_as_guard_or_non_guard() {
     let forgotten: Vec<_> = rules.difference(&known).collect();
     assert!(
         forgotten.is_empty(),
-        "{forgotten:?} stands neither in GUARDS nor in NO_GUARDS (spec/src/mutants/guards.rs)"
+        "{forgotten:?} is in neither GUARDS nor NO_GUARDS (spec/src/mutants/guards.rs)"
     );
     let gone: Vec<_> = known.difference(&rules).collect();
-    assert!(gone.is_empty(), "{gone:?} is no rule any more");
+    assert!(gone.is_empty(), "{gone:?} is no longer a rule");
     assert_eq!(known.len(), GUARDS.len() + NO_GUARDS.len());
 }
 
-/// Whether the ledger has a plan by which this mutant breaks a property of this kind.
+/// Whether some plan expects this mutant to violate a property of this kind.
 fn breaks(id: &str, kind: Kind) -> bool {
-    let mutant = mutants::find(id).expect("a mutant of the ledger");
+    let mutant = mutants::find(id).expect("a mutant of the catalogue");
     let of_kind = |id: Id| id.row().kind == kind;
     let by_states = mutant.plans.iter().any(|plan| match plan.expect {
         Expect::Killed(id)
@@ -66,7 +67,7 @@ fn breaks(id: &str, kind: Kind) -> bool {
     by_states || (kind == Kind::Liveness && FAIR_PLANS.iter().any(|plan| plan.mutant == id))
 }
 
-/// What opens a guard breaks of this kind where the row says that nothing is.
+/// The new violations of this kind when a guard is disabled. Its row claims that there are none.
 fn news(cannot: &Cannot, kind: Kind) -> Vec<String> {
     let entry = find(cannot.scenario).expect("a scenario of the catalogue");
     let known = entry.runs.iter().find(|(set, _)| *set == cannot.rules);
@@ -106,16 +107,17 @@ fn every_guard_has_safety_and_liveness_mutants_or_a_verified_exemption() {
         ] {
             match side {
                 Side::By(id) if breaks(id, kind) => {}
-                Side::By(id) => {
-                    wrong.push(format!("{}: {id} breaks nothing of {kind:?}", guard.rule))
-                }
+                Side::By(id) => wrong.push(format!(
+                    "{}: {id} violates no {kind:?} property",
+                    guard.rule
+                )),
                 Side::Cannot(cannot) => {
                     let news = news(&cannot, kind);
                     if !news.is_empty() {
                         let (mutant, rules) = (cannot.mutant, cannot.rules.name());
                         let at = cannot.scenario;
                         wrong.push(format!(
-                            "{}: {mutant} in {at} under {rules} breaks {news:?}",
+                            "{}: {mutant} in {at} under {rules} violates {news:?}",
                             guard.rule
                         ));
                     }

@@ -1,7 +1,7 @@
-//! The world and the actor model are two hosts of one set of actors: their counts are equal.
+//! The world and the actor model run the same actors, so their state counts must be equal.
 //!
-//! Where a request can meet an open transaction the retriable answers are really sent: a request
-//! that the world leaves in flight while it fences would come back from another sender here.
+//! Where a request can find an open transaction, retriable errors are actually sent. Otherwise a request that the world
+//! leaves in flight during fencing would be requeued with a different sender in the actor model.
 
 use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::actor_model::actor_model;
@@ -13,7 +13,7 @@ use fencepost_spec::types::TransactionVersion::{self, Tv1, Tv2};
 use fencepost_spec::world::World;
 use stateright::{Checker, Model};
 
-/// The scenario as both hosts have it: every delivery a step, nothing pruned.
+/// The scenario in the form that both models support: every delivery is a step, and no message is pruned.
 fn world(scenario: Scenario, version: TransactionVersion) -> World {
     let scenario = Scenario {
         prune: false,
@@ -28,7 +28,7 @@ fn plain(partitions: &[u8], transactions: u8) -> Scenario {
 
 fn counts_agree(scenario: Scenario, version: TransactionVersion) -> u64 {
     let world = world(scenario, version);
-    let actors = actor_model(&world).expect("the actor model has all that the scenario needs");
+    let actors = actor_model(&world).expect("the actor model supports the scenario");
     let none = Checks::new(["none"], |_: &World, _| 0, |_, _| 0).expect("one property");
     let ours = run_bfs(&world, &none, &Options::default());
     let theirs = actors.checker().spawn_bfs().join();

@@ -1,4 +1,5 @@
-//! The journal: counts are pinned, each rule set breaks exactly what its row says, and every mutant is judged.
+//! The journal model: state counts are pinned, each run violates exactly its expected properties, and every mutant is
+//! checked.
 
 use super::search::search as search_world;
 use fencepost_search::{Checks, Observer, Options, Outcome, run_bfs, run_bfs_observed};
@@ -53,7 +54,7 @@ fn counts_and_verdicts_are_pinned() {
                 found.terminal,
                 found.digest,
             )
-            .expect("a string takes every write");
+            .expect("writing to a String cannot fail");
         }
     }
     insta::assert_snapshot!(table);
@@ -70,7 +71,7 @@ fn nightly_runs_are_as_expected() {
     }
 }
 
-/// What a mutant breaks that the right rules keep.
+/// The properties that a mutant violates and the unmutated rules do not.
 fn news(node: &Node, known: &[Id]) -> Vec<Id> {
     let mut news = broken(&search(node));
     news.retain(|id| !known.contains(id));
@@ -106,7 +107,7 @@ fn every_mutant_has_its_expected_result() {
     }
 }
 
-/// What the cores say to each other may take steps of its own, or none: the verdicts are the same.
+/// The verdicts are the same whether or not messages between state machines are separate steps.
 #[test]
 fn atomic_and_stepwise_request_handling_give_the_same_verdicts() {
     for name in [
@@ -136,7 +137,7 @@ fn atomic_and_stepwise_request_handling_give_the_same_verdicts() {
     }
 }
 
-/// What TV1 breaks while the power fails, it breaks without that.
+/// TV1 has the same violations with and without power loss.
 #[test]
 fn power_loss_adds_no_violation_to_those_of_late_duplicates() {
     let entry = find("power-cut-retry").expect("a scenario of the catalogue");
@@ -147,8 +148,8 @@ fn power_loss_adds_no_violation_to_those_of_late_duplicates() {
     }
 }
 
-/// A connection does not go on to a batch while an earlier one waits for the coordinator: else the later one may be
-/// appended first, and is refused.
+/// A connection must not process a batch while an earlier one awaits verification. Otherwise the later one may reach
+/// the append first, and is rejected.
 #[test]
 fn reordering_the_batches_of_one_connection_violates_s7() {
     let entry = find("power-cut-pipeline").expect("a scenario of the catalogue");
@@ -219,7 +220,7 @@ fn a_counterexample_is_written_read_and_replayed() {
     let mutant = fencepost_spec::journal::mutants::find("j05").expect("a mutant");
     let entry = find("power-cut-reader").expect("a scenario of the catalogue");
     let found = search(&entry.node(RuleSet::Tv2, Some(mutant)));
-    let hit = found.violation("S10").expect("it is killed");
+    let hit = found.violation("S10").expect("the mutant violates S10");
     let file = TraceFile {
         story: mutant.says.to_owned(),
         scenario: entry,
@@ -232,7 +233,7 @@ fn a_counterexample_is_written_read_and_replayed() {
     };
     let text = file.to_string();
     assert!(TraceFile::is_of_a_node(&text));
-    let read = TraceFile::read(&text).expect("it was written");
+    let read = TraceFile::read(&text).expect("a printed trace parses");
     assert_eq!(read.to_string(), text);
     let run = read.replay().expect("each step is enabled");
     assert!(read.shows(&run));
@@ -242,7 +243,7 @@ fn a_counterexample_is_written_read_and_replayed() {
         text.replace(' ', "  ").replace('\n', " # so it is\r\n"),
     ] {
         assert!(TraceFile::is_of_a_node(&typed), "{typed}");
-        let read = TraceFile::read(&typed).expect("it was only typed otherwise");
+        let read = TraceFile::read(&typed).expect("case and spacing are ignored");
         assert!(read.replay().is_ok_and(|run| read.shows(&run)), "{typed}");
     }
     let without = TraceFile::read(&text.replace("J05", "none")).expect("a trace");
@@ -257,7 +258,7 @@ fn a_counterexample_is_written_read_and_replayed() {
         assert_eq!(refused.line, line, "{refused}");
     }
     let refused = TraceFile::read(&text.replace("node cut_power", "node cut_wire"))
-        .expect("the header is right")
+        .expect("the header is valid")
         .replay()
         .expect_err("no such action");
     assert!(refused.enabled.contains(&"node cut_power".to_owned()));

@@ -33,7 +33,7 @@ impl Run {
         }
     }
 
-    /// The run so far is the saved trace of this name, which `fencepost replay` takes too.
+    /// Checks that the run so far equals the saved trace of this name, which `fencepost replay` also accepts.
     fn is_saved_as(&self, name: &str) {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/traces/witness");
         let saved = fs::read_to_string(folder.join(name)).expect("a saved trace");
@@ -42,7 +42,7 @@ impl Run {
         assert_eq!(steps, self.lines, "{name}");
     }
 
-    /// Takes the one enabled action whose line begins so.
+    /// Takes the one enabled action whose line has this prefix.
     fn take(&mut self, begins: &str) {
         let enabled = self.world.enabled(&self.state);
         let mut found: Vec<_> = enabled

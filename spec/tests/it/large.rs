@@ -1,14 +1,14 @@
-//! The runs that take too long for every day, searched by hand: counts, verdicts and digests are pinned.
+//! Runs that are too slow for the default test suite: counts, verdicts and digests are pinned.
 //!
-//! `cargo test --release -p fencepost-spec --test it large::default -- --ignored` takes minutes, `large::nightly`
-//! ten and nine gigabytes (docs/SEARCH.md).
+//! `cargo test --release -p fencepost-spec --test it large::default -- --ignored` takes minutes. `large::nightly` takes
+//! 10 minutes and 9 GB (docs/SEARCH.md).
 
 use super::search::{broken, search};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile};
 use fencepost_spec::world::World;
 use std::fmt::Write;
 
-/// The default scenarios that the daily test of counts leaves out.
+/// The default scenarios that the catalogue test omits because of their size.
 pub const DEFAULT: [&str; 5] = [
     "markers",
     "election",
@@ -36,7 +36,7 @@ fn table(entries: impl Iterator<Item = &'static Entry>) -> String {
                 outcome.depth,
                 outcome.digest,
             )
-            .expect("a string takes every write");
+            .expect("writing to a String cannot fail");
         }
     }
     table
@@ -49,7 +49,7 @@ fn default_runs_are_pinned() {
     insta::assert_snapshot!(table(large));
 }
 
-/// Each has a table of its own, so that one that has changed is written before the next is searched.
+/// One snapshot per scenario, so that a changed result is written before the next search starts.
 #[test]
 #[ignore = "10 minutes"]
 fn nightly_runs_are_pinned() {

@@ -1,7 +1,7 @@
-//! Liveness on fair cycles: every retriable answer is really sent, so that a livelock is a cycle.
+//! Liveness on fair cycles: every retriable error is actually sent, so that a livelock is a cycle.
 //!
-//! Under the right rules every fair run settles; each liveness mutant has a lasso, which code that
-//! knows nothing of the search checks.
+//! The unmutated rules have only their known violations. Each liveness mutant has a lasso, which is checked
+//! independently of the search.
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::mutants::{self, FAIR_PLANS};
@@ -30,12 +30,12 @@ pub fn fair() -> Liveness<World> {
     liveness
 }
 
-/// The scenario with every retriable answer really sent, under the rules with a mutant on.
+/// The scenario with every retriable error actually sent, optionally with a mutant.
 pub fn world(name: &str, set: RuleSet, mutant: Option<&str>) -> World {
     let entry = find(name).expect("a scenario of the catalogue");
     let mut rules = entry.rules(set);
     if let Some(id) = mutant {
-        let mutant = mutants::find(id).expect("a mutant of the ledger");
+        let mutant = mutants::find(id).expect("a mutant of the catalogue");
         (mutant.edit)(&mut rules);
     }
     World::new(entry.scenario(set).answering(), rules)
@@ -63,7 +63,7 @@ fn unmutated_rules_have_only_known_liveness_violations() {
     }
 }
 
-/// Plans of more states than this are left to `fencepost mutants`.
+/// Plans in these large scenarios are left to `fencepost mutants`.
 const LARGE: [&str; 2] = ["exhaustion", "storage"];
 
 #[test]

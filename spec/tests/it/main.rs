@@ -1,4 +1,5 @@
-//! What the model is held to: two hosts, two granularities, renamed ghosts, pinned counts.
+//! Integration tests of the models: pinned counts, and cross-checks of the actor model, granularities and ghost
+//! numbering.
 
 mod blind_spots;
 mod catalogue;

@@ -1,4 +1,4 @@
-//! Kafka 4.4.0's own holes, with the rule that closes each of them: the same bounds then hold.
+//! Defects of Kafka 4.4.0, each with the rule change that fixes it: the properties then hold within the same bounds.
 
 use super::search::{broken, search};
 use fencepost_spec::rules::Rules;

@@ -1,4 +1,4 @@
-//! Searching a world to its end.
+//! Exhaustive search of a world.
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
 use fencepost_spec::properties;
@@ -16,7 +16,7 @@ pub fn checks() -> Checks<World> {
     .stepping(|w: &World, from, action, to| w.take_into(from, &action, to, |_| ()))
 }
 
-/// Searches `world` to its end.
+/// Searches `world` exhaustively.
 pub fn search(world: &World) -> Outcome<State, Action> {
     let options = Options {
         threads: 2,
@@ -31,7 +31,7 @@ pub fn world(scenario: &str, rules: RuleSet) -> World {
     World::new(entry.scenario(rules), entry.rules(rules))
 }
 
-/// The names of the properties that a run broke.
+/// The names of the properties that a run violated.
 pub fn broken(outcome: &Outcome<State, Action>) -> Vec<String> {
     outcome.violations.iter().map(|v| v.name.clone()).collect()
 }

@@ -1,4 +1,4 @@
-//! States that waited on disk are the states that went there.
+//! Spilling states to disk preserves them.
 
 use super::search::checks;
 use fencepost_search::{Options, Spill, Storage, run_bfs, run_bfs_stored};
@@ -11,7 +11,7 @@ fn world(name: &str, rules: RuleSet) -> World {
     World::new(entry.scenario(rules), entry.rules(rules))
 }
 
-/// Between them with every part of the state: two instances, two brokers, offsets, readers, a replica, prepared
+/// Together these cover every part of the state: two instances, two brokers, offsets, consumers, a replica and prepared
 /// transactions.
 const WORLDS: [(&str, RuleSet); 6] = [
     ("smoke", RuleSet::Tv1),
@@ -32,9 +32,9 @@ fn every_state_round_trips_through_its_encoding() {
         while let Some(state) = waiting.pop().filter(|_| seen.len() < 20_000) {
             bytes.clear();
             state.encode(&mut bytes);
-            let read = State::decode(&bytes).expect("it was written by encode");
+            let read = State::decode(&bytes).expect("an encoded state decodes");
             assert_eq!(read, state, "{name}");
-            // A set finds it by its hash, which is that of its sealed parts.
+            // The lookup uses the hash, which depends on the digests of the sealed parts.
             assert!(seen.contains(&read), "{name}");
             assert!(State::decode(&bytes[1..]).is_none_or(|other| other != state));
             bytes.push(0);
@@ -73,7 +73,8 @@ fn spilling_the_frontier_does_not_change_the_result() {
                             decode: State::decode,
                         }),
                     };
-                    run_bfs_stored(&world, &checks(), &options, &storage).expect("it is stored")
+                    run_bfs_stored(&world, &checks(), &options, &storage)
+                        .expect("the search can write its files")
                 }
             };
             let hits = found.violations.iter();

@@ -1,4 +1,4 @@
-//! A successor that is written over an older state is the one that is made anew, to the last bit of its hash.
+//! A successor computed in place equals a newly allocated one, including its hash.
 
 use fencepost_search::{Checks, Fingerprint, Observer, Options, run_bfs_observed};
 use fencepost_spec::scenario::{CATALOGUE, RuleSet};
@@ -21,7 +21,7 @@ impl Observer<World> for Compare {
     }
 }
 
-/// The same state with every digest to be computed again.
+/// The same state with its cached digests invalidated.
 fn forgetful(state: &State) -> State {
     let mut state = state.clone();
     state.producers.iter_mut().for_each(|p| p.txn += 0);

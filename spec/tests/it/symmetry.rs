@@ -1,4 +1,4 @@
-//! Symmetry: a renaming that leaves a scenario as it is leaves its whole graph and every verdict as they are.
+//! Symmetry: a permutation that preserves a scenario also preserves its state graph and every verdict.
 
 use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs, run_bfs_observed};
@@ -13,7 +13,7 @@ fn world(entry: &Entry, set: RuleSet) -> World {
     World::new(entry.scenario(set), entry.rules(set))
 }
 
-/// Checks that renaming goes with everything that the search looks at, and collects the orbits.
+/// Checks that permutations commute with steps and properties, and collects the orbits.
 #[derive(Clone)]
 struct Equivariant {
     symmetries: Vec<Renaming>,
@@ -57,7 +57,7 @@ impl Observer<World> for Equivariant {
     }
 }
 
-/// Scenarios with symmetric parts that are small enough to look at every state so closely.
+/// Symmetric scenarios that are small enough to check every state.
 const SMALL: [(&str, RuleSet); 5] = [
     ("failed-append", RuleSet::Tv1),
     ("failed-append", RuleSet::Tv2),
@@ -97,7 +97,7 @@ fn scripts_that_differ_have_no_symmetry() {
     }
 }
 
-/// What a run breaks with symmetry, until each of `wanted` is.
+/// The violations found with symmetry reduction. The search stops once all of `wanted` are violated.
 fn with_symmetry(world: &World, wanted: u32) -> (u64, Vec<(String, usize)>) {
     let symmetries = world.symmetries();
     let mut checks = checks();
@@ -129,10 +129,13 @@ fn every_mutant_has_the_same_verdict_with_symmetry() {
     let mut reduced = 0;
     for mutant in MUTANTS {
         for plan in mutant.plans {
-            let mut world = world(find(plan.scenario).expect("it is there"), plan.rules);
+            let mut world = world(
+                find(plan.scenario).expect("a scenario of the catalogue"),
+                plan.rules,
+            );
             (mutant.edit)(&mut world.rules);
             if world.symmetries().is_empty() {
-                // Nothing to reduce: the two searches are one.
+                // Without symmetries the two searches are identical.
                 continue;
             }
             let wanted = match &plan.expect {

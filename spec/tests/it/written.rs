@@ -1,4 +1,4 @@
-//! What is written down is the same as what is built in: scenarios as files, mutants as changed rules.
+//! Text forms are equivalent to the built-in definitions: scenarios as files, and mutants as rule settings.
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
@@ -7,10 +7,10 @@ use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find, named};
 use fencepost_spec::world::World;
 
-/// More states than this are not quick.
+/// The state limit that keeps this test fast.
 const QUICK: u64 = 1_000;
 
-/// Counts and digest of a run; `None` where it is not quick.
+/// The counts and digest of a run; `None` if it exceeds the state limit.
 fn counted(world: &World) -> Option<(u64, u64, u32, String)> {
     let options = Options {
         threads: 2,

@@ -7,7 +7,7 @@ use super::BenchRow;
 /// How often to repeat a search. On a shared machine, the fastest of many samples varies least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Effort {
-    /// Rounds, in each of which every search has its turn; at least one.
+    /// The number of rounds, at least one. Each round measures every search.
     pub repeats: usize,
     /// A shorter search is repeated for this long.
     pub turn: Duration,

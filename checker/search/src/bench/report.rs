@@ -46,7 +46,7 @@ impl BenchReport {
     }
 }
 
-/// Two searches of one thread each at once: the slower of them.
+/// Runs two single-threaded searches concurrently, and returns the slower one.
 fn at_once<M: SearchModel>(name: &str, model: &M, checks: &Checks<M>) -> BenchRow {
     let search = || bench_bfs(name, model, checks, 1);
     let (own, other) = std::thread::scope(|scope| {

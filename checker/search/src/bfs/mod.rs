@@ -226,7 +226,7 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
         self.next.restart(self.links.len())
     }
 
-    /// False when a bound was met by the very last state, so that nothing was cut.
+    /// False if the last state reached a limit, so that no state was skipped.
     fn anything_waits(&self) -> bool {
         !(self.frontier.is_empty() && self.next.is_empty())
     }

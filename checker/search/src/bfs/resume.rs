@@ -8,7 +8,7 @@ use crate::observer::Observer;
 use crate::outcome::HitPlace;
 use crate::storage::{LevelRecord, StorageError};
 
-/// States derived again before they go to the frontier together.
+/// The number of reconstructed states that are added to the frontier at a time.
 const SEGMENT: usize = 4096;
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {

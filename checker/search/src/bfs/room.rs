@@ -197,7 +197,7 @@ mod tests {
                 let expected: Vec<_> = (0..size).filter(keep).collect();
                 assert_eq!((room.len(), states(&room)), (left, expected));
                 assert_eq!(room.slots.len(), size);
-                // An empty one may be used again as it is.
+                // An empty buffer can be reused without clearing it.
                 assert!(left > 0 || room.used == 0);
             }
         }

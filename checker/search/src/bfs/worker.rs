@@ -311,7 +311,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         self.admit_state(task, number, state);
     }
 
-    /// A state has its number. Witnesses are looked for here, once for each.
+    /// Called once per state, after it is numbered, to check witnesses.
     #[inline]
     fn admit_state(&mut self, task: &Task<'_, M>, number: u64, state: &M::State) {
         let reached = task.checks.reached(task.model, state);

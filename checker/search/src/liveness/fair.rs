@@ -143,7 +143,7 @@ struct Fair<'a, M: SearchModel> {
     graph: &'a Graph<M::State>,
     /// The states of which a violating run must visit one infinitely often; `None` for no constraint.
     must_visit: Option<Vec<bool>>,
-    /// Which states belong to the component in hand.
+    /// Which states belong to the current component.
     inside: Vec<bool>,
     /// Fair components.
     found: Vec<Vec<u32>>,

@@ -4,8 +4,8 @@
 //! part on which the property could be violated, and looks for a strongly connected part of it on which a fair run can
 //! stay: one in which every weakly fair class is disabled somewhere or taken somewhere, and every strongly fair class
 //! is disabled everywhere or taken somewhere. (Where a strongly fair class is enabled but never taken, the states that
-//! enable it are removed and the rest is looked at again.) A violation is a lasso, checked by code that knows nothing
-//! of the search: [`Lasso::check`].
+//! enable it are removed and the rest is looked at again.) A violation is a lasso, checked independently of the search:
+//! [`Lasso::check`].
 //!
 //! As in TLA+, a step that does not change the state is no step: it neither enables nor takes a class. Symmetry is not
 //! used here: a class of one member would be confused with the same class of another.

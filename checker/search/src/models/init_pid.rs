@@ -6,8 +6,8 @@
 //! `p` log partitions: c2 t1 p1 484 / 861 / 18; c3 t1 p1 24,362 / 63,721 / 28; c2 t2 p2 1,473 / 2,657 / 18; c3 t2 p2 139,599 /
 //! 353,869 / 28; c4 t1 p1 1,333,096 / 4,569,481 / 38.
 //!
-//! Two slips of the original are kept, for equal counts: a step that starts a transition takes all *other* transitions from the
-//! map of metadata, and the source of producer IDs is set back to the ID of existing metadata.
+//! Two mistakes of the original are kept, for equal counts: a step that starts a transition takes all *other*
+//! transitions from the metadata map, and the producer ID counter is reset to the ID of existing metadata.
 
 use std::hash::{Hash, Hasher};
 
@@ -27,8 +27,7 @@ pub struct InitPid {
 }
 
 impl InitPid {
-    /// A model with 1 to 4 clients, 1 or 2 transactional IDs and 1 or 2 log partitions; other numbers are taken to the nearest of
-    /// these.
+    /// A model with 1 to 4 clients, 1 or 2 transactional IDs and 1 or 2 log partitions. Other values are clamped.
     pub fn new(clients: usize, tids: usize, partitions: usize) -> Self {
         Self {
             clients: clients.clamp(1, MAX_CLIENTS) as u8,
@@ -90,7 +89,7 @@ pub struct InitPidState {
     last_refused: [u8; 2],
     /// Each log: packed grants, in order.
     log: [u8; MAX_CLIENTS * MAX_PARTITIONS],
-    /// For whom the grant in each log is.
+    /// The client of each log entry.
     log_client: [u8; MAX_CLIENTS * MAX_PARTITIONS],
     /// The transactional ID of each client, from 1, 0 for none yet.
     tid: [u8; MAX_CLIENTS],

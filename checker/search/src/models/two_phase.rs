@@ -5,7 +5,7 @@
 
 use stateright::{Model, Property};
 
-/// Resource managers that fit the state.
+/// The maximum number of resource managers that the state can represent.
 const MAX_RMS: usize = 16;
 
 /// Two-phase commit with a fixed number of resource managers.
@@ -15,7 +15,7 @@ pub struct TwoPhase {
 }
 
 impl TwoPhase {
-    /// The protocol with this many resource managers, 1 to 16; other numbers are taken to the nearest of these.
+    /// The protocol with this many resource managers, clamped to the range 1 to 16.
     pub fn new(rms: usize) -> Self {
         Self {
             rms: rms.clamp(1, MAX_RMS) as u8,
@@ -32,7 +32,7 @@ impl TwoPhase {
 pub enum RmState {
     /// Neither prepared nor decided.
     Working,
-    /// Ready to commit, and bound to.
+    /// Has voted to commit, and can no longer abort unilaterally.
     Prepared,
     /// Committed.
     Committed,
@@ -86,7 +86,7 @@ impl TwoPhaseState {
         self.rm_committed = self.rm_committed & !bit | committed;
     }
 
-    /// The same system with the resource managers in another order: the one canonical order of all.
+    /// The canonical state under permutations of the resource managers.
     #[must_use]
     pub fn canonical(&self, model: &TwoPhase) -> Self {
         let mut rms: Vec<_> = (0..model.rms)
@@ -121,7 +121,7 @@ pub enum TwoPhaseAction {
     TmAbort,
     /// A resource manager prepares.
     RmPrepare(u8),
-    /// A resource manager aborts of itself.
+    /// A resource manager aborts unilaterally.
     RmChooseToAbort(u8),
     /// A resource manager learns that all commit.
     RmRcvCommit(u8),

@@ -29,7 +29,7 @@ pub(crate) struct Visited {
     spilled: Option<Spilled>,
 }
 
-/// How the set is shared out between threads.
+/// How the set is partitioned between threads.
 #[derive(Clone, Copy)]
 pub(crate) struct Sharing {
     pages_each: usize,
@@ -199,7 +199,7 @@ mod tests {
         let mut oracle = HashSet::new();
         let mut digest = Digest::default();
         for step in 0..400_000u64 {
-            // Every value comes several times, at various distances.
+            // Every value is repeated, at various distances.
             let fingerprint = Fingerprint::of(&(step % 7 * (step % 90_001)));
             let new = oracle.insert(fingerprint);
             if new {

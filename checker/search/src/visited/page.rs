@@ -271,7 +271,7 @@ mod tests {
         let mut lines = page.lines.len();
         for value in 0..60_000u32 {
             let print = Fingerprint::of(&value);
-            // Now and then one from the end, where lines overflow into the first ones.
+            // Some keys hash to the last line, so that probing wraps around to the first.
             let print = if value % 97 == 0 {
                 print.sharing_home()
             } else {

@@ -36,7 +36,7 @@ proptest! {
     #[test]
     fn random_graphs_agree_with_the_naive_oracle(graph in graphs(), threads in 1usize..=3) {
         let expected = graph.expected();
-        // Every state is worth a thread, or levels this small would all go to one.
+        // Allow one state per thread, or levels this small would be single-threaded.
         let options = Options { threads, share: 1, ..Options::default() };
         let outcome = run_bfs(&graph, &graph_checks(), &options);
         prop_assert_eq!(&found(&outcome), &expected);
@@ -86,7 +86,7 @@ proptest! {
     }
 }
 
-/// Each state twice; which of the twins a step leads to depends on the action.
+/// Duplicates each state. The action determines which twin a step leads to.
 struct Twins(Graph);
 
 impl Model for Twins {
@@ -174,7 +174,7 @@ fn results_do_not_depend_on_the_thread_count() {
     }
 }
 
-/// A root with so many children, each with one of its own.
+/// A root with this many children, each with one child.
 struct Broom(u32);
 
 impl Model for Broom {
@@ -198,7 +198,7 @@ impl Model for Broom {
     }
 }
 
-/// A round of many threads has many parents: their successors must still have numbers.
+/// A round with many threads has many parents, and all their successors must still be numbered.
 #[test]
 fn a_wide_level_is_searched_exhaustively_by_many_threads() {
     for count in [1, 8, 16] {
@@ -305,7 +305,7 @@ fn stopping_at_a_violation_still_gives_the_shortest_counterexample() {
     assert_eq!(outcome.verdict(), Verdict::Violated);
 }
 
-/// Counts what it sees.
+/// Counts the observed states and edges.
 #[derive(Default)]
 struct Counter {
     states: u64,

@@ -37,7 +37,7 @@ impl Model for Graph {
     }
 }
 
-/// What a search should find, by the simplest means.
+/// The expected result of a search, computed naively.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Expected {
     pub distinct: u64,
@@ -45,7 +45,7 @@ pub struct Expected {
     pub depth: u32,
     pub terminal: u64,
     pub outside_boundary: u64,
-    /// Steps of a shortest way to a state that violates property 0, then 1.
+    /// The lengths of the shortest counterexamples of properties 0 and 1.
     pub shortest: [Option<usize>; 2],
 }
 

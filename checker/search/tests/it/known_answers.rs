@@ -49,8 +49,8 @@ fn two_phase_commit() {
     );
 }
 
-/// The levels grow by ten a client: 8, 18, 28, 38. (A count of 21 levels for two clients is also about; the oracle
-/// below, which is no more than a queue and a set, finds 18 too.)
+/// Each client adds ten levels: 8, 18, 28, 38. (21 levels have also been reported for two clients, but the naive oracle
+/// below finds 18 too.)
 #[test]
 fn init_pid_with_one_transactional_id() {
     known(
@@ -79,7 +79,7 @@ fn init_pid_with_two_transactional_ids_and_partitions() {
     );
 }
 
-/// Steps written over older states lead where the model's own lead, and count alike.
+/// In-place stepping gives the same successors and counts as `next_state`.
 #[test]
 fn in_place_stepping_gives_the_same_counts() {
     let model = InitPid::new(3, 2, 2);

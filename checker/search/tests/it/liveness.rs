@@ -214,7 +214,7 @@ impl Model for Owner {
 fn liveness_violations_through_cycles_self_loops_and_joins_are_found() {
     let cycle = vec![vec![Some(1)], vec![Some(0), Some(2)], vec![]];
     let self_loop = vec![vec![Some(0)]];
-    // Two ways to 3; only the one by 2 is good, whichever is listed first.
+    // Two paths to 3; only the one through 2 is good, whichever is listed first.
     let join = vec![vec![Some(1), Some(2)], vec![Some(3)], vec![Some(3)], vec![]];
     let other = vec![vec![Some(2), Some(1)], vec![Some(3)], vec![Some(3)], vec![]];
     let cases = [
@@ -236,7 +236,8 @@ fn liveness_violations_through_cycles_self_loops_and_joins_are_found() {
 
 #[test]
 fn an_intermittently_enabled_action_needs_strong_fairness() {
-    // 0 and 1 alternate; from 0 action 1 leads to the good state 2: enabled again and again, but never for ever.
+    // 0 and 1 alternate. From 0, action 1 leads to the good state 2: it is enabled infinitely often, but not
+    // continuously.
     let model = graph(vec![vec![Some(1), Some(2)], vec![Some(0)], vec![]], &[0, 1]);
     let any = (0, Strength::Weak);
     let weak = run_liveness(
@@ -363,7 +364,7 @@ fn init_pid_liveness(send: Strength) -> Liveness<InitPid> {
 
 #[test]
 fn clients_get_their_producer_id_only_if_requests_are_strongly_fair() {
-    // A client that always asks the wrong broker is fair to the right one, weakly: asking disables asking.
+    // Always sending to the wrong broker is weakly fair, because any request disables sending to the right one.
     let model = InitPid::new(2, 1, 1);
     let strong = run_liveness(
         &model,

@@ -62,7 +62,7 @@ proptest! {
     }
 }
 
-/// Counts to `goal` by steps of one; many other actions do nothing that helps, some are ignored.
+/// Counts up to `goal`. The other actions are irrelevant or disabled.
 struct Distracted {
     goal: u8,
 }

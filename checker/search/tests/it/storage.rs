@@ -1,4 +1,4 @@
-//! Checkpoints and spilled frontiers: nothing that happens to the process changes the result.
+//! Checkpoints and spilling: interrupting or killing a search does not change its result.
 
 use std::fs;
 use std::path::Path;
@@ -124,7 +124,7 @@ fn a_spilled_frontier_changes_nothing() {
         let stored = run_bfs_stored(&model, &checks(), &threads(count), &storage).unwrap();
         assert_same(&stored, &plain);
     }
-    // The spools are gone, the checkpoint stays.
+    // The spill files are removed, and the checkpoint remains.
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
 }
 
@@ -208,7 +208,7 @@ fn a_search_stopped_by_a_limit_resumes_from_its_checkpoint() {
     }
     assert!(times > 5, "{times}");
     assert_same(&outcome, &plain);
-    // Resuming a finished search finds it finished.
+    // Resuming a finished search gives the same result.
     let again = storage(directory.path(), true, None);
     assert_same(
         &run_bfs_stored(&model, &checks(), &threads(1), &again).unwrap(),
@@ -233,7 +233,7 @@ fn a_truncated_or_corrupt_checkpoint_resumes_to_the_same_result() {
             Ok(outcome) => {
                 assert!(position >= header);
                 assert_same(&outcome, &plain);
-                // And what it leaves behind is whole again.
+                // Resuming also repairs the file.
                 assert_eq!(fs::read(&file).unwrap(), whole);
             }
             Err(StorageError::NotACheckpoint { .. }) => assert!(position < header),
@@ -275,11 +275,11 @@ fn a_checkpoint_of_another_search_is_rejected() {
     ));
 }
 
-/// The name of the directory for the process that is to be killed; only set in that process.
+/// The environment variable that passes the directory to the child process.
 const VICTIM: &str = "FENCEPOST_SEARCH_TEST_VICTIM";
 const SIDE: u16 = 60;
 
-/// Searches slowly, when the test below starts it in a process of its own; otherwise it has nothing to do.
+/// The slow search that the test below runs in a child process and kills. Otherwise a no-op.
 #[test]
 fn victim() {
     let Some(directory) = std::env::var_os(VICTIM) else {
@@ -326,7 +326,7 @@ fn kill_9_then_resume_gives_the_identical_digest() {
         victim.kill().unwrap();
         assert!(
             !victim.wait().unwrap().success(),
-            "it was to be killed, not to finish"
+            "the child finished before it was killed"
         );
         assert!(size() > before);
     }

@@ -1,4 +1,4 @@
-//! Models on which stateright's own search goes wrong, and this one must not.
+//! Models on which stateright's own search gives wrong results.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -56,7 +56,7 @@ impl Model for Ring {
 
 #[test]
 fn a_later_violation_does_not_overwrite_the_shortest_counterexample() {
-    // Hit in two steps by the short cut, and again after 30 and 31 steps on the long way.
+    // Violated after two steps via the short cut, and again after 30 and 31 steps around the ring.
     let ring = Ring::new(vec![Property::always("low", |ring: &Ring, state| {
         *state <= ring.states / 2
     })]);
@@ -74,7 +74,8 @@ fn a_later_violation_does_not_overwrite_the_shortest_counterexample() {
 
 #[test]
 fn symmetry_reduction_works_in_breadth_first_search() {
-    // The orbits, counted by others; stateright's depth-first search finds 665 and 1,521, its breadth-first all.
+    // Independently computed orbit counts. stateright's DFS finds 665 and 1,521 states, and its BFS does not reduce at
+    // all.
     for (rms, orbits) in [(5, 314), (6, 553)] {
         let model = TwoPhase::new(rms);
         let checks = Checks::of_model(&model)

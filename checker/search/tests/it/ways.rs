@@ -1,4 +1,4 @@
-//! The ways in which a property is broken: one shortest trace for each property and last action.
+//! Counterexamples by last action: one shortest trace per property and kind of last action.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,8 @@ fn last_action(_: &Graph, action: &usize) -> u16 {
     *action as u16
 }
 
-/// Each way ends with a step that breaks its property, no two are alike, and the shortest is the violation.
+/// Each trace ends with a step that violates its property, no two have the same key, and the shortest is the reported
+/// counterexample.
 fn ways_are_sound(graph: &Graph, found: &Found) -> Result<(), TestCaseError> {
     let mut seen = BTreeSet::new();
     for way in &found.ways {
@@ -33,7 +34,7 @@ fn ways_are_sound(graph: &Graph, found: &Found) -> Result<(), TestCaseError> {
     for violation in found.violations.iter().filter(|hit| !hit.trace.is_empty()) {
         let of_it = found.ways.iter().filter(|way| way.bit == violation.bit);
         let shortest = of_it.map(|way| way.trace.len()).min();
-        // A way is told only where the property was not yet broken.
+        // The property must still hold before the last step.
         prop_assert!(shortest.is_none_or(|steps| steps >= violation.trace.len()));
         let breaks_anew = violation.place == HitPlace::Terminal
             || !graph

@@ -1,4 +1,4 @@
-//! An output says the same however it was saved: copied from a terminal, through a log collector, from a spreadsheet.
+//! Parsing gives the same result for output copied from a terminal, a log collector or a spreadsheet.
 
 use super::incident;
 use crate::clues::incident::Incident;
@@ -53,7 +53,7 @@ fn table(random: &mut Random) -> Vec<Vec<String>> {
     rows
 }
 
-/// As the tool prints it: each cell as wide as its column, with a tab behind it.
+/// As the tool prints it: each cell is padded to its column's width and followed by a tab.
 fn printed(rows: &[Vec<String>]) -> Vec<String> {
     let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..rows[0].len()).map(width).collect();
@@ -66,7 +66,7 @@ fn printed(rows: &[Vec<String>]) -> Vec<String> {
     rows.iter().map(line).collect()
 }
 
-/// With the blanks that a terminal shows for a tab.
+/// Expands tabs as a terminal does.
 fn expanded(line: &str) -> String {
     line.chars().fold(String::new(), |mut line, sign| {
         match sign {
@@ -77,7 +77,7 @@ fn expanded(line: &str) -> String {
     })
 }
 
-/// Copied from a terminal that is so wide; blanks at the ends may be lost.
+/// Wraps lines at this terminal width. Trailing spaces may be lost.
 pub(super) fn wrapped(lines: &[String], width: usize, trims: bool) -> String {
     let mut text = String::new();
     for line in lines {
@@ -233,7 +233,7 @@ fn every_transaction_log_format_parses_to_the_same_result() {
         let [old, number, name] = [0, 1, 2].map(|form| {
             let lines: Vec<_> = records.iter().map(|forms| forms[form].as_str()).collect();
             let mut incident = incident(&lines.join("\n"));
-            // Only the old form lacks the start, and gives the last update for it.
+            // Only the old format lacks the start time, for which the last update is substituted.
             for it in incident.transactions.values_mut() {
                 (it.started_ms, it.updated_ms) = (None, None);
             }

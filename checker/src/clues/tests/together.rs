@@ -1,4 +1,4 @@
-//! What several outputs in one file say together, and what is told about it.
+//! Combining and reporting several tool outputs in one file.
 
 use super::{asked, clues, incident, parse};
 use crate::clues::account;
@@ -81,11 +81,11 @@ fn an_open_transaction_is_reported_with_its_timeout_deadline() {
                     To inspect it, or to abort it now:\n    fencepost txn describe cart --bootstrap HOST:PORT\n    \
                     fencepost txn abort cart --bootstrap HOST:PORT\n";
     assert_eq!(told(&text), expected);
-    // With the log of the partition it is known from which offset.
+    // The partition's log provides the start offset.
     let both = format!("{text}{DUMP}");
     assert!(told(&both).contains("holds orders-2 from offset 41 open"));
     assert_eq!(asked(&both), "id 0 Ongoing and p0 has an open transaction");
-    // Its coordinator has another partition in it: this one will get no marker.
+    // The coordinator's transaction has a different partition, so this one will get no marker.
     let other = text.replace("[2]", "[3]") + DUMP;
     assert!(told(&other).contains("cart is Ongoing, but not on this partition"));
     assert_eq!(asked(&record(5, "")), "id 0 CompleteAbort");
@@ -95,12 +95,12 @@ fn an_open_transaction_is_reported_with_its_timeout_deadline() {
 fn an_unparsable_row_is_not_ignored() {
     let read = |text: &str| parse(text).map_or((false, 0), |it| (true, it.skipped.len()));
     assert_eq!(read(HANGING), (true, 0));
-    // An offset that a spreadsheet has rounded, a number in letters, an id that is missing.
+    // An offset that a spreadsheet has rounded, a non-numeric ID, and a missing ID.
     assert_eq!(read(&HANGING.replace("41", "4.1E+07")), (false, 0));
     assert_eq!(read(&PRODUCERS.replace("7  ", "VII")), (false, 0));
     assert_eq!(read(&LIST.replace("nightly", "       ")), (true, 1));
     assert_eq!(read(&LIST.replace("Ongoing", "Undecided")), (true, 1));
-    // A prompt below a table is no row.
+    // A prompt below a table is not a row.
     let prompt = format!("{}$ kafka-topics.sh --list --max 5\n$ \n", HANGING);
     assert_eq!(read(&prompt), (true, 0));
 }

@@ -17,9 +17,9 @@ use std::time::{Duration, Instant};
 const IDS: usize = 100_000;
 /// Coprime to the number of IDs, so that consecutive requests use distant IDs.
 const STRIDE: usize = 61_803;
-/// How many requests are decided before their appends end: a group commit.
+/// The number of requests handled before their appends complete, as in a group commit.
 const GROUP: usize = 1_000;
-/// The partitions of a large transaction, and over how many of its additions a row is taken.
+/// The partitions of a large transaction, and the number of additions that each row measures.
 const PARTITIONS: usize = 1_000;
 const ADDITIONS: usize = 100;
 const NOW: Timestamp = Timestamp::from_millis(1_700_000_000_000);
@@ -56,7 +56,7 @@ struct Office {
 }
 
 impl Office {
-    /// Every id initialised, and by how many bytes the process grew by it.
+    /// Initialises every transactional ID, and returns the resulting memory growth in bytes.
     fn open() -> Result<(Self, Option<u64>), Failure> {
         let config = Config::default();
         let mut coordinator = Coordinator::new(config, TransactionVersion::V2);
@@ -220,7 +220,7 @@ impl Office {
         })
     }
 
-    /// Plays the shell until nothing is left to do: appends are written, markers too.
+    /// Acts as the I/O layer: completes appends and marker writes until no effect is left.
     fn finish(&mut self, effects: Effects) -> Result<(), Failure> {
         let mut left = effects;
         while let Some(effect) = left.pop() {
@@ -256,7 +256,7 @@ impl Office {
         Ok(())
     }
 
-    /// A producer learns who it is from here on.
+    /// Records the producer ID and epoch from a response.
     fn answered(&mut self, id: usize, answer: &Answer) -> Result<(), Failure> {
         let producer = match answer {
             Answer::InitProducerId(Ok(initialised)) => initialised.producer,

@@ -5,7 +5,7 @@ use crate::output::{bold, say, say_json};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// One thing that was measured.
+/// One measurement.
 #[derive(Serialize)]
 pub struct Row {
     /// The name of the measurement.
@@ -18,7 +18,7 @@ pub struct Row {
     pub distinct: u64,
     /// Steps compared, or decisions taken.
     pub generated: u64,
-    /// Levels of a search; nothing here has any.
+    /// The search depth, which does not apply to these benchmarks.
     pub depth: Option<u32>,
     /// Wall time.
     pub seconds: f64,

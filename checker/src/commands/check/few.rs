@@ -32,7 +32,7 @@ impl Sets {
     }
 }
 
-/// In a line.
+/// Formats the coverage as one line.
 pub fn told(sets: &[Sets]) -> String {
     let parts = sets.iter().map(|it| {
         let sets = several(it.of, "set");
@@ -40,7 +40,7 @@ pub fn told(sets: &[Sets]) -> String {
     });
     let mut text = String::new();
     if !sets.is_empty() {
-        // A string takes every write.
+        // Writing to a string does not fail.
         let _ = writeln!(
             text,
             "  Fault combinations injected in one walk: {}",

@@ -7,18 +7,17 @@ use fencepost_spec::scenario::Profile;
 /// Runs per concurrent search: enough that little time is lost waiting for the last ones.
 const RUNS_EACH: usize = 4;
 
-/// Runs side by side. They share nothing, so they make more of the threads than one search with all of them.
+/// Concurrent runs share nothing, so they scale better than one multi-threaded search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sharing {
-    /// Runs searched at a time.
+    /// The number of concurrent runs.
     pub at_once: usize,
-    /// Threads of each.
+    /// The threads per run.
     pub threads_each: usize,
 }
 
 impl Sharing {
-    /// How the runs of this command share its threads. One run has them all where it may need all of the memory or of
-    /// the time.
+    /// Divides the threads between this command's runs. Runs are sequential if one may need all the memory or time.
     pub fn of(args: &Check, runs: &[Target]) -> Self {
         let threads = args.limits.thread_count();
         let nightly = runs

@@ -5,7 +5,7 @@ use fencepost_spec::scenario::pairs::Faults;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// How many sets of faults have met in some run.
+/// The number of fault combinations that interacted in some run.
 pub fn met(report: &Report) -> String {
     let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
     for run in &report.runs {
@@ -27,7 +27,7 @@ pub fn met(report: &Report) -> String {
             _ => "fault triples interacted",
         };
         if all > 0 {
-            // A string takes every write.
+            // Writing to a string does not fail.
             let _ = writeln!(text, "  {met} of {all} {said}");
         }
     }

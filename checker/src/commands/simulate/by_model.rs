@@ -242,7 +242,7 @@ mod tests {
     fn validation_detects_partitions_missing_from_the_transaction_log() {
         let of_version_2 = |it: &Plan| it.transaction_version == TransactionVersion::V2;
         let mut plans = (0..).map(Plan::new).filter(of_version_2);
-        let mut plan = plans.next().expect("there is no end of them");
+        let mut plan = plans.next().expect("the iterator is infinite");
         plan.faults.clear();
         let (outcome, judged) = watched(&plan);
         assert_eq!(outcome.violations, []);

@@ -1,19 +1,19 @@
 'use strict';
 
-// What our page shows of the view model of stateright's script, which is loaded after this one.
+// Adapts the view model of stateright's script, which is loaded after this one, to our page.
 window.Fencepost = (() => {
     ko.options.deferUpdates = true;
     const waiting = ko.observable(true);
     const selected = () => window.app.selectedStep();
-    // Before the first state, stateright has a step that is none.
+    // stateright has a placeholder step before the initial state.
     const steps = () => window.app.farthestStep().pathSteps().slice(1);
     const place = () => steps().indexOf(selected());
 
-    // stateright's script asks the root of its server; here that is the folder of this page.
+    // stateright's script requests absolute paths; rewrite them relative to this page.
     const fetchAsIs = window.fetch.bind(window);
     window.fetch = async (address) => {
         if (address === '/.status') {
-            // Counts of a search that this page does not make: never answered, so asked once.
+            // This page runs no search. The status request never resolves, which stops the polling.
             return new Promise(() => {});
         }
         try {
@@ -21,7 +21,7 @@ window.Fencepost = (() => {
             if (!answer.ok) {
                 throw new Error(sentence(await answer.text()) || answer.statusText);
             }
-            // A model without properties is answered without the list of them.
+            // The response omits the list of properties if the model has none.
             const steps = await answer.json();
             return Response.json(steps.map((step) => ({ properties: [], ...step })));
         } catch (error) {
@@ -45,7 +45,7 @@ window.Fencepost = (() => {
     }
 
     window.addEventListener('unhandledrejection', (event) => {
-        // The reader is told here; a script's error in the console would tell nobody.
+        // Show the error on the page, because users do not see the console.
         event.preventDefault();
         if (document.getElementById('problem').hidden) {
             tell('This URL refers to a step that does not exist in the model.');
@@ -62,7 +62,7 @@ window.Fencepost = (() => {
         return { actor, says, values: values || '' };
     }
 
-    // After which step the run of the trace repeats, while its whole run is the one shown.
+    // The step after which the lasso's cycle begins, while the whole trace is shown.
     function repeatsAfter() {
         const { repeats, places } = document.body.dataset;
         return places !== undefined && window.app.farthestStep().path === places ? Number(repeats) : Infinity;
@@ -108,7 +108,7 @@ window.Fencepost = (() => {
         }
     }
 
-    // Where one step alone can follow, going forth takes it.
+    // If exactly one action is enabled, Next takes it.
     function onlyNext() {
         const can = next();
         return place() === steps().length - 1 && can.length === 1 ? can[0] : null;
@@ -133,7 +133,7 @@ window.Fencepost = (() => {
             const end = line.lastIndexOf(' = ');
             const field = line.slice(4, end);
             const value = line.slice(end + 3);
-            // The record that shows what is violated is marked so.
+            // This suffix marks a record that violates a property.
             const blamed = value.endsWith(' ◀');
             facts.set(actor + ' ' + field, { actor, field, value: value.replace(/ ◀$/, ''), blamed });
         }
@@ -147,7 +147,7 @@ window.Fencepost = (() => {
         return `${arrived ? 'arrived ' : ''}→ ${to}: ${verb.replaceAll('_', ' ')}${words && ` (${words})`}`;
     }
 
-    // The facts of the chosen state by actor, each beside what it was before the last step.
+    // The facts of the selected state by actor, each with its value before the last step.
     function actors() {
         const now = factsOf(selected());
         const before = factsOf(selected().prevStep);
@@ -158,7 +158,7 @@ window.Fencepost = (() => {
             if (!list.has(actor)) {
                 list.set(actor, { name: actor === 'network' ? 'in flight' : actor, facts: [] });
             }
-            // How many copies of a message are in flight is said where there is more than one.
+            // Show the number of copies in flight only if there are several.
             const shown = actor === 'network' ? (value === '1' ? '' : '× ' + value) : value;
             const name = actor === 'network' ? message(field, change === 'gone') : field;
             list.get(actor).facts.push({ field: name, value: shown, kind, before: was });
@@ -214,7 +214,7 @@ window.Fencepost = (() => {
         return last < 0 ? '' : `Step ${Math.max(place(), 0)} of ${last}`;
     }
 
-    // Moves the chart sideways, as far as the last step's words need it; their beginning comes first.
+    // Scrolls the chart horizontally to show the last step's label, or at least its start.
     function showLast(chart) {
         const last = [...chart.querySelectorAll('[data-step]')].pop();
         if (!last) {

@@ -1,6 +1,6 @@
 'use strict';
 
-// Hides the rows that do not have every word of the filter. What a row or a badge in it is also known as counts.
+// Hides the rows that do not contain every word of the filter. Aliases of a row and of its badges also match.
 const filter = document.getElementById('filter');
 
 function textOf(row) {

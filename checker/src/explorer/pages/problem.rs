@@ -1,4 +1,4 @@
-//! A request that has no page to show for it.
+//! Error pages.
 
 use super::page;
 use crate::exit::{Exit, Failure};
@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use maud::html;
 use std::fmt::Display;
 
-/// Why not.
+/// An error with its HTTP status.
 pub struct Problem {
     status: StatusCode,
     says: String,

@@ -1,4 +1,4 @@
-//! The start page: the scenarios, the ledger of mutants and the saved traces.
+//! The start page: the scenarios, the mutant catalogue and the saved traces.
 
 use super::{page, property, rules};
 use crate::explorer::address::{self, encode};

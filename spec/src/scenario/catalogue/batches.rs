@@ -1,4 +1,4 @@
-//! Batches: late, several in flight, without an id, over an upgrade.
+//! Late, pipelined and idempotent batches, and batches during an upgrade.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

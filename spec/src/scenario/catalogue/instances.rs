@@ -1,4 +1,4 @@
-//! Two instances of one id, and bumps that come late.
+//! Two instances of one transactional ID, and delayed epoch bumps.
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};

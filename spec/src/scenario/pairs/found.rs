@@ -27,8 +27,9 @@ pub struct Found {
 /// What was found, by faults and rules.
 pub type Table = BTreeMap<(Strike, RuleSet), Found>;
 
-static TABLE: LazyLock<Table> =
-    LazyLock::new(|| read(include_str!("found.txt")).expect("a test reads the table"));
+static TABLE: LazyLock<Table> = LazyLock::new(|| {
+    read(include_str!("found.txt")).expect("found.txt is valid, as a test checks")
+});
 
 /// The recorded result of a run; `None` for more than two faults.
 pub fn of(strike: Strike, rules: RuleSet) -> Option<&'static Found> {

@@ -1,10 +1,10 @@
-//! Messages under new names.
+//! Applies a permutation to messages.
 
 use super::Renaming;
 use crate::message::*;
 
 impl Renaming {
-    /// A message under the new names.
+    /// The permuted message.
     pub(super) fn message(&self, old: Message) -> Message {
         match old {
             Message::InitProducerId(m) => Message::InitProducerId(InitProducerId {
@@ -103,7 +103,7 @@ impl Renaming {
         }
     }
 
-    /// A batch under the new names.
+    /// The permuted batch.
     pub(super) fn produce(&self, old: Produce) -> Produce {
         Produce {
             correlation: self.correlation(old.correlation),
@@ -114,7 +114,7 @@ impl Renaming {
         }
     }
 
-    /// A TxnOffsetCommit under the new names.
+    /// The permuted TxnOffsetCommit.
     pub(super) fn stage_offset(&self, old: TxnOffsetCommit) -> TxnOffsetCommit {
         TxnOffsetCommit {
             correlation: self.correlation(old.correlation),
@@ -128,7 +128,7 @@ impl Renaming {
         }
     }
 
-    /// A marker under the new names.
+    /// The permuted marker.
     pub(super) fn marker(&self, old: WriteTxnMarkers) -> WriteTxnMarkers {
         WriteTxnMarkers {
             transactional_id: self.id(old.transactional_id),

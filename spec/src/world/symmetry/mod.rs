@@ -159,7 +159,7 @@ impl Renaming {
         parts.join(", ")
     }
 
-    /// A state under the new names.
+    /// The permuted state.
     pub fn state(&self, old: &State) -> State {
         let mut state = old.clone();
         for producer in &old.producers {

@@ -6,7 +6,7 @@ import javax.management.ObjectName;
 import javax.management.remote.JMXConnectorFactory;
 import javax.management.remote.JMXServiceURL;
 
-/** How often an Apache Kafka on this machine has flushed a log, as its own metrics say. */
+/** The number of log flushes of a local Apache Kafka, from its metrics. */
 final class Flushes {
     private final MBeanServerConnection kafka;
     private final ObjectName flushes;
@@ -14,7 +14,7 @@ final class Flushes {
     Flushes(String processId) throws Exception {
         var machine = VirtualMachine.attach(processId);
         try {
-            // It listens on this machine alone.
+            // It listens on loopback only.
             var address = new JMXServiceURL(machine.startLocalManagementAgent());
             kafka = JMXConnectorFactory.connect(address).getMBeanServerConnection();
         } finally {

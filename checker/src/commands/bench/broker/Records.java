@@ -27,7 +27,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  */
 public final class Records {
     private static final int PARTITIONS = 10;
-    /** Values repeat themselves as far as a text does that has so many words. */
+    /** The vocabulary size, which determines how compressible values are. */
     private static final int WORDS = 256;
 
     private final String bootstrap;
@@ -85,7 +85,7 @@ public final class Records {
         }
     }
 
-    /** Writes until there are so many records or the time is over. A third of that time again goes before it counts. */
+    /** Produces until the record count or time limit is reached, after a warm-up of a third of that time. */
     private void produce(String topic, int size, String compression, long most, long milliseconds) throws Exception {
         create(bootstrap, topic, PARTITIONS);
         byte[][] values = values(size);
@@ -124,7 +124,7 @@ public final class Records {
         }
     }
 
-    /** Reads from the start until nothing is left or the time is over. It counts from the first records on. */
+    /** Consumes from the start to the end or the time limit. Measurement starts with the first records. */
     private void consume(String topic, long milliseconds) {
         Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "enable.auto.commit", false);
         try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {

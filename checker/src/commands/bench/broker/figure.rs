@@ -53,7 +53,7 @@ impl Figure {
     }
 }
 
-/// Ours divided by the other's, for each that both have.
+/// Fencepost's value divided by the other broker's, for each measurement that both have.
 pub fn ratios(figures: &[Figure]) -> BTreeMap<String, f64> {
     let (ours, others): (Vec<&Figure>, Vec<&Figure>) =
         figures.iter().partition(|it| it.broker == "fencepost");
