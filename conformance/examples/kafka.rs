@@ -1,5 +1,4 @@
-//! Starts Apache Kafka as the tests do, says where, and stops it on Ctrl-C, SIGTERM or the end of
-//! the input.
+//! Starts Apache Kafka as the tests do, prints its address, and stops it on Ctrl-C, SIGTERM or the end of stdin.
 //!
 //! ```text
 //! cargo run -p fencepost-conformance --example kafka -- [--transaction-version 0|1|2] [--brokers N]

@@ -5,7 +5,7 @@
 //! ready 127.0.0.1:40123
 //! ```
 //!
-//! `--log` writes what clients ask and what the cores do, an event a line; `fencepost validate FILE` judges it.
+//! `--log` records client traffic and the broker's internal events, one per line, for `fencepost validate FILE`.
 
 mod stop;
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs one Kafka node in the foreground: run-node.sh LOG_FILE JAVA_ARGUMENT...
-# Prints the node's process id. The node dies with whoever holds this script's standard input,
+# Prints the node's process id. The node is killed when this script's standard input closes,
 # so that a killed test leaves no broker behind. Exits with the node's status.
 log=$1
 shift

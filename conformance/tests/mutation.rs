@@ -1,5 +1,5 @@
-//! What `conform --profile mutation` runs, up to the first difference: a mutation campaign runs it against each mutant of
-//! the cores (docs/MUTATION.md). Walks through crowds come first, since most mutants fall within a second there.
+//! Runs `conform --profile mutation` up to the first divergence, for each mutant of the state machines (docs/MUTATION.md). The
+//! random walks come first, because they kill most mutants within a second.
 
 use fencepost_conformance::suite::{self, judge_our_own};
 use fencepost_lockstep::{MUTATION, Options, run_case, walk_crowds};

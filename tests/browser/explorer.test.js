@@ -163,7 +163,7 @@ test('the tour leads from stop to stop to the last one', async () => {
     assert.equal(await count('.guide a[rel=next]'), 0);
 });
 
-test('the record that breaks a property is marked', async () => {
+test('the record that violates a property is marked', async () => {
     await open('/tour/3');
     await page.keyboard.press('End');
     const marked = page.locator('.actors .blamed');
@@ -174,7 +174,7 @@ test('the record that breaks a property is marked', async () => {
     assert.notEqual(await colour('.change .marker'), await colour('.change .violated'));
 });
 
-test('a bug is found by its KAFKA number, and no badge leads nowhere', async () => {
+test('a bug is found by its KAFKA number, and every badge has a target', async () => {
     await page.goto(server.url);
     await page.fill('#filter', 'kafka-17754');
     assert.ok(await count('#scenarios tbody tr:visible') > 0);
@@ -182,7 +182,7 @@ test('a bug is found by its KAFKA number, and no badge leads nowhere', async () 
     assert.equal(await count('a[href^="/at/crowd"]'), 0);
 });
 
-test('the filter finds what people call things, and says when it finds nothing', async () => {
+test('the filter matches common terms, and reports an empty result', async () => {
     await page.goto(server.url);
     const shown = () => page.locator('main tbody tr:visible th').allInnerTexts();
     await page.fill('#filter', 'fenced');
@@ -244,7 +244,7 @@ test('a small screen shows the whole width', async () => {
     await picture('small-model');
 });
 
-test('the keys go to either end, and are told', async () => {
+test('keyboard shortcuts go to either end, and are documented', async () => {
     await open('/explore/smoke/tv2/none/');
     await isAt('Step 0 of 0');
     await wordsAreReadable();
@@ -376,7 +376,7 @@ test('a lasso shows where it repeats', async () => {
     assert.equal(await count('nav.steps .repeats'), 0);
 });
 
-test('a lasso that stays where it is says so', async () => {
+test('a stuttering lasso is labelled', async () => {
     await open('/trace/counterexample/L1_m02_smoke_tv2_lasso.trace');
     const [, , last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(await text('.again'), `↻ Stutters forever after step ${last}`);
@@ -397,13 +397,13 @@ test('a bookmark outlives the process', async () => {
     assert.deepEqual([await step(), await text('nav.steps [aria-current]'), await text('.state')], seen);
 });
 
-test('an address of a step that there is not says so', async () => {
+test('the URL of a nonexistent step shows an error', async () => {
     await page.goto(new URL('/explore/smoke/tv2/none/#/steps/0/7', server.url).href);
     await page.waitForSelector('#problem:visible');
     assert.match(await text('#problem'), /a step that does not exist in the model/);
 });
 
-test('it is readable in the dark', async () => {
+test('it is readable in dark mode', async () => {
     await page.emulateMedia({ colorScheme: 'dark' });
     await open('/at/late/tv1/M08/S1');
     const ground = (selector, property) => page.locator(selector).first().evaluate(

@@ -1,4 +1,4 @@
-//! Unmodified clients run transactions: on Apache Kafka, which judges their programs, and on our own broker.
+//! Unmodified clients run transactions on Apache Kafka, which validates the test programs, and on our broker.
 //!
 //! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
@@ -17,7 +17,7 @@ use fencepost_tests::setup::skip;
 use kafka_protocol::messages::ListGroupsRequest;
 use kafka_protocol::protocol::StrBytes;
 
-/// One broker at a time: the programs have deadlines, and need the processor.
+/// One broker at a time: the programs have deadlines, and need the CPU.
 static ONE_BROKER: Mutex<()> = Mutex::new(());
 
 fn start(broker: Broker) -> Option<Running> {
@@ -59,7 +59,7 @@ fn every_step_is_as_known(broker: Broker, gaps: &[Gap]) {
     let step = step.expect("there is such a step");
     let passed = rows.iter().map(|row| &row.outcomes[step]);
     let passed = passed.filter(|outcome| **outcome == Outcome::Passed);
-    // A client may fall back on the classic protocol without a word.
+    // A client may silently fall back to the classic protocol.
     assert_eq!(passed.count(), groups_of_kip_848(&running).len());
 }
 
@@ -68,9 +68,7 @@ fn groups_of_kip_848(broker: &Running) -> Vec<String> {
     let mut connection = Connection::open(broker.address, within).expect("the broker still runs");
     let of_the_type = vec![StrBytes::from_static_str("consumer")];
     let request = ListGroupsRequest::default().with_types_filter(of_the_type);
-    let answer = connection
-        .call(5, &request)
-        .expect("ListGroups is answered");
+    let answer = connection.call(5, &request).expect("a ListGroups response");
     let groups = answer.groups.into_iter();
     groups.map(|group| group.group_id.to_string()).collect()
 }
@@ -134,7 +132,7 @@ fn the_tutorials_producer_commits_to_both_topics() {
     }
 }
 
-/// Members of the classic protocol and of KIP-848 follow each other in a running group, and each record is copied once.
+/// Classic and KIP-848 members replace each other in a running group, and each record is copied exactly once.
 #[test]
 fn a_group_changes_its_protocol_while_it_works() {
     let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
@@ -149,8 +147,7 @@ fn a_group_changes_its_protocol_while_it_works() {
     }
 }
 
-/// A defect of the client (docs/DEVIATIONS.md), which no broker can tell from a commit of nothing. One that knows better
-/// commits here.
+/// A client bug (docs/DEVIATIONS.md), which a broker cannot distinguish from an empty commit. A fixed client would commit here.
 #[test]
 fn kafkas_producer_may_end_a_transaction_before_it_writes_to_it() {
     let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,5 +1,5 @@
-//! Real clients under load while the broker is killed, stands still, and comes back with another time of day: our own broker,
-//! and Apache Kafka, which shows that the load and its judge are right.
+//! Real clients under load while the broker is killed, paused, and restarted with a clock step. Running on Apache Kafka too
+//! validates the workload and its checker.
 
 use std::net::SocketAddr;
 use std::thread::sleep;
@@ -30,12 +30,12 @@ impl Troubled for Kafka {
                 sleep(time);
                 self.0.resume(1).map_err(|problem| problem.to_string())
             }
-            Trouble::ClockStep(_) => Err("its time is the machine's".to_owned()),
+            Trouble::ClockStep(_) => Err("Kafka's clock cannot be offset".to_owned()),
         }
     }
 }
 
-/// How many transactions may have no marker of their own in the log.
+/// `unmarked` is how many transactions may lack a marker of their own in the log.
 fn keeps_its_word(
     broker: &mut dyn Troubled,
     troubles: &[Trouble],
@@ -48,7 +48,7 @@ fn keeps_its_word(
             assert!(report.unmarked.len() <= unmarked);
             let (violations, saved) = (&report.violations, &report.saved);
             assert!(violations.is_empty(), "{saved:?}: {violations:#?}");
-            // Two producers, of whose transactions each fourth is aborted, and some end in the trouble.
+            // There are two producers, but every fourth transaction is aborted and some fail in the fault.
             let least = troubles.len() * transactions;
             assert!(report.committed() >= least, "{}", report.committed());
         }
@@ -56,7 +56,7 @@ fn keeps_its_word(
     }
 }
 
-/// Shorter than any time-out of the clients: they wait.
+/// Shorter than every client timeout, so the clients wait.
 const PAUSE: Trouble = Trouble::Pause(Duration::from_millis(1500));
 
 #[test]
@@ -64,8 +64,8 @@ fn apache_kafka_keeps_its_word_through_crashes() {
     match KafkaServer::start(&KafkaConfig::one_node(2)) {
         Ok(server) => {
             let troubles = [Trouble::Kill, PAUSE, Trouble::Kill, Trouble::Kill];
-            // Each time it is killed it may drop the markers of either producer's transaction (KAFKA-20734), which then
-            // ends as the next one does.
+            // At each kill Kafka may drop the markers of either producer's transaction (KAFKA-20734), which then takes the
+            // outcome of the next one.
             let kills = troubles.iter().filter(|it| **it == Trouble::Kill).count();
             keeps_its_word(&mut Kafka(server), &troubles, 20, 2 * kills);
         }
@@ -88,7 +88,7 @@ fn our_own_broker_keeps_its_word_through_fifty_crashes() {
             Trouble::Kill,
         ]
     };
-    // On, further on, back behind the machine's time, and to it.
+    // The clock steps forwards, backwards past the system time, and finally back to it.
     let troubles = [HOUR, 3 * HOUR, -HOUR, HOUR, 0].map(five).concat();
     for fsync in ["group", "never"] {
         let mut serve = Serve::start(program(), &["--fsync", fsync]).expect("the broker starts");

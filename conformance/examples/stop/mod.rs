@@ -1,19 +1,19 @@
-//! Ctrl-C, SIGTERM or the end of the input: whatever ends a server that was started by hand or by a program.
+//! Shutdown on Ctrl-C, SIGTERM or the end of stdin.
 
 use std::io::{self, Read};
 use std::sync::mpsc::{self, Receiver, Sender};
 
 use tokio::runtime::Builder;
 
-/// What is sent to when the server is to end.
+/// Returns a channel that receives when the server should shut down.
 ///
 /// # Errors
-/// Where no handler can be set.
+/// If the signal handler cannot be installed.
 pub fn asked() -> io::Result<Receiver<()>> {
     let (stop, stopped) = mpsc::channel();
     on_signal(stop.clone())?;
     std::thread::spawn(move || {
-        // Whatever ends the input ends the server.
+        // Shut down on EOF and on a read error alike.
         let _ = io::stdin().read_to_end(&mut Vec::new());
         let _ = stop.send(());
     });
@@ -44,7 +44,7 @@ fn on_signal(stop: Sender<()>) -> io::Result<()> {
     drop(entered);
     std::thread::spawn(move || {
         runtime.block_on(signalled);
-        // A send that fails means that main is on its way out already.
+        // A failed send means that main is already exiting.
         let _ = stop.send(());
     });
     Ok(())

@@ -5,7 +5,7 @@ use fencepost::types::{CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, Sequ
 
 use super::*;
 
-/// A log in the making: each step appends a batch of one record.
+/// A log builder: each call appends a batch of one record.
 #[derive(Default)]
 struct Log(Vec<RecordBatch>);
 
@@ -41,7 +41,7 @@ impl Log {
         audit
     }
 
-    /// What is found, with the first offset that it is about.
+    /// The findings, each with its first offset.
     fn found(&self) -> Vec<(i64, Flaw)> {
         let found = self.audit().findings().into_iter();
         found
@@ -76,7 +76,7 @@ fn decided(offset: i64, result: TransactionResult) -> Flaw {
 
 #[test]
 fn transactions_with_their_markers_are_fine() {
-    // At transaction.version 2 a marker has the next epoch, before that the same one.
+    // A marker has the next epoch under TV2, and the same epoch under TV1.
     let second = Log::default().data(1, 0, 0).data(2, 4, 0).data(1, 0, 1);
     let second = second
         .marker(1, 1, Commit)
@@ -128,7 +128,7 @@ fn segments_are_read_in_order_up_to_a_batch_that_is_being_written() {
         .marker(1, 2, Abort);
     let [first, second, third] = [0, 1, 2].map(|at: usize| log.0[at].bytes().clone());
     let write = |name: &str, bytes: &[u8]| {
-        std::fs::write(folder.path().join(name), bytes).expect("it is ours");
+        std::fs::write(folder.path().join(name), bytes).expect("the directory is writable");
     };
     let read = || {
         let mut audit = LogAudit::default();
@@ -146,7 +146,7 @@ fn segments_are_read_in_order_up_to_a_batch_that_is_being_written() {
     assert!(matches!(read(), Ok(1)));
     write("00000000000000000002.log", &[0; 100]);
     assert!(matches!(read(), Ok(1)));
-    // What comes later was written after it.
+    // A truncated batch is corruption in any segment but the last.
     write("00000000000000000000.log", &first[..30]);
     assert!(matches!(read(), Err(SegmentError::Damaged { at: 0, .. })));
 }

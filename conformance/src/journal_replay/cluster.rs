@@ -1,7 +1,7 @@
 //! The cluster model and the broker, side by side on one path.
 //!
-//! The model takes Raft for a contract, and so does this: the model's steps decide what is committed and who leads. The nodes, the
-//! replicated commit gate, the replicas' storage and snapshots are production code.
+//! Like the model, this treats Raft as a contract: the model's steps decide what is committed and which node leads. The nodes,
+//! the replicated commit gate, the replicas' storage and snapshots are production code.
 
 use std::io;
 

@@ -65,7 +65,7 @@ mod tests {
     fn succeed(oracle: &mut Oracle, request: &Message) -> ModelAnswer {
         let mut allowed = oracle.ask(request);
         allowed.retain(|it| it.answer.error == ErrorCode::None);
-        let answer = allowed.first().expect("it is allowed").answer;
+        let answer = allowed.first().expect("the model allows a success").answer;
         allowed.retain(|it| it.answer == answer);
         oracle.observe(allowed.iter());
         answer
@@ -108,14 +108,16 @@ mod tests {
             timeout_in_range: true,
             authorized: true,
         });
-        let identity = succeed(&mut oracle, &init).identity.expect("an identity");
+        let identity = succeed(&mut oracle, &init)
+            .identity
+            .expect("a producer ID and epoch");
         let first = produce(&mut oracle, identity, 0);
         succeed(&mut oracle, &first);
 
         let second = produce(&mut oracle, identity, 1);
         assert_eq!(errors(&oracle, &second), [ErrorCode::None], "no marker yet");
 
-        // EndTxn v4 ends at the epoch that the transaction has.
+        // EndTxn v4 does not bump the epoch.
         let end = Message::EndTxn(EndTxn {
             correlation: oracle.correlation(),
             transactional_id: ID,

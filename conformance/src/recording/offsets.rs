@@ -146,6 +146,9 @@ mod tests {
         groups.lose("a");
         assert_eq!(groups.before("g", &own), None);
         assert_eq!(groups.before("g", &others), Some(-1));
-        assert!(groups.given("g", &own, 9).is_err(), "nobody staged it");
+        assert!(
+            groups.given("g", &own, 9).is_err(),
+            "offset 9 was never submitted"
+        );
     }
 }

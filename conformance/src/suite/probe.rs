@@ -68,7 +68,7 @@ struct Found {
 /// Queries a broker's capabilities. `timeout` applies to connecting and to each read and write.
 ///
 /// # Errors
-/// [`SuiteError`] where there is no broker, or it does not answer ApiVersions.
+/// [`SuiteError`] if no broker responds to ApiVersions.
 pub fn probe(bootstrap: SocketAddr, timeout: Duration) -> Result<Probe, SuiteError> {
     Ok(probed(bootstrap, timeout)?.probe)
 }

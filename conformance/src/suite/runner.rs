@@ -353,7 +353,7 @@ mod tests {
         let must = first(Level::Core);
         let skip = Some(Stop::Skip("no EndTxn v5".to_owned()));
         assert_eq!(judged(&must, skip, Some("ours")).0, Verdict::Skip);
-        let unclear = Some(Stop::Unclear("no answer".to_owned()));
+        let unclear = Some(Stop::Unclear("no response".to_owned()));
         assert_eq!(judged(&must, unclear, None).0, Verdict::Inconclusive);
     }
 

@@ -42,7 +42,7 @@ impl Serve {
     /// Starts `program`, with these arguments beside the data directory.
     ///
     /// # Errors
-    /// If it does not start, or does not say that it is ready.
+    /// If it does not start, or does not print `ready`.
     pub fn start(program: &Path, arguments: &[&str]) -> io::Result<Self> {
         Self::start_in(program, arguments, tempfile::tempdir()?)
     }
@@ -83,7 +83,7 @@ impl Serve {
         })
     }
 
-    /// Gives it an order, and waits until it is carried out.
+    /// Sends an order, and waits for its acknowledgement.
     ///
     /// # Errors
     /// If it rejects the order, accepts no orders, or has exited.

@@ -68,6 +68,6 @@ mod tests {
             silence.heard(Some(stop));
         }
         silence.heard(None);
-        assert!(silence.is_over(), "three cases without an answer");
+        assert!(silence.is_over(), "three cases without a response");
     }
 }

@@ -1,4 +1,4 @@
-//! The case suite on Apache Kafka, at transaction.version 1 and 2, and on peers that are no broker.
+//! The conformance suite on Apache Kafka at each `transaction.version`, and on peers that do not speak the protocol.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -29,10 +29,10 @@ fn at(level: Level) -> Options {
     }
 }
 
-/// Most of a case's time goes by in waiting for an answer.
+/// A case spends most of its time waiting for responses.
 const AT_ONCE: usize = 4;
 
-/// Runs the cases; no failure, and nothing that cannot be said.
+/// Runs the cases, none of which may fail or be inconclusive.
 pub fn all_pass(bootstrap: SocketAddr, options: &Options) -> Report {
     let report = run_together(bootstrap, options, AT_ONCE, |_| {});
     settled(report.expect("a broker"))
@@ -58,11 +58,11 @@ fn transaction_version_2() {
     neighbour.commit();
     a_known_failure_that_passes(bootstrap);
     faults_of_the_oracle(bootstrap);
-    // Last, for it leaves ids in Prepare*.
+    // Last, because it leaves transactional IDs in Prepare*.
     only_judges_are_skipped(&all_pass(bootstrap, &at(Level::Fault)));
     let probed = probe(bootstrap, Duration::from_secs(5)).expect("a broker");
     assert_eq!(probed.transaction_version, 2);
-    // What a run has skipped, the probe says before. That a prepared transaction cannot be kept, Kafka says only to who asks.
+    // The probe predicts the skipped cases, except that only a keepPreparedTxn request reveals that Kafka rejects it.
     let skipped = [
         ("core", 0),
         ("full", full.skipped),
@@ -94,7 +94,7 @@ fn transaction_version_0() {
     let _turn = Turn::wait();
     let Some(server) = one_node(0) else { return };
     let report = all_pass(server.bootstrap(), &at(Level::Full));
-    // What TV1 added is skipped, and nothing else.
+    // Only cases that need a later transaction.version or a second broker are skipped.
     let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);
     for case in skipped {
         assert!(
@@ -105,7 +105,7 @@ fn transaction_version_0() {
     }
 }
 
-/// Where two-phase commit is not enabled, which is the default, whoever asks for it is told that they may not.
+/// Two-phase commit is disabled by default, and enable2Pc then returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
 #[test]
 fn two_phase_commit_that_is_not_enabled() {
     let _turn = Turn::wait();
@@ -121,21 +121,21 @@ fn two_phase_commit_that_is_not_enabled() {
         globs: vec!["init/01".to_owned()],
         ..Options::default()
     };
-    // The coordinator is there once a case has passed.
+    // A passed case shows that the coordinator has loaded.
     all_pass(server.bootstrap(), &options);
     let wire = Connection::open(server.bootstrap(), Duration::from_secs(5));
-    let mut wire = wire.expect("Kafka accepts");
+    let mut wire = wire.expect("a connection to Kafka");
     let plain = InitProducerId::plain("not-enabled");
     let two_phase = InitProducerId {
         enable_2pc: true,
         ..plain
     };
-    let refused = wire.init_producer_id(6, two_phase).expect("an answer");
+    let refused = wire.init_producer_id(6, two_phase).expect("a response");
     assert_eq!(
         refused.error.to_string(),
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
     );
-    let served = wire.init_producer_id(6, plain).expect("an answer");
+    let served = wire.init_producer_id(6, plain).expect("a response");
     assert_eq!(served.error, ErrorCode::NONE);
 }
 
@@ -147,7 +147,7 @@ fn slow_level() {
     all_pass(server.bootstrap(), &at(Level::Slow));
 }
 
-/// A broker that the suite did not start lacks nothing but the suite's hand on it.
+/// On an external broker, only cases that need process control or a second broker are skipped.
 fn only_judges_are_skipped(report: &Report) {
     let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);
     for case in skipped {
@@ -171,7 +171,7 @@ fn a_known_failure_that_passes(bootstrap: SocketAddr) {
     assert_eq!(report.cases[0].verdict, Verdict::UnexpectedPass);
 }
 
-/// An edit of the oracle's rules, and the cases that must notice: Kafka then seems to be at fault.
+/// A mutation of the oracle's rules, and the case that must then fail on Kafka.
 type Fault = (&'static str, &'static str, fn(&mut Rules));
 
 const FAULTS: [Fault; 17] = [
@@ -181,26 +181,26 @@ const FAULTS: [Fault; 17] = [
     ("fence with two bumps", "init/12", |r| {
         r.init.fence_single_bump = false;
     }),
-    ("already there in Complete*", "parts/03", |r| {
+    ("partitions stay added in Complete*", "parts/03", |r| {
         r.markers.completion_clears_partitions = false;
         r.add.shortcut_only_in_ongoing = false;
     }),
     ("AddOffsetsToTxn opens nothing", "parts/12", |r| {
         r.add.add_offsets_opens = false;
     }),
-    ("EndTxn takes older epochs", "end/04", |r| {
+    ("EndTxn accepts older epochs", "end/04", |r| {
         r.end_txn.epoch_rule = EpochRule::AtMost;
     }),
-    ("EndTxn takes newer epochs", "end/05", |r| {
+    ("EndTxn accepts newer epochs", "end/05", |r| {
         r.end_txn.epoch_rule = EpochRule::AtLeast;
     }),
     ("no bump at the decision", "end/16", |r| {
         r.end_txn.bump_epoch_at_prepare = false;
     }),
-    ("a retry of the other verb", "end/22", |r| {
+    ("the opposite result counts as a retry", "end/22", |r| {
         r.end_txn.retry_needs_same_verb = false;
     }),
-    ("TV1 asks for pending before identity", "end/25", |r| {
+    ("TV1 checks the pending transition first", "end/25", |r| {
         r.end_txn.guards_tv1 = [
             EndTxnGuard::NoPendingTransition,
             EndTxnGuard::MappingExists,
@@ -209,7 +209,7 @@ const FAULTS: [Fault; 17] = [
         ];
     }),
     ("no verification", "tv2/01", |r| r.verification = false),
-    ("the coordinator is not asked", "tv2/03", |r| {
+    ("no verification request", "tv2/03", |r| {
         r.produce.ask_coordinator = false;
     }),
     ("TV2 markers at the same epoch", "markers/05", |r| {
@@ -245,12 +245,12 @@ fn faults_of_the_oracle(bootstrap: SocketAddr) {
         assert_eq!(
             report.cases[0].verdict,
             Verdict::Fail,
-            "{fault} goes unnoticed by {id}"
+            "{fault} is not detected by {id}"
         );
     }
 }
 
-/// A listener that treats each connection in the same way until the test is over.
+/// A listener that handles every connection with `serve` until the test ends.
 fn peer(serve: fn(&mut TcpStream)) -> SocketAddr {
     let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a port");
     let address = listener.local_addr().expect("an address");
@@ -283,11 +283,11 @@ fn request(stream: &mut TcpStream) -> Option<([u8; 4], i16)> {
 
 fn answer(stream: &mut TcpStream, correlation: [u8; 4], body: &[u8]) {
     let length = (4 + body.len() as i32).to_be_bytes();
-    // The suite may be gone by now.
+    // The suite may have disconnected.
     let _ = stream.write_all(&[&length[..], &correlation, body].concat());
 }
 
-/// ApiVersions v3 that offers all of 0 to 99 of every API.
+/// An ApiVersions v3 response that advertises versions 0 to 99 of every API.
 fn offer(stream: &mut TcpStream, correlation: [u8; 4]) {
     let mut body = vec![0, 0, 101];
     for key in 0..100_u8 {
@@ -360,7 +360,7 @@ fn a_broker_that_lies_after_its_first_answer() {
         let begun = Instant::now();
         let report = run(peer(serve), &options, |_| {}).expect("a report");
         assert_eq!(report.passed, 0, "{}", report.render(Format::Text));
-        // Whether it failed or hung, nobody may take it for a broker that keeps the rules.
+        // Whether the case failed or timed out, the run must not pass.
         assert!(!report.ok, "{}", report.render(Format::Text));
         assert_eq!(report.cases.len(), 1);
         assert!(begun.elapsed() < Duration::from_secs(5));

@@ -1,21 +1,21 @@
-//! Apache Kafka for a test: two at once, or a line that says why it cannot run here.
+//! Starts Apache Kafka for a test, at most two clusters at a time, or reports why the test is skipped.
 
 use std::io::Write;
 use std::sync::{Condvar, Mutex, PoisonError};
 
 use fencepost_conformance::suite::kafka_server::StartError;
 
-/// Tests mostly wait for their broker, so two get on beside each other; each node takes half a gigabyte.
+/// Tests mostly wait for their broker, so two can run concurrently. Each node takes half a gigabyte.
 const AT_ONCE: u32 = 2;
 
 static RUNNING: Mutex<u32> = Mutex::new(0);
 static ENDED: Condvar = Condvar::new();
 
-/// The right to run one cluster, until it is dropped.
+/// A permit to run one cluster, released on drop.
 pub struct Turn(());
 
 impl Turn {
-    /// Waits until fewer run than may.
+    /// Waits for a free permit.
     pub fn wait() -> Self {
         let running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
         let free = ENDED.wait_while(running, |running| *running >= AT_ONCE);
@@ -31,7 +31,7 @@ impl Drop for Turn {
     }
 }
 
-/// What was started; none without java or mvn, unless `FENCEPOST_REQUIRE_ALL=1` asks for them.
+/// The started cluster. `None` without java or mvn, which panics with `FENCEPOST_REQUIRE_ALL=1`.
 pub fn started<T>(found: Result<T, StartError>) -> Option<T> {
     match found {
         Ok(found) => Some(found),
@@ -40,7 +40,7 @@ pub fn started<T>(found: Result<T, StartError>) -> Option<T> {
                 std::env::var_os("FENCEPOST_REQUIRE_ALL").is_none_or(|value| value != "1"),
                 "FENCEPOST_REQUIRE_ALL=1, but Apache Kafka cannot run here: {what}"
             );
-            // Past the test runner's capture: a skipped judge is to be seen.
+            // Bypass the test runner's output capture, so that the skip is visible.
             let line = format!("SKIPPED: Apache Kafka cannot run here: {what}\n");
             std::io::stderr()
                 .write_all(line.as_bytes())

@@ -1,5 +1,5 @@
-//! What takes a broker of our own: the tour over a log that is held, cases over a halted leader and
-//! over restarts, and random walks.
+//! Tests that need control of the Kafka process: the tour with replication blocked, cases with a paused leader or a restart,
+//! and random walks.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ fn judge(configuration: Configuration, transaction_version: i16) -> Option<Judge
     started(Judge::start(configuration, transaction_version))
 }
 
-/// Runs what `options` choose; no failure, and nothing that cannot be said.
+/// Runs the selected cases, none of which may fail or be inconclusive.
 fn all_pass(judge: &Judge, options: Options) -> Report {
     let options = Options {
         judge: Some(judge.clone()),
@@ -31,8 +31,8 @@ fn chosen(level: Level, globs: &[&str]) -> Options {
     }
 }
 
-/// Cells that only a held log, a far marker or a second broker show; the rest of the tour is in the
-/// full level, which `cases` runs.
+/// Cells that need blocked replication, a fencing marker or a second broker. The rest of the tour is in the full level, which
+/// `cases` runs.
 fn held_tour(transaction_version: i16) {
     let _turn = Turn::wait();
     let Some(judge) = judge(Configuration::ReplicatedLog, transaction_version) else {
@@ -106,7 +106,7 @@ fn walks_then_restarts_at_transaction_version_1() {
     walks_then_restarts(1);
 }
 
-/// The cases of our own broker that any broker can be asked: groups of several, limits, damage, consumer groups.
+/// The Fencepost-specific cases that run on any broker: multi-member groups, limits, malformed batches and consumer groups.
 const ASKED_OF_KAFKA_TOO: [&str; 54] = [
     "load/03",
     "load/04",
@@ -176,7 +176,7 @@ fn cases_of_our_own_broker() {
         .iter()
         .filter(|case| case.verdict == Verdict::Pass);
     let passed: Vec<&str> = passed.map(|case| case.id.as_str()).collect();
-    // The others take an order that only our own broker carries out.
+    // The others need fault injection that only our broker supports.
     assert_eq!(passed, ASKED_OF_KAFKA_TOO, "{}", report.summary());
 }
 

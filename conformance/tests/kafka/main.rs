@@ -1,7 +1,7 @@
-//! Apache Kafka as the judge: of the suite's cases, of answers that are kept, and of recordings.
+//! Apache Kafka as the reference for the suite's cases, the recorded responses and the validator.
 //!
-//! All of it is one program, so that two clusters run from the first test to the last. Without java or mvn each test prints a
-//! line and passes; with `FENCEPOST_REQUIRE_ALL=1` it fails.
+//! The tests share one binary, so that two clusters run at all times. Without java or mvn each test prints `SKIPPED` and
+//! passes; with `FENCEPOST_REQUIRE_ALL=1` it fails.
 
 mod cases;
 mod cluster;

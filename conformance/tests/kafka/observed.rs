@@ -1,5 +1,4 @@
-//! Kafka's own producer and consumer, recorded on their way to Apache Kafka, are a behaviour of the
-//! model.
+//! The model accepts a recording of the Java producer and consumer on Apache Kafka.
 
 use std::process::Command;
 
@@ -18,7 +17,7 @@ fn kafkas_own_clients(level: i16, version: TransactionVersion) {
         return;
     };
     let mut wire = Connection::open(judge.bootstrap(), std::time::Duration::from_secs(10))
-        .expect("Kafka accepts");
+        .expect("a connection to Kafka");
     let topic = TopicSpec {
         replicas: vec![1, 1],
         ..TopicSpec::one_partition("recorded")

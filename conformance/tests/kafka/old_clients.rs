@@ -1,7 +1,7 @@
-//! Kafka confuses which of two clients knows TRANSACTION_ABORTABLE (KIP-1050).
+//! Kafka mixes up which of two clients supports TRANSACTION_ABORTABLE (KIP-1050).
 //!
-//! A leader asks the coordinator about several clients' transactions at once, and keeps for all of them what the first client
-//! knows. So what a client is told depends on who else writes at that moment.
+//! A leader verifies several clients' transactions in one request, and maps all errors by the first client's version. A
+//! client's error code therefore depends on which other clients write at the same time.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,7 +18,7 @@ use crate::facts::Facts;
 const GROUP: &str = "group";
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What a client of this version is told of a transaction that is not open, until that is `enough` or time is over.
+/// The errors that a client of this version gets outside a transaction, until they are `enough` or the timeout expires.
 fn told(
     facts: &Facts,
     partition: &TopicPartition,
@@ -27,7 +27,10 @@ fn told(
 ) -> BTreeSet<String> {
     let mut wire = facts.connect();
     let plain = InitProducerId::plain(id);
-    let producer = wire.init_producer_id(4, plain).expect("an answer").producer;
+    let producer = wire
+        .init_producer_id(4, plain)
+        .expect("a response")
+        .producer;
     let commit = TxnOffsetCommit {
         transactional_id: id,
         producer,
@@ -40,7 +43,7 @@ fn told(
     let mut told = BTreeSet::new();
     while !enough(&told) && Instant::now() < end {
         let error = wire.txn_offset_commit(version, &commit);
-        told.insert(error.expect("an answer").to_string());
+        told.insert(error.expect("a response").to_string());
     }
     told
 }
@@ -61,7 +64,7 @@ fn what_a_client_is_told_depends_on_its_neighbours_version() {
         assert_eq!(told, BTreeSet::from([right.to_owned()]));
     }
     let clients = [(3, "a", NEW), (3, "b", NEW), (4, "c", OLD), (4, "d", OLD)];
-    // Who has heard the other's error goes on, or the others would have no neighbour.
+    // A client keeps sending after it got the wrong error, or the others would have no concurrent request.
     let misled = &AtomicUsize::new(0);
     std::thread::scope(|scope| {
         for (version, id, wrong) in clients {

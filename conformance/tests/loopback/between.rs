@@ -1,13 +1,13 @@
-//! Somebody between the suite and a broker, who changes its answers or keeps them.
+//! A proxy between the suite and a broker, which alters or drops responses.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread;
 
-/// What becomes of the answer to a request with this API key: it may be changed, and is kept where this says `false`.
+/// May alter the response to a request with this API key. Returns `false` to drop it.
 pub type Change = fn(i16, &mut Vec<u8>) -> bool;
 
-/// Where the suite is to ask. Whoever the broker names as itself is this address too.
+/// Returns the proxy's address, which also replaces the broker's advertised one.
 pub fn start(broker: SocketAddr, change: Change) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port of 127.0.0.1");
     let own = listener.local_addr().expect("an address");
@@ -19,7 +19,7 @@ pub fn start(broker: SocketAddr, change: Change) -> SocketAddr {
     own
 }
 
-/// One request after the other, until either side has gone.
+/// Forwards one request at a time, until either side disconnects.
 fn pass(mut client: TcpStream, broker: SocketAddr, own: SocketAddr, change: Change) -> Option<()> {
     let mut broker_side = TcpStream::connect(broker).ok()?;
     loop {
@@ -55,7 +55,7 @@ fn rename(answer: &mut [u8], from: SocketAddr, to: SocketAddr) {
     replace(answer, &named(from), &named(to));
 }
 
-/// Writes `new` wherever `old` stands, which is as long.
+/// Replaces each occurrence of `old` with `new`, which has the same length.
 pub fn replace(bytes: &mut [u8], old: &[u8], new: &[u8]) {
     for at in 0..bytes.len().saturating_sub(old.len() - 1) {
         if bytes[at..].starts_with(old) {

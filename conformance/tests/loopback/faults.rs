@@ -1,5 +1,5 @@
-//! Faults that are put between the broker's shell and its cores, each with the case that must notice it. Faults in the
-//! cores themselves: `conformance/faulty/tests/seen_by_cases.rs`.
+//! Faults injected between the broker's I/O layer and its state machines, each with the case that must detect it. For faults
+//! inside the state machines, see `conformance/faults/found/cases.rs`.
 
 use fencepost::coordinator::{
     self, AddPartitionsToTxn, AddPartitionsToTxnForm, EndTxn, InitProducerId,
@@ -16,7 +16,7 @@ use fencepost_conformance::suite::{Options, Verdict, run};
 
 use super::broker;
 
-/// A fault, the case that must notice, and what is done to the broker.
+/// A fault's name, the case that must detect it, and its injection.
 pub(super) type Fault = (&'static str, &'static str, Tamper);
 
 fn request(input: ToCoordinator, change: fn(Request) -> Request) -> ToCoordinator {
@@ -42,7 +42,7 @@ fn produce(input: ToPartition, change: fn(Produce) -> Produce) -> ToPartition {
 
 pub(super) const FAULTS: [Fault; 22] = [
     (
-        "an expected identity is ignored",
+        "the expected producer ID and epoch are ignored",
         "init/07",
         Tamper {
             coordinator_takes: |input| {
@@ -59,7 +59,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "old versions are told PRODUCER_FENCED",
+        "old versions get PRODUCER_FENCED",
         "init/11",
         Tamper {
             coordinator_takes: |input| {
@@ -112,7 +112,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "the broker's form only verifies",
+        "a broker's AddPartitionsToTxn only verifies",
         "parts/09",
         Tamper {
             coordinator_takes: |input| {
@@ -147,7 +147,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "EndTxn v4 raises the epoch",
+        "EndTxn v4 bumps the epoch",
         "parts/18",
         Tamper {
             coordinator_takes: |input| {
@@ -176,7 +176,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "whoever meets an open transaction is told to give up",
+        "InitProducerId is fenced by an open transaction",
         "fence/01",
         Tamper {
             coordinator_asks: |effect| match effect {
@@ -193,7 +193,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "markers end the other way",
+        "markers have the opposite result",
         "markers/02",
         Tamper {
             partition_takes: |input| {
@@ -209,7 +209,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "markers are judged by the rules before KIP-1228",
+        "markers are validated as before KIP-1228",
         "markers/05",
         Tamper {
             partition_takes: |input| {
@@ -248,7 +248,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "old producers are told TRANSACTION_ABORTABLE",
+        "old producers get TRANSACTION_ABORTABLE",
         "tv2/02",
         Tamper {
             partition_takes: |input| {
@@ -264,7 +264,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "a write waits for nobody's word",
+        "verification errors are ignored",
         "tv2/01",
         Tamper {
             partition_takes: |input| match input {
@@ -280,7 +280,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "an answer names the offset after the record's",
+        "the base offset in a Produce response is one too high",
         "seq/01",
         Tamper {
             partition_asks: |effect| match effect {
@@ -320,7 +320,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "readers do not ask for stable offsets",
+        "OffsetFetch ignores requireStable",
         "offsets/01",
         Tamper {
             group_takes: |input| match input {
@@ -334,7 +334,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "any generation may stage offsets",
+        "TxnOffsetCommit accepts any generation",
         "offsets/08",
         Tamper {
             group_takes: |input| match input {
@@ -350,7 +350,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "staged offsets are committed at once",
+        "pending offsets are committed immediately",
         "offsets/03",
         Tamper {
             group_takes: |input| match input {
@@ -366,7 +366,7 @@ pub(super) const FAULTS: [Fault; 22] = [
         },
     ),
     (
-        "an abort commits the staged offsets",
+        "an abort commits the pending offsets",
         "offsets/02",
         Tamper {
             group_takes: |input| match input {

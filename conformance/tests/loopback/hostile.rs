@@ -1,4 +1,4 @@
-//! Bytes that no honest client sends: they end a connection and nothing else.
+//! Malformed requests close their connection, and do not affect the broker.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -10,7 +10,7 @@ use fencepost_conformance::suite::wire::{Connection, Frame, VersionRange};
 
 use super::broker;
 
-/// Every version that the broker offers.
+/// Every API version that the broker advertises.
 fn offered(connection: &mut Connection) -> Vec<(i16, i16)> {
     let apis = connection.api_versions().expect("ApiVersions").apis;
     let versions = |(key, range): (&i16, &VersionRange)| {
@@ -21,7 +21,7 @@ fn offered(connection: &mut Connection) -> Vec<(i16, i16)> {
 }
 
 fn open(broker: &Loopback) -> Connection {
-    Connection::open(broker.address(), Duration::from_secs(5)).expect("the broker accepts")
+    Connection::open(broker.address(), Duration::from_secs(5)).expect("a connection to the broker")
 }
 
 /// Whether the broker still serves.
@@ -41,9 +41,9 @@ fn framed(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// Sends bytes and waits until the broker has answered or closed the connection.
+/// Sends bytes and waits until the broker has responded or closed the connection.
 fn throw(broker: &Loopback, bytes: &[u8]) {
-    let mut stream = TcpStream::connect(broker.address()).expect("the broker accepts");
+    let mut stream = TcpStream::connect(broker.address()).expect("a connection to the broker");
     let soon = Some(Duration::from_secs(5));
     stream.set_read_timeout(soon).expect("a timeout");
     // The broker may close before it has read everything.
@@ -51,7 +51,10 @@ fn throw(broker: &Loopback, bytes: &[u8]) {
     let _ = stream.shutdown(std::net::Shutdown::Write);
     let read = stream.read_to_end(&mut Vec::new());
     let stuck = read.is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock);
-    assert!(!stuck, "neither answered nor closed: {bytes:?}");
+    assert!(
+        !stuck,
+        "the broker neither responded nor disconnected: {bytes:?}"
+    );
 }
 
 #[test]
@@ -66,7 +69,7 @@ fn hostile_bytes_end_a_connection_and_nothing_else() {
         for body in hostile_bodies() {
             throw(&broker, &framed(key, version, &body));
         }
-        assert!(serves(&broker), "api {key} v{version} ended the broker");
+        assert!(serves(&broker), "api {key} v{version} crashed the broker");
     }
 }
 
@@ -94,7 +97,7 @@ fn hostile_bodies() -> Vec<Vec<u8>> {
     bodies
 }
 
-/// Kafka closes the connection on an API version that it does not have, but for ApiVersions (KIP-511).
+/// Kafka closes the connection on an unsupported API version, except for ApiVersions (KIP-511).
 #[test]
 fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
     let broker = broker(TransactionVersion::V1);
@@ -105,7 +108,7 @@ fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
         request_header: 2,
         response_header: 0,
     };
-    let answer = connection.call_raw(frame, &[]).expect("an answer");
+    let answer = connection.call_raw(frame, &[]).expect("a response");
     assert_eq!(answer[..2], 35_i16.to_be_bytes());
     let frame = Frame {
         api_key: 3,

@@ -1,5 +1,4 @@
-//! What our cores write down of themselves is a behaviour of the model, and a fault in them is refused at the first
-//! event that shows it.
+//! The model accepts our broker's internal recordings, and rejects an injected fault at the first event that shows it.
 
 use std::net::SocketAddr;
 
@@ -17,7 +16,7 @@ use super::at;
 use super::faults::FAULTS;
 use super::tape::Tape;
 
-/// What a broker writes down while `client` uses it.
+/// The events that a broker records while `client` uses it.
 fn logged(
     level: TransactionVersion,
     tamper: Tamper,
@@ -47,7 +46,7 @@ fn validated(level: TransactionVersion, events: &[Event]) -> Result<Summary, Ref
     Ok(validator.summary())
 }
 
-/// The refusal with what came before it.
+/// The rejection, with the preceding events.
 fn told(events: &[Event], refusal: &Refusal) -> String {
     let before = events.iter().take(refusal.event as usize);
     let story: Vec<String> = before.map(|it| format!("{it:?}")).collect();
@@ -70,7 +69,7 @@ fn every_case_leaves_a_behaviour_of_the_model() {
     }
 }
 
-/// The same cases through a proxy, which sees only what passes: nothing is refused there either.
+/// The model also accepts the same cases recorded by a proxy, which sees only client traffic.
 #[test]
 fn every_case_is_recorded_as_a_behaviour_of_the_model() {
     let (mut offsets, mut two_phase) = (0, 0);
@@ -109,30 +108,39 @@ fn count(events: &[Event], is: fn(&Asked) -> bool) -> usize {
     asked.count()
 }
 
-/// What the validator says of each fault; nothing where it cannot see it.
+/// A substring of the validator's message for each fault; empty if it cannot detect the fault.
 const SAYS: [(&str, &str); 22] = [
-    ("an expected identity is ignored", "InitProducerId"),
-    // One refusal has two words, by the version that is asked in: which of them is left to the cases.
-    ("old versions are told PRODUCER_FENCED", ""),
+    (
+        "the expected producer ID and epoch are ignored",
+        "InitProducerId",
+    ),
+    // The validator accepts either error code for fencing. The cases check which one a request version gets.
+    ("old versions get PRODUCER_FENCED", ""),
     (
         "a new instance takes the open transaction over",
         "logged as Ongoing",
     ),
     ("verifyOnly adds", "logged as Ongoing"),
-    ("the broker's form only verifies", "AddPartitionsToTxn"),
+    (
+        "a broker's AddPartitionsToTxn only verifies",
+        "AddPartitionsToTxn",
+    ),
     (
         "EndTxn v5 follows the rules of v4",
         "logged as PrepareCommit",
     ),
-    ("EndTxn v4 raises the epoch", "logged as PrepareCommit"),
+    ("EndTxn v4 bumps the epoch", "logged as PrepareCommit"),
     ("every transaction is committed", "logged as PrepareCommit"),
     (
-        "whoever meets an open transaction is told to give up",
+        "InitProducerId is fenced by an open transaction",
         "InitProducerId",
     ),
-    ("markers end the other way", "appends a commit marker"),
     (
-        "markers are judged by the rules before KIP-1228",
+        "markers have the opposite result",
+        "appends a commit marker",
+    ),
+    (
+        "markers are validated as before KIP-1228",
         "appends an abort marker",
     ),
     (
@@ -140,20 +148,26 @@ const SAYS: [(&str, &str); 22] = [
         "appends an abort marker",
     ),
     ("Produce v12 does not add", "Produce"),
-    ("old producers are told TRANSACTION_ABORTABLE", ""),
-    ("a write waits for nobody's word", "appends data"),
-    ("an answer names the offset after the record's", "S6"),
+    ("old producers get TRANSACTION_ABORTABLE", ""),
+    ("verification errors are ignored", "appends data"),
+    (
+        "the base offset in a Produce response is one too high",
+        "S6",
+    ),
     ("no aborted transaction is listed", "S2"),
     ("the last stable offset is the high watermark", "S11"),
     (
-        "readers do not ask for stable offsets",
+        "OffsetFetch ignores requireStable",
         "UNSTABLE_OFFSET_COMMIT",
     ),
-    // Who is a member of a group is not followed.
-    ("any generation may stage offsets", ""),
-    ("staged offsets are committed at once", "TxnOffsetCommit"),
+    // Group membership is not tracked.
+    ("TxnOffsetCommit accepts any generation", ""),
     (
-        "an abort commits the staged offsets",
+        "pending offsets are committed immediately",
+        "TxnOffsetCommit",
+    ),
+    (
+        "an abort commits the pending offsets",
         "appends a commit marker",
     ),
 ];
@@ -173,7 +187,7 @@ fn a_fault_is_refused_at_the_first_event_that_shows_it() {
             run(address, &one(id), |_| {}).expect("a broker");
         });
         match validated(V2, &events) {
-            Ok(summary) => assert_eq!(says, "", "{fault}: not refused, {summary:?}"),
+            Ok(summary) => assert_eq!(says, "", "{fault}: not rejected, {summary:?}"),
             Err(refusal) => {
                 let refused = !says.is_empty() && refusal.why.contains(says);
                 assert!(refused, "{fault}: {}", told(&events, &refusal));
@@ -192,10 +206,10 @@ fn rewritten(effect: Effect, change: fn(&mut TransactionLogValue)) -> Effect {
         } => {
             let records = records.into_iter().map(|record| {
                 let bytes = record.value.as_ref().expect("no tombstone here");
-                let mut value = TransactionLogValue::decode(bytes).expect("an own record");
+                let mut value = TransactionLogValue::decode(bytes).expect("a valid record");
                 change(&mut value);
                 let version = TransactionLogValueVersion::of(V2);
-                let value = value.encode(version).expect("an own value");
+                let value = value.encode(version).expect("a valid value");
                 LogRecord {
                     value: Some(value),
                     ..record
@@ -211,10 +225,10 @@ fn rewritten(effect: Effect, change: fn(&mut TransactionLogValue)) -> Effect {
     }
 }
 
-/// A fault, what is done to the coordinator's effects, and what the refusal says.
+/// A fault's name, its change to the coordinator's effects, and a substring of the validator's message.
 type Hidden = (&'static str, fn(Effect) -> Effect, &'static str);
 
-/// Faults of the log that no client and no reader can see before a reload.
+/// Transaction log faults that no client can observe before a reload.
 const HIDDEN: [Hidden; 4] = [
     (
         "a commit is logged as an abort",
@@ -225,7 +239,7 @@ const HIDDEN: [Hidden; 4] = [
                 }
             })
         },
-        // The record alone may be the timer's.
+        // The record alone could be a timeout's abort.
         "EndTxn",
     ),
     (
@@ -240,7 +254,7 @@ const HIDDEN: [Hidden; 4] = [
         "logged as Ongoing",
     ),
     (
-        "the completion is logged with the epoch before",
+        "the completion is logged with the previous epoch",
         |effect| {
             rewritten(effect, |value| {
                 if value.transaction_status == 4 {

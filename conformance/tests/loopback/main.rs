@@ -1,5 +1,5 @@
-//! Our own cores over TCP: every level of the cases passes, faults that are put into the broker are each caught by a
-//! case, and no bytes of a client end it.
+//! Our state machines over TCP: every level of the suite passes, a case detects each injected fault, and no malformed request
+//! crashes the broker.
 
 mod between;
 mod faults;
@@ -34,12 +34,12 @@ fn at(level: Level) -> Options {
     }
 }
 
-/// Runs the cases; no failure, and nothing that cannot be said.
+/// Runs the cases, none of which may fail or be inconclusive.
 fn all_pass(bootstrap: SocketAddr, level: Level) -> Report {
     settled(run(bootstrap, &at(level), |_| {}).expect("a broker"))
 }
 
-/// Why a broker that is alone, and that nobody halts, skips what it does.
+/// The skip reasons for a single broker that the suite does not control.
 const ALONE: &str = "the cluster has one broker";
 const NOBODY_HALTS: &str = "a broker that the suite can pause and kill";
 
@@ -70,7 +70,7 @@ fn transaction_version_1() {
     }
 }
 
-/// What `--probe` promises is what a run plays: on a broker that is alone, with two-phase commit and without.
+/// `--probe` predicts how many cases run on a single broker, with and without two-phase commit.
 #[test]
 fn a_probe_counts_what_a_run_plays() {
     let broker = broker(TransactionVersion::V2);
@@ -78,7 +78,7 @@ fn a_probe_counts_what_a_run_plays() {
     for (two_phase, levels) in [(true, every), (false, &[Level::TwoPhase])] {
         if !two_phase {
             let order = Order::TwoPhase(false);
-            broker.operate(order).expect("the broker is there");
+            broker.operate(order).expect("the broker is running");
         }
         let timeout = Options::default().timeout;
         let probed = probed(broker.address(), timeout).expect("a broker");
@@ -95,7 +95,7 @@ fn a_probe_counts_what_a_run_plays() {
     }
 }
 
-/// Two runs at once on a broker that somebody else uses: each passes, neither they nor the neighbour see the others.
+/// Two concurrent runs on a shared broker both pass, and affect neither each other nor the other tenant.
 #[test]
 fn safe_on_a_shared_broker() {
     for version in [TransactionVersion::V2, TransactionVersion::V1] {
@@ -110,13 +110,13 @@ fn safe_on_a_shared_broker() {
         assert_ne!(first.prefix, second.prefix);
         neighbour.finds_nothing_of(&first);
         neighbour.finds_nothing_of(&second);
-        // Both begin so, and the neighbour's names do not.
+        // Both runs' names have this prefix, and the other tenant's do not.
         assert_eq!(neighbour.sees("fencepost-"), before);
         neighbour.commit();
     }
 }
 
-/// What Apache Kafka is asked about the protocol of KIP-848 too.
+/// The KIP-848 cases, which also run against Apache Kafka.
 #[test]
 fn consumer_groups() {
     let asked = OwnRun {

@@ -1,4 +1,4 @@
-//! Answers that do not come, or cannot be read: the report names the request.
+//! The report names the request whose response is missing or malformed.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use super::broker;
 const END_TXN: i16 = 26;
 const FIND_COORDINATOR: i16 = 10;
 
-/// Cases of a right broker whose answers are changed on their way.
+/// Runs cases on a correct broker, through a proxy that alters its responses.
 fn judged(change: Change, globs: &[&str], timeout: Duration) -> Report {
     let broker = broker(TransactionVersion::V2);
     let options = Options {
@@ -24,7 +24,7 @@ fn judged(change: Change, globs: &[&str], timeout: Duration) -> Report {
     run(between::start(broker.address(), change), &options, |_| {}).expect("a broker")
 }
 
-/// The last exchange is this, and no exchange before it is told as if it were to blame.
+/// Asserts the last exchange, and that no earlier one is reported as the failure.
 fn ends_with(case: &CaseResult, request: &str, answer: &str) {
     let story = case.story();
     let last = format!("  > {request}\n  < {answer}\n    allowed: ");
@@ -59,7 +59,7 @@ fn an_answer_that_is_cut_short_is_told_with_its_request() {
     assert!(junit.contains("(P,2) is a producer ID"), "{junit}");
 }
 
-/// Everything else is answered long before that.
+/// Every other response arrives well within this time.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 #[test]
@@ -72,7 +72,7 @@ fn an_answer_that_does_not_come_is_told_with_its_request() {
     assert!(junit.contains("&gt; EndTxn v4 commit (X,2)"), "{junit}");
 }
 
-/// Whoever is asked on the way to the coordinator is named, and the run does not wait for each further case.
+/// The report names the failed routing request, and the run does not time out in every remaining case.
 #[test]
 fn a_run_without_answers_is_given_up() {
     let report = judged(|key, _| key != FIND_COORDINATOR, &["end"], PATIENCE);
@@ -94,11 +94,11 @@ fn a_run_without_answers_is_given_up() {
     assert!(last.contains("abandoned"), "{last}");
 }
 
-/// Cases that need a request are skipped where it is missing: the sums alone would look like a broker that is right.
+/// Cases that need a missing API are skipped, so the totals alone would suggest a correct broker.
 #[test]
 fn a_broker_without_a_request_of_transactions_is_told_so() {
     let without: Change = |_, answer| {
-        // EndTxn v0 to v5 in ApiVersions is another request, which nobody knows.
+        // In ApiVersions, replace EndTxn v0 to v5 with an unknown API key.
         between::replace(answer, &[0, 26, 0, 0, 0, 5], &[3, 231, 0, 0, 0, 5]);
         true
     };

@@ -1,4 +1,4 @@
-//! OffsetFetch: what a transaction staged is not told before it is decided, and what it aborted never.
+//! OffsetFetch returns a transactional offset only after its commit, and never after an abort.
 
 use fencepost_conformance::recording::{Answered, Asked, Event, OffsetsOf, Pair, Place};
 
@@ -29,7 +29,7 @@ impl Recording {
         self.exchange(request, Answered::Each { verdicts });
     }
 
-    /// OffsetFetch with its answer; the event that it is.
+    /// Records an OffsetFetch exchange, and returns the number of its response event.
     fn offset(&mut self, require_stable: bool, offset: i64, error: i16) -> usize {
         let groups = vec![(GROUP.to_owned(), Some(vec![place(0)]))];
         let request = Asked::OffsetFetch {
@@ -66,7 +66,7 @@ fn honest() -> Recording {
 
 fn refused_at(run: &Recording, event: usize, word: &str) {
     match judged(&run.events) {
-        Ok(validator) => panic!("not refused: {:?}", validator.summary()),
+        Ok(validator) => panic!("not rejected: {:?}", validator.summary()),
         Err(refusal) => {
             assert_eq!(refusal.event, event as u64, "{refusal}");
             assert!(refusal.why.contains(word), "{refusal}");
@@ -108,7 +108,7 @@ fn a_lost_commit_is_refused() {
     refused_at(&run, told, "UNSTABLE_OFFSET_COMMIT or offset 7");
 }
 
-/// Only the timer explains a stable answer; then the commit cannot be true.
+/// Only a timeout explains the stable response, and then the commit cannot succeed.
 #[test]
 fn an_undecided_offset_that_was_passed_over_is_refused_at_its_commit() {
     let mut run = Recording::default();
@@ -136,7 +136,7 @@ fn unstable_without_a_staged_offset_is_refused() {
     refused_at(&run, told, "the model allows offset 7");
 }
 
-/// With two writers of one partition the model cannot tell whose offset is the last, but knows who may not be told.
+/// With two writers to one partition the model cannot order their offsets, but still rules out uncommitted ones.
 #[test]
 fn several_writers_of_an_offset_are_not_confused() {
     let mut run = honest();
@@ -160,7 +160,7 @@ fn a_group_of_kip_848_is_told_of() {
     assert_eq!(validator.summary().consumer_groups, 1);
 }
 
-/// An operator's marker is no coordinator's: what follows of its id is not judged, and that is told.
+/// After an operator's marker, validation of its transactional ID is abandoned, and that is reported.
 #[test]
 fn an_operators_marker_gives_its_id_up() {
     let mut run = honest();

@@ -1,5 +1,5 @@
-//! Recorded runs against the model: honest ones are behaviours of it, and each of a dozen
-//! corruptions is refused at the event that shows it.
+//! Validates recordings against the model: correct ones are accepted, and each corruption is rejected at the event that shows
+//! it.
 
 mod groups;
 mod prepared;
@@ -12,7 +12,7 @@ use fencepost_spec::types::TransactionVersion;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-/// An honest TV2 broker and its clients, as a recording shows them.
+/// A recording of a correct TV2 broker and its clients.
 #[derive(Default)]
 struct Recording {
     events: Vec<Event>,
@@ -152,7 +152,7 @@ fn place(partition: i32) -> Place {
     ("topic".to_owned(), partition)
 }
 
-/// Two ids, commits and aborts on two partitions, a reader that follows.
+/// Two transactional IDs commit and abort on two partitions, while a consumer follows.
 fn honest() -> Recording {
     let mut run = Recording::default();
     let (p0, p1) = (place(0), place(1));
@@ -191,7 +191,7 @@ fn an_honest_run_is_a_behaviour_of_the_model() {
     assert_eq!((summary.ids, summary.partitions), (2, 2));
 }
 
-/// The answers, with their place among the events.
+/// The responses, with their event indices.
 fn answers(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut Answered)> {
     events
         .iter_mut()
@@ -220,12 +220,12 @@ fn fetches(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut Fetched)> 
     })
 }
 
-/// A corruption: it edits the run and says which event (from 1) shows it.
+/// A corruption: it edits the recording and returns the number of the event that shows it, from 1.
 type Corruption = (&'static str, fn(&mut Vec<Event>) -> usize, &'static str);
 
 const CORRUPTIONS: [Corruption; 13] = [
     (
-        "a producer id twice",
+        "a producer ID assigned twice",
         |events| {
             let first = identities(events)
                 .next()
@@ -238,37 +238,37 @@ const CORRUPTIONS: [Corruption; 13] = [
         "S8",
     ),
     (
-        "an end without the bump",
+        "an EndTxn without an epoch bump",
         |events| {
-            let (at, end) = identities(events).nth(2).expect("an end");
+            let (at, end) = identities(events).nth(2).expect("an EndTxn");
             end.1 -= 1;
             at + 1
         },
         "EndTxn",
     ),
     (
-        "an epoch too far",
+        "an EndTxn that bumps the epoch twice",
         |events| {
-            let (at, end) = identities(events).nth(3).expect("an end");
+            let (at, end) = identities(events).nth(3).expect("an EndTxn");
             end.1 += 1;
             at + 1
         },
         "EndTxn",
     ),
     (
-        "an end that is refused for no reason",
+        "an EndTxn rejected for no reason",
         |events| {
             let found = answers(events)
                 .filter(|(_, it)| matches!(it, Answered::Identity { .. }))
                 .nth(2);
-            let (at, end) = found.expect("an end");
+            let (at, end) = found.expect("an EndTxn");
             *end = identity(49, (-1, -1));
             at + 1
         },
         "INVALID_PRODUCER_ID_MAPPING",
     ),
     (
-        "a batch that is refused for no reason",
+        "a batch rejected for no reason",
         |events| {
             let found = answers(events).find(|(_, it)| matches!(it, Answered::Produce { .. }));
             let (at, produce) = found.expect("a batch");
@@ -340,7 +340,7 @@ const CORRUPTIONS: [Corruption; 13] = [
         "",
     ),
     (
-        "a marker of the epoch before",
+        "a marker with the previous epoch",
         |events| {
             let (at, fetch) = fetches(events)
                 .find(|(_, it)| it.batches.iter().any(|b| b.marker.is_some()))
@@ -372,7 +372,7 @@ const CORRUPTIONS: [Corruption; 13] = [
         "S10",
     ),
     (
-        "aborted data without its entry",
+        "aborted data missing from the aborted list",
         |events| {
             let (at, fetch) = fetches(events)
                 .find(|(_, it)| !it.aborted.is_empty())
@@ -390,7 +390,7 @@ fn every_corruption_is_refused_at_its_event() {
         let mut events = honest().events;
         let shows = corrupt(&mut events);
         match judged(&events) {
-            Ok(validator) => panic!("{story}: not refused, {:?}", validator.summary()),
+            Ok(validator) => panic!("{story}: not rejected, {:?}", validator.summary()),
             Err(refusal) => {
                 assert_eq!(refusal.event, shows as u64, "{story}: {refusal}");
                 assert!(refusal.why.contains(word), "{story}: {refusal}");
@@ -420,7 +420,7 @@ fn swapped_answers_are_refused() {
         .collect();
     let take = |event: &Event| match event {
         Event::Answered { answer, .. } => answer.clone(),
-        _ => panic!("an answer"),
+        _ => panic!("a response"),
     };
     let (first, second) = (take(&events[ends[0]]), take(&events[ends[1]]));
     for (at, answer) in [(ends[0], second), (ends[1], first)] {
@@ -432,7 +432,7 @@ fn swapped_answers_are_refused() {
     assert_eq!(refusal.event, ends[0] as u64 + 1, "{refusal}");
 }
 
-/// Many ids, as a busy broker has them; the figure of the README.
+/// Measures validation throughput with many transactional IDs, as on a busy broker.
 #[test]
 #[ignore = "a measurement"]
 fn a_million_events() {
@@ -454,7 +454,7 @@ fn a_million_events() {
         }
         for (at, position) in places.iter().zip(&mut positions) {
             *position = run.fetch(at, *position);
-            // What has been read is not looked at again.
+            // Drop the batches that have been fetched.
             if let Some(log) = run.logs.get_mut(at) {
                 log.drain(..log.len().saturating_sub(1));
             }

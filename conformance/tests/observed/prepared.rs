@@ -1,4 +1,4 @@
-//! KIP-939: a transaction that was prepared is kept, nobody times it out, and its new owner ends it.
+//! KIP-939: a prepared transaction survives InitProducerId, never times out, and is ended by the new instance.
 
 use fencepost_conformance::recording::{Answered, Asked, Pair};
 
@@ -62,7 +62,7 @@ fn the_transaction_that_goes_on_must_be_named() {
 fn the_new_owner_has_the_next_epoch() {
     for client in [(1_001, 0), (1_001, 2)] {
         let (run, told) = taken_over(client, Some((1_001, 0)));
-        let refusal = judged(&run.events).expect_err("another identity");
+        let refusal = judged(&run.events).expect_err("a wrong epoch");
         assert_eq!(refusal.event, told as u64, "{client:?}: {refusal}");
     }
 }
@@ -79,7 +79,7 @@ fn a_prepared_transaction_is_not_timed_out() {
             }
         };
         run.produce("a", producer, &place(0), 0);
-        // The abort marker of a timer.
+        // The abort marker of a timeout.
         let log = run.logs.entry(place(0)).or_default();
         log.push(fencepost_conformance::recording::Stored {
             offset: 2,

@@ -1,5 +1,5 @@
-//! Somebody else on the broker that is judged: their topic, their transactions and their group are the same after a run
-//! of the cases as before, and nothing of the run is left but what cannot be deleted.
+//! Another tenant of the broker under test. A run of the suite must leave its topic, transactions and group unchanged, and
+//! leave behind only what cannot be deleted.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -13,19 +13,19 @@ use fencepost_conformance::suite::wire::{
 
 const TOPIC: &str = "orders";
 const GROUP: &str = "billing";
-/// Its transaction stays open over the run, with a record and a staged offset.
+/// This ID's transaction stays open during the run, with a record and a pending offset.
 const OPEN: &str = "payments";
-/// Its transaction is committed before the run.
+/// This ID's transaction is committed before the run.
 const DONE: &str = "invoices";
 /// Longer than any run: the broker's timer must not interfere.
 const TIMEOUT_MS: i32 = 900_000;
-/// How long a broker may take to create its internal topics, or to forget a deleted one.
+/// How long a broker may take to create its internal topics, or to remove a deleted one.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, CONCURRENT_TRANSACTIONS,
-/// UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER: ask again.
+/// Retriable errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, CONCURRENT_TRANSACTIONS,
+/// UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE and NOT_LEADER_OR_FOLLOWER.
 const AGAIN: [i16; 7] = [14, 15, 16, 51, 3, 5, 6];
 
-/// Everything that the neighbour can see of what is theirs, and the names of everything that is not the run's.
+/// The tenant's observable state, and the names of all resources that are not the run's.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Seen {
     transactions: [TransactionDescription; 2],
@@ -37,7 +37,7 @@ pub struct Seen {
     groups: Option<Vec<String>>,
 }
 
-/// The neighbour.
+/// The other tenant.
 pub struct Neighbour {
     wire: Connection,
     at: TopicPartition,
@@ -45,7 +45,7 @@ pub struct Neighbour {
     lists_groups: bool,
 }
 
-/// Asks until the answer is no mere "ask again".
+/// Retries while the error is retriable, up to the timeout.
 fn until_served<T>(
     mut ask: impl FnMut() -> Result<(ErrorCode, T), WireError>,
     what: &str,
@@ -67,7 +67,7 @@ fn done<T>(ask: impl FnMut() -> Result<(ErrorCode, T), WireError>, what: &str) -
 }
 
 impl Neighbour {
-    /// They commit an offset and a transaction, and begin another one.
+    /// Commits an offset and a transaction, and begins another transaction.
     pub fn begin(bootstrap: SocketAddr) -> Self {
         let wire = Connection::open(bootstrap, PATIENCE).expect("a broker");
         let mut it = Self {
@@ -79,13 +79,13 @@ impl Neighbour {
         let apis = it.wire.api_versions().expect("ApiVersions").apis;
         it.lists_groups = apis.contains_key(&16);
         let spec = TopicSpec {
-            // The records are of 1970.
+            // The records have timestamp 0, so retention would delete them.
             configs: vec![("retention.ms".to_owned(), "-1".to_owned())],
             ..TopicSpec::one_partition(TOPIC)
         };
         let created = it.wire.create_topic(&spec).expect("CreateTopics");
         assert_eq!(created, ErrorCode::NONE);
-        // A fresh broker creates its internal topics for whoever asks for a coordinator.
+        // A fresh broker creates its internal topics on the first FindCoordinator.
         for key in [
             CoordinatorKey::Group(GROUP),
             CoordinatorKey::Transaction(OPEN),
@@ -153,16 +153,16 @@ impl Neighbour {
         );
         let begun = Instant::now();
         while !self.described(id).state.starts_with("Complete") {
-            assert!(begun.elapsed() < PATIENCE, "{id} stays undecided");
+            assert!(begun.elapsed() < PATIENCE, "{id} does not complete");
             std::thread::sleep(Duration::from_millis(5));
         }
     }
 
     fn described(&mut self, id: &str) -> TransactionDescription {
-        self.wire.describe_transaction(id).expect("an answer")
+        self.wire.describe_transaction(id).expect("a response")
     }
 
-    /// What they see, but for the names that begin with `prefix`.
+    /// The observable state, without names that begin with `prefix`.
     pub fn sees(&mut self, prefix: &str) -> Seen {
         let transactions = [self.described(OPEN), self.described(DONE)];
         let (wire, at) = (&mut self.wire, &self.at);
@@ -196,7 +196,7 @@ impl Neighbour {
         }
     }
 
-    /// Their open transaction is theirs to commit: its record and its offset come out.
+    /// Commits the open transaction, and checks that its record and offset become visible.
     pub fn commit(mut self) {
         let (before, stable) = self.ends_and_offset();
         assert!(before.1 < before.0 && stable == -1, "{before:?} {stable}");
@@ -221,12 +221,12 @@ impl Neighbour {
         ((high, stable), offset.expect("an offset").offset)
     }
 
-    /// Nothing of the run is left: no topic, no group where the broker can delete one, no transaction that is open or
-    /// undecided. The report names the rest.
+    /// Asserts that the run left no topic, no deletable group and no unfinished transaction, and that the report names the
+    /// rest.
     pub fn finds_nothing_of(&mut self, report: &Report) {
         let prefix = &report.prefix;
-        assert!(prefix.len() > 12, "{prefix:?} may be anybody's");
-        // The names of deleted topics go at the controller first.
+        assert!(prefix.len() > 12, "{prefix:?} is too short to be unique");
+        // Topic deletion reaches the broker's metadata asynchronously.
         let begun = Instant::now();
         let names = loop {
             let names = everything(&mut self.wire, self.lists_groups);
@@ -250,14 +250,17 @@ impl Neighbour {
             .listed
             .iter()
             .filter(|it| it.transactional_id.starts_with(prefix));
-        assert!(ids.count() > 50, "the cases of the run have named no ids");
+        assert!(
+            ids.count() > 50,
+            "the run created too few transactional IDs"
+        );
         match names.groups {
             Some(groups) => {
                 let groups: Vec<_> = groups.iter().filter(of_the_run).collect();
                 assert!(groups.is_empty(), "{groups:?}");
                 assert!(report.left.is_empty(), "{:?}", report.left);
             }
-            // What cannot be deleted is named.
+            // The report names what cannot be deleted.
             None => {
                 let unnamed: Vec<_> = report
                     .left
@@ -270,7 +273,7 @@ impl Neighbour {
                 assert!(unnamed.is_empty(), "{unnamed:?}");
                 assert!(
                     !report.left.is_empty(),
-                    "the cases of the run have named no group"
+                    "the report names no leftover group"
                 );
             }
         }

@@ -1,8 +1,8 @@
-//! What a run of the suite's cases has to say in a test.
+//! Assertions on a suite report.
 
 use fencepost_conformance::suite::{Report, Verdict};
 
-/// The report, in which nothing fails and nothing stays open.
+/// Asserts that no case failed or was inconclusive, and returns the report.
 pub fn settled(report: Report) -> Report {
     println!("{}", report.summary());
     let bad: Vec<String> = report

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use fencepost_conformance::recording::Event;
 
-/// Takes what a recorder writes.
+/// A writer that collects a recorder's output.
 #[derive(Clone, Default)]
 pub struct Tape(Arc<Mutex<Vec<u8>>>);
 

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// cluster makes clients, and names that no other run has, within a step's time.
+// cluster creates clients and names unique to this run, within a step's deadline.
 type cluster struct {
 	context.Context
 	bootstrap, prefix string
@@ -41,7 +41,7 @@ func (c cluster) topic(name string, partitions int32) string {
 	return c.own(name)
 }
 
-// producer is transactional and has its identity.
+// producer returns an initialized transactional producer.
 func (c cluster) producer(name string, more ...kgo.Opt) *kgo.Client {
 	producer := c.client(append(more, kgo.TransactionalID(c.own(name)))...)
 	_, _, err := producer.ProducerID(c)
@@ -60,7 +60,7 @@ func (c cluster) read(topic string, isolation kgo.IsolationLevel, expected ...st
 	same(expected, c.take(reader, len(expected)))
 }
 
-// take returns the next values, at least count: what should not be read takes the place of what should.
+// take returns at least count values. A record that should be hidden displaces an expected one.
 func (c cluster) take(reader *kgo.Client, count int) (values []string) {
 	for len(values) < count {
 		fetches := reader.PollFetches(c)
@@ -74,7 +74,7 @@ func (c cluster) take(reader *kgo.Client, count int) (values []string) {
 
 func same(expected, found []string) {
 	if !slices.Equal(expected, found) {
-		panic(fmt.Errorf("read %q where %q is right", found, expected))
+		panic(fmt.Errorf("read %q, expected %q", found, expected))
 	}
 }
 

@@ -19,7 +19,7 @@ var (
 )
 
 func initialise(c cluster) {
-	// The second time as after a restart.
+	// The second iteration acts as a restarted producer.
 	for range 2 {
 		c.producer("init").Close()
 	}
@@ -56,7 +56,7 @@ func fence(c cluster) {
 	successor := c.producer("fence")
 	defer successor.Close()
 	refused(c.send(zombie, topic, "zombie again"))
-	// What failed has to be aborted before anything else; the second try lets go of the transaction.
+	// A failed transaction must be aborted first; the second attempt releases it.
 	refused(zombie.EndTransaction(c, kgo.TryAbort))
 	check(zombie.EndTransaction(c, kgo.TryAbort))
 	refused(zombie.BeginTransaction())
@@ -91,7 +91,7 @@ func isolation(c cluster) {
 	moment, cancel := context.WithTimeout(c, time.Second/2)
 	defer cancel()
 	if early := reader.PollFetches(moment); early.NumRecords() > 0 {
-		panic(fmt.Errorf("read %d records of and behind an open transaction", early.NumRecords()))
+		panic(fmt.Errorf("read %d records past the last stable offset", early.NumRecords()))
 	}
 	must(os.ReadFile(cmp.Or(os.Getenv("TEST_PAUSE"), os.DevNull)))
 	check(producer.EndTransaction(c, kgo.TryCommit))
@@ -120,10 +120,10 @@ func partitions(c cluster) {
 	same(expected, slices.Sorted(slices.Values(c.take(reader, 10))))
 }
 
-// refused wants the error of a producer whose id another has now, or whose transaction the coordinator has ended.
+// refused expects the error of a fenced producer, or of a transaction that the coordinator has aborted.
 func refused(err error) {
 	if err == nil {
-		panic(errors.New("a producer went on that should have been refused"))
+		panic(errors.New("a call succeeded that should have been rejected"))
 	}
 	for _, right := range []error{kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState} {
 		if errors.Is(err, right) {

@@ -13,7 +13,7 @@ import (
 
 const (
 	inputPartitions = 4
-	// Copies that show that a member has its share.
+	// The number of copied records that shows that a member has partitions.
 	share = 20
 )
 
@@ -47,7 +47,7 @@ func (m *member) run(stopping context.Context, output string) error {
 		fetches.EachRecord(func(record *kgo.Record) {
 			m.session.Produce(context.Background(), &kgo.Record{Topic: output, Value: []byte("copy of " + string(record.Value))}, nil)
 		})
-		// Not committed: a rebalance came between, and whoever has the partitions now copies these records.
+		// Not committed: a rebalance intervened, and the partitions' new owner copies these records.
 		done, err := m.session.End(context.Background(), kgo.TryCommit)
 		if err != nil {
 			return err
@@ -62,7 +62,7 @@ func (m *member) run(stopping context.Context, output string) error {
 func (m *member) count() int {
 	select {
 	case err := <-m.ended:
-		panic(fmt.Errorf("a member has ended: %w", err))
+		panic(fmt.Errorf("a member has exited: %w", err))
 	default:
 		return int(m.copied.Load())
 	}

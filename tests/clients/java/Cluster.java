@@ -15,7 +15,7 @@ record Cluster(String bootstrap, String prefix) {
         this(bootstrap, HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt()) + "-");
     }
 
-    /** The name as no other run has it. */
+    /** Makes the name unique to this run. */
     String own(String name) {
         return prefix + name;
     }

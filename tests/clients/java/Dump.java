@@ -7,8 +7,8 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * Everything in a topic at read_committed: java Dump HOST:PORT TOPIC prints a line a record, with the time in milliseconds
- * since 1970, the partition, the offset and the value. With "follow" behind it goes on until its standard input ends.
+ * Prints a topic at read_committed, one record per line: Unix time in milliseconds, partition, offset and value. Arguments:
+ * HOST:PORT TOPIC [follow]. With "follow" it continues until stdin closes.
  */
 public final class Dump {
     private static volatile boolean stopping;
@@ -50,7 +50,7 @@ public final class Dump {
         try {
             System.in.transferTo(OutputStream.nullOutputStream());
         } catch (IOException unreadable) {
-            // Ended as well.
+            // A read error counts as EOF.
         }
         stopping = true;
     }

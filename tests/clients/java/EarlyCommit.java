@@ -12,10 +12,10 @@ import com.sun.jdi.request.EventRequest;
 /**
  * Shows that Kafka's producer may end a transaction before it has written any of it: java EarlyCommit HOST:PORT TOPIC
  *
- * <p>Its sending thread looks whether batches are left, and only then takes the next transactional request. In between the
- * application may begin a transaction, send to it and commit it. At transaction.version 2 nothing else has to be asked first,
- * so that EndTxn leaves before the batch does, and the broker has no transaction to end. A debugger holds the sending thread
- * at that place; the client is the released one. Prints what became of the second transaction.
+ * <p>The sender thread checks for unsent batches, and only then takes the next transactional request. In between, the
+ * application may begin a transaction, send to it and commit. Under TV2 no AddPartitionsToTxn comes first, so EndTxn overtakes
+ * the batch, and the broker has no transaction to end. A debugger pauses the sender thread at that point; the client is
+ * unmodified. Prints the outcome of the second transaction.
  */
 public final class EarlyCommit {
     private static final String INTERNALS = "org.apache.kafka.clients.producer.internals.";

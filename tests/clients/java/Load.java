@@ -14,9 +14,9 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Transactions without end, for a broker that crashes meanwhile: java Load HOST:PORT TOPIC PARTITIONS ID prints how each
- * ended, as a JSON line, until its standard input ends. Transaction N sends "ID N 0" to each partition, and then "ID N 1";
- * "offsets" says where the broker has put them, in this order. Times are in milliseconds since 1970.
+ * Runs transactions until stdin closes, and prints each outcome as a JSON line. Arguments: HOST:PORT TOPIC PARTITIONS ID.
+ * Transaction N sends "ID N 0" to each partition, and then "ID N 1"; "offsets" has their acknowledged offsets, in this order.
+ * Times are Unix timestamps in milliseconds.
  */
 public final class Load {
     private static final int ABORT_EVERY = 4;
@@ -47,7 +47,7 @@ public final class Load {
         try {
             System.in.transferTo(OutputStream.nullOutputStream());
         } catch (IOException unreadable) {
-            // Ended as well.
+            // A read error counts as EOF.
         }
         stopping = true;
     }
@@ -84,14 +84,14 @@ public final class Load {
         } catch (KafkaException problem) {
             System.err.println(id + " " + number + ": " + problem);
             failed = true;
-            // The next initialisation ends whatever is open, so a commit that nobody asked for cannot come.
+            // The next InitProducerId aborts any open transaction, so it cannot commit unless a commit was requested.
             producer.close(Duration.ZERO);
             connect();
             return asked ? "unknown" : "aborted";
         }
     }
 
-    /** Null where the broker has not said it. */
+    /** Null if the broker has not acknowledged the record. */
     private static Long offset(Future<RecordMetadata> sent) {
         try {
             return sent.isDone() && sent.get().hasOffset() ? sent.get().offset() : null;
@@ -102,7 +102,7 @@ public final class Load {
         }
     }
 
-    /** A time-out leaves the outcome open, and the same call may be made again. */
+    /** After a timeout the outcome is unknown, and the same call may be retried. */
     private void end(boolean abort) {
         while (true) {
             try {

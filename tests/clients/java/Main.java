@@ -49,7 +49,7 @@ public final class Main {
         System.exit(0);
     }
 
-    /** The client's own. */
+    /** The client library's release. */
     private static String release() {
         var properties = new Properties();
         try (var known = KafkaConsumer.class.getResourceAsStream("/kafka/kafka-version.properties")) {
@@ -61,7 +61,7 @@ public final class Main {
     }
 
     private static String outcome(String name, Step step, Cluster cluster) {
-        // There a consumer may commit with the epoch before its partitions came, which Apache Kafka refuses.
+        // A 3.x consumer may commit with the member epoch from before its assignment, which Apache Kafka rejects.
         if (name.equals("kip-848") && release().startsWith("3.")) {
             return "cannot " + name + ": it is in early access before release 4.0";
         }

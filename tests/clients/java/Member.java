@@ -75,7 +75,7 @@ final class Member implements AutoCloseable {
     @Override
     public void close() {
         stopping = true;
-        // How it ended is what copied() says.
+        // copied() reports any failure.
         work.handle((done, problem) -> done).join();
         consumer.close();
         producer.close();

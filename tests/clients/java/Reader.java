@@ -20,13 +20,13 @@ final class Reader implements AutoCloseable {
         consumer.assign(partitions.map(it -> new TopicPartition(topic, it.partition())).toList());
     }
 
-    /** Passes over what is there already. */
+    /** Skips the existing records. */
     void skip() {
         consumer.seekToEnd(consumer.assignment());
         consumer.assignment().forEach(consumer::position);
     }
 
-    /** The next values, as many as asked for: what should not be read takes the place of what should. */
+    /** The next values. A record that should be hidden displaces an expected one. */
     List<String> take(int count) {
         while (ahead.size() < count) {
             poll(100);
@@ -36,7 +36,7 @@ final class Reader implements AutoCloseable {
         return taken;
     }
 
-    /** What else comes within half a second. */
+    /** Any further values that arrive within half a second. */
     List<String> rest() {
         long end = System.nanoTime() + 500_000_000;
         while (System.nanoTime() < end) {

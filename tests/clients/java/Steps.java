@@ -12,11 +12,11 @@ import org.apache.kafka.common.errors.InvalidProducerEpochException;
 import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 
-/** The steps but the one with a group, which is in {@link Transform}. */
+/** Every step except consume-transform-produce, which is in {@link Transform}. */
 final class Steps {
     private static final String COMMITTED = "read_committed";
     private static final String UNCOMMITTED = "read_uncommitted";
-    /** Another producer has the id now: which of the two it hears depends on the request that told it. */
+    /** The producer is fenced. Which exception it gets depends on the request that was rejected. */
     private static final Set<Class<?>> FENCED =
         Set.of(ProducerFencedException.class, InvalidProducerEpochException.class);
     /** The coordinator ended the transaction: at transaction.version 1 it fences its producer, at 2 it need not. */
@@ -177,6 +177,6 @@ final class Steps {
             }
             throw problem;
         }
-        throw new IllegalStateException("a producer went on that should have been refused");
+        throw new IllegalStateException("a call succeeded that should have been rejected");
     }
 }

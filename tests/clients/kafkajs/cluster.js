@@ -64,7 +64,7 @@ export class Cluster {
       createPartitioner: Partitioners.DefaultPartitioner,
     };
     const producer = await this.connected(this.kafka.producer(settings));
-    // It asks for its identity at the first transaction.
+    // kafkajs sends InitProducerId at the first transaction.
     await (await producer.transaction()).abort();
     return producer;
   }
@@ -101,7 +101,7 @@ class Reader {
     this.values.push(value.toString());
   }
 
-  // The next values: what should not be read takes the place of what should.
+  // The next values. A record that should be hidden displaces an expected one.
   async take(count) {
     while (this.values.length < count) await sleep(10);
     return this.values.splice(0, count);

@@ -6,7 +6,7 @@ import { transform } from "./transform.js";
 
 const STEP_MS = 60_000;
 const STEPS = { init, commit, abort, fence, timeout, transform, isolation, partitions };
-// What kafkajs has not.
+// The steps that kafkajs does not support.
 const CANNOT = { "kip-848": "it has the classic group protocol only" };
 
 async function outcome(name, cluster) {

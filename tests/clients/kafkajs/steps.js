@@ -5,8 +5,8 @@ import { open } from "./cluster.js";
 
 const COMMITTED = false;
 const UNCOMMITTED = true;
-// Another producer has the id now, or the coordinator has ended the transaction; this client's requests are of the
-// versions that name both so.
+// The producer is fenced, or the coordinator has aborted the transaction. This client's request versions use
+// the same error for both.
 const FENCED = { type: "INVALID_PRODUCER_EPOCH" };
 
 export async function init(cluster) {

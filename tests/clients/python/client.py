@@ -1,4 +1,4 @@
-"""What the steps ask of a client. Each client's program says it in that client's own words."""
+"""The interface that the steps use. Each client's program implements it."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ GroupProtocol = Literal["classic", "consumer"]
 
 
 class Cannot(Exception):
-    """The client has no such thing."""
+    """The client does not support the feature."""
 
 
 class Record(NamedTuple):
@@ -25,10 +25,10 @@ class Consumer(Protocol):
     """Reads one topic from its beginning, or its share of it as a member of a group."""
 
     def poll(self) -> list[Record]:
-        """What has come; waits a tenth of a second at most."""
+        """Returns the available records, waiting at most 100 ms."""
 
     def held(self) -> AbstractContextManager[None]:
-        """Meanwhile no partition goes to another member."""
+        """Holds off rebalances meanwhile."""
 
     def close(self) -> None: ...
 
@@ -41,7 +41,7 @@ class Producer(Protocol):
     def send(self, topic: str, value: str, partition: int = 0) -> None: ...
 
     def flush(self) -> None:
-        """Waits until everything sent is acknowledged, and raises where something is refused."""
+        """Waits until everything sent is acknowledged, and raises if a record is rejected."""
 
     def send_offsets(self, member: Consumer, offsets: dict[int, int]) -> None:
         """Adds, by partition, the next offset to read."""
@@ -66,4 +66,4 @@ class Client(Protocol):
         """Raises `Cannot` where the client does not speak the protocol."""
 
     def fenced(self, problem: Exception) -> bool:
-        """Whether the error says that another producer has the id now, and is final."""
+        """Whether the error is the fatal one of a fenced producer."""

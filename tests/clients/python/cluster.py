@@ -42,7 +42,7 @@ class Cluster:
 
 
 def take(reader: Consumer, count: int) -> list[str]:
-    """The next values, at least as many as asked for: what should not be read takes the place of what should."""
+    """Returns at least the requested number of values. A record that should be hidden displaces an expected one."""
     values: list[str] = []
     while len(values) < count:
         values += [record.value for record in reader.poll()]

@@ -42,7 +42,7 @@ class RdProducer:
         self.producer.abort_transaction(15)
 
     def close(self) -> None:
-        # One that was fenced refuses this as well.
+        # A fenced producer fails this call too.
         with suppress(ck.KafkaException):
             self.producer.close()
 
@@ -63,7 +63,7 @@ class RdConsumer:
         return records
 
     def held(self) -> AbstractContextManager[None]:
-        # Partitions go in a poll only.
+        # Partitions are revoked only during a poll.
         return nullcontext()
 
     def close(self) -> None:
@@ -94,7 +94,7 @@ class Confluent:
     def member(self, group: str, topic: str, protocol: GroupProtocol) -> RdConsumer:
         grouped: dict[str, Any] = {"group.id": group, "group.protocol": protocol, "isolation.level": "read_committed"}
         if protocol == "classic":
-            # Otherwise the broker says when.
+            # Otherwise the broker sets the interval.
             grouped["heartbeat.interval.ms"] = 200
         consumer = RdConsumer(topic, {**self.settings, **grouped})
         consumer.consumer.subscribe([topic])

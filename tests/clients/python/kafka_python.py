@@ -59,7 +59,7 @@ class PyConsumer:
         return [Record(it.partition, it.offset, it.value.decode()) for records in polled for it in records]
 
     def held(self) -> AbstractContextManager[None]:
-        # Partitions go in a poll only.
+        # Partitions are revoked only during a poll.
         return nullcontext()
 
     def close(self) -> None:
@@ -96,7 +96,7 @@ class KafkaPython:
         return consumer
 
     def fenced(self, problem: Exception) -> bool:
-        # Later calls are refused with a plain error that names the first one.
+        # Later calls fail with a generic error that names the first one.
         named = ProducerFencedError.__name__ in str(problem)
         return named or isinstance(problem, InvalidProducerEpochError)
 

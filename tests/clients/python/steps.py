@@ -17,7 +17,7 @@ STEP_SECONDS = 60
 
 
 def init(cluster: Cluster) -> None:
-    # The second time as after a restart.
+    # The second iteration acts as a restarted producer.
     for _ in range(2):
         with cluster.producer("init"):
             pass
@@ -124,7 +124,7 @@ STEPS: dict[str, Callable[[Cluster], None]] = {
 
 
 def refused(cluster: Cluster, call: Callable[[], None]) -> None:
-    """The call must fail, because another has the id now. Some clients need a moment to know the reason."""
+    """The call must fail because the producer is fenced. Some clients report that reason only after a delay."""
     end = time.monotonic() + 3
     while True:
         try:
@@ -136,7 +136,7 @@ def refused(cluster: Cluster, call: Callable[[], None]) -> None:
                 raise
             time.sleep(0.05)
         else:
-            raise AssertionError("a producer went on that should have been refused")
+            raise AssertionError("a call succeeded that should have been rejected")
 
 
 def outcome(name: str, cluster: Cluster) -> str:

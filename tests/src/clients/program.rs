@@ -10,7 +10,7 @@ use super::Outcome;
 use super::runtime::Runtime;
 use crate::setup::{Missing, folder};
 
-/// For all steps together; each program gives up a single step sooner.
+/// The timeout for all steps together; each program times out a single step sooner.
 const ALL_STEPS_WITHIN: Duration = Duration::from_secs(240);
 
 /// A client, by the name of its project and its version.
@@ -39,7 +39,7 @@ const fn client(name: &'static str, runtime: Runtime) -> Client {
 }
 
 impl Client {
-    /// Runs these steps on a broker, and gives an outcome for each.
+    /// Runs these steps on a broker, and returns an outcome for each.
     ///
     /// # Errors
     /// If its runtime is absent.
@@ -80,7 +80,7 @@ impl Client {
                 let logged = fs::read_to_string(&log).unwrap_or_default();
                 let last = logged.lines().last().unwrap_or("nothing was logged");
                 Outcome::Failed(format!(
-                    "the program said nothing of it; its log ends: {last}"
+                    "the program printed no result for it; its log ends: {last}"
                 ))
             })
         });
@@ -88,9 +88,9 @@ impl Client {
     }
 }
 
-/// What the program printed until it ended, or was ended.
+/// The program's output until it exited or was killed.
 fn said(mut program: Child) -> io::Result<String> {
-    let mut output = program.stdout.take().expect("it is piped");
+    let mut output = program.stdout.take().expect("stdout is piped");
     let reader = std::thread::spawn(move || {
         let mut said = String::new();
         output.read_to_string(&mut said).map(|_| said)
@@ -107,7 +107,7 @@ fn said(mut program: Child) -> io::Result<String> {
     reader.join().expect("reading does not panic")
 }
 
-/// A line of the program, where it is about this step.
+/// Parses an output line, if it is about this step.
 fn outcome(line: &str, step: &str) -> Option<Outcome> {
     let (verdict, rest) = line.split_once(' ')?;
     let (name, reason) = rest.split_once(": ").unwrap_or((rest, ""));

@@ -90,7 +90,7 @@ impl Load {
 
     /// Adds a fault to the history.
     pub fn record_fault(&mut self, name: &str) {
-        let now = UNIX_EPOCH.elapsed().expect("it is after 1970");
+        let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
         self.faults.push((now.as_millis() as u64, name.to_owned()));
     }
 
@@ -176,7 +176,7 @@ impl Client {
     /// Lets it finish its transaction, and returns its output.
     fn stop(mut self) -> String {
         drop(self.process.stdin.take());
-        let status = self.process.wait().expect("it is our child");
+        let status = self.process.wait().expect("the child's status");
         assert!(
             status.success(),
             "a client failed: {}",
@@ -184,7 +184,7 @@ impl Client {
         );
         let output = self.output();
         for file in [&self.stdout, &self.stderr] {
-            fs::remove_file(file).expect("the file is ours");
+            fs::remove_file(file).expect("the file can be removed");
         }
         output
     }

@@ -49,7 +49,7 @@ pub fn unmarked(
     Ok(all)
 }
 
-/// Whose records these are: `PRODUCER TRANSACTION RECORD` each.
+/// The transaction that wrote these records, each `PRODUCER TRANSACTION RECORD`.
 fn transaction(batch: &RecordBatch) -> Transaction {
     let mut records = batch.records().expect("not compressed");
     let first = records.next().expect("a record").expect("a whole record");

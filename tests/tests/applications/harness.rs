@@ -115,7 +115,7 @@ impl Harness {
             self.application.kill();
             let state = self.directory.join("state");
             if state.exists() {
-                fs::remove_dir_all(state).expect("the directory is ours");
+                fs::remove_dir_all(state).expect("the directory can be removed");
             }
             self.application.restart();
             self.process(Words::Hot);
@@ -151,7 +151,7 @@ impl Harness {
         );
         let directory = self.directory.clone();
         drop(self);
-        fs::remove_dir_all(directory).expect("the directory is ours");
+        fs::remove_dir_all(directory).expect("the directory can be removed");
     }
 
     /// Polls `condition` until it succeeds. Its error describes what is still wrong.

@@ -48,7 +48,7 @@ impl Process {
     }
 
     pub fn exit_status(&mut self) -> Option<ExitStatus> {
-        self.child.try_wait().expect("it is our child")
+        self.child.try_wait().expect("the child's status")
     }
 
     /// The complete lines printed so far.

@@ -35,7 +35,7 @@ impl Topic {
 
     /// Spreads the lines over all partitions.
     pub fn produce(&self, lines: &[String]) {
-        let now = UNIX_EPOCH.elapsed().expect("it is after 1970");
+        let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
         let now = Timestamp::from_millis(now.as_millis() as i64);
         let record = |line: &String| NewRecord::new(now, None, Some(line.clone().into()));
         let mut connection = self.connect();

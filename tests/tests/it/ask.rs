@@ -1,4 +1,4 @@
-//! Questions of one's own: rules changed by hand, conditions, scenarios from files, files from an incident.
+//! User-defined queries: rule overrides, conditions, scenario files and incident files.
 
 mod explained;
 
@@ -10,15 +10,15 @@ fn stdout(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// A file that somebody saved.
+/// A temporary file with this content.
 fn saved(bytes: &[u8]) -> tempfile::NamedTempFile {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    fs::write(file.path(), bytes).expect("it is written");
+    fs::write(file.path(), bytes).expect("the file is writable");
     file
 }
 
 fn path(file: &tempfile::NamedTempFile) -> &str {
-    file.path().to_str().expect("a path of ASCII")
+    file.path().to_str().expect("a UTF-8 path")
 }
 
 fn refused(arguments: &[&str], expected: &str) {
@@ -94,7 +94,7 @@ fn rules_are_changed_together_or_refused() {
     );
     let file = saved(b"like: smoke\nrule: verification=off\nrule: verification=on\n");
     refused(&["check", "--scenario", path(&file)], twice);
-    // What the command line says counts more than the file.
+    // The command line overrides the file.
     let file = saved(b"like: smoke\nrule: verification=off\n");
     let over = [
         "check",
@@ -225,7 +225,7 @@ fn a_state_of_kafkas_tools_is_explained() {
         way["condition"],
         "in the end p0 has an open transaction and L1 broken"
     );
-    // Not a way that needs two-phase commits, nor one on which a time-out would have ended it.
+    // The explanation needs no two-phase commit, and no timeout would end the transaction in it.
     assert_eq!(way["scenario"], "leaderless");
     assert_eq!(way["faults"], serde_json::json!(["leaderless-partition"]));
     assert_eq!(

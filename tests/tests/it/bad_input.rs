@@ -17,12 +17,13 @@ fn trace(lines: &[&str]) -> tempfile::NamedTempFile {
         .tempfile()
         .expect("a temporary file");
     let header = "story: A test.\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\n\n";
-    fs::write(file.path(), format!("{header}{}\n", lines.join("\n"))).expect("it is written");
+    fs::write(file.path(), format!("{header}{}\n", lines.join("\n")))
+        .expect("the file is writable");
     file
 }
 
 fn path(file: &tempfile::NamedTempFile) -> &str {
-    file.path().to_str().expect("a path of ASCII")
+    file.path().to_str().expect("a UTF-8 path")
 }
 
 #[test]
@@ -160,7 +161,7 @@ fn a_scenario_beyond_a_limit_is_rejected_with_that_limit() {
         ),
     ] {
         let file = trace(&[]);
-        fs::write(file.path(), format!("like: smoke\r{lines}")).expect("it is written");
+        fs::write(file.path(), format!("like: smoke\r{lines}")).expect("the file is writable");
         refused(&["check", "--scenario", path(&file)], limit);
     }
     let message = stderr(&fencepost(&["check", &"x".repeat(100_000)]));

@@ -1,4 +1,4 @@
-//! `fencepost bench broker` on our own broker alone: that it measures, not how fast anything is.
+//! `fencepost bench broker` on our broker alone. These test that it measures, not the performance.
 //!
 //! Without java or mvn it is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
@@ -14,7 +14,7 @@ fn refused(arguments: &[&str], expected: &str) {
     assert!(message.contains(expected), "{arguments:?}: {message}");
 }
 
-/// What it says under this load; none where it cannot run.
+/// The report for this load; `None` if the benchmark cannot run here.
 fn measured(load: &[&str]) -> Option<Value> {
     let output = fencepost(&[&["bench", "broker", "--json"], load].concat());
     let said = stderr(&output);
@@ -67,7 +67,7 @@ fn what_is_measured_adds_up() {
     assert_eq!(
         report["ratios"],
         serde_json::json!({}),
-        "there is nobody to compare with"
+        "no other broker was measured"
     );
     let rows = report["results"].as_array().expect("a list");
     let loads = rows
@@ -86,21 +86,21 @@ fn what_is_measured_adds_up() {
             (&row["broker"], &row["partitions"]),
             (&"fencepost".into(), &3.into())
         );
-        // A producer of kafka-clients 4.4.0 fails by itself now and then: docs/DEVIATIONS.md.
+        // The producer of kafka-clients 4.4.0 occasionally fails on its own (docs/DEVIATIONS.md).
         assert!(number("failed") <= 1.0, "{row}");
         let (commits, p50) = (number("commits_per_second"), number("p50_ms"));
         assert!(
             commits > 0.0 && p50 > 0.0 && p50 <= number("p99_ms"),
             "{row}"
         );
-        // Half of a producer's transactions take the median or longer, one after the other. The one that began before the
-        // time was measured counts as well.
+        // A producer's transactions are sequential, and half of them take at least the median latency. The one that began
+        // before the measurement also counts.
         let busy = (commits - 2.0 * number("producers")) * p50 / 2_000.0;
         assert!(busy <= number("producers"), "{row}");
         if cfg!(target_os = "linux") {
             assert!(number("cpu_ms_per_1000") > 0.0, "{row}");
         }
-        // One producer waits for a flush of its records and for one of the commit; several share them.
+        // A single producer waits for one fsync of its records and one of the commit; several producers share them.
         let flushes = number("flushes_per_transaction");
         match (row["fsync"].as_str(), row["producers"].as_u64()) {
             (Some("never"), _) => assert!(flushes < 0.1, "{row}"),

@@ -1,4 +1,4 @@
-//! The JSON of the contract, on small runs.
+//! The stable JSON output, on small runs.
 
 use crate::support::{code, fencepost, json};
 use serde_json::Value;
@@ -94,7 +94,7 @@ fn the_ledger_has_no_survivor() {
                 "seconds", "reason", "kind",
             ],
         );
-        let status = row["status"].as_str().expect("a word");
+        let status = row["status"].as_str().expect("a string");
         assert!(
             ["killed", "equivalent", "expected"].contains(&status),
             "{row}"
@@ -115,7 +115,7 @@ fn the_ledger_has_no_survivor() {
 #[test]
 fn a_lasso_is_told_and_its_trace_replays() {
     let directory = tempfile::tempdir().expect("a temporary folder");
-    let folder = directory.path().to_str().expect("a path of ASCII");
+    let folder = directory.path().to_str().expect("a UTF-8 path");
     let mutant = ["check", "smoke", "--rules", "tv2", "--mutant", "M04"];
     let story = fencepost(&[&mutant[..], &["--verbose", "--traces", folder]].concat());
     let text = String::from_utf8_lossy(&story.stdout).into_owned();
@@ -124,23 +124,23 @@ fn a_lasso_is_told_and_its_trace_replays() {
     let mut runs = report["runs"].as_array().expect("a list").iter();
     let lasso = runs
         .find(|run| run["kind"] == "liveness")
-        .expect("it is judged");
+        .expect("liveness is checked");
     assert_eq!(lasso["verdict"], "violated");
     let path = directory.path().join("L4_m04_smoke_tv2_lasso.trace");
-    let path = path.to_str().expect("a path of ASCII");
+    let path = path.to_str().expect("a UTF-8 path");
     assert_eq!(code(&fencepost(&["replay", path])), 0);
-    // A run that does not come back, or that is left too early, is no lasso.
+    // A trace is not a lasso if it does not return to its loop start, or the header names another start or property.
     let trace = std::fs::read_to_string(path).expect("it was saved");
     let header = trace
         .lines()
         .find(|line| line.starts_with("expect: lasso L4 from "));
-    let header = header.expect("the header says what it shows");
+    let header = header.expect("the header expects a lasso");
     for wrong in [
         "expect: lasso L4 from 0",
         "expect: lasso L4 from 9999",
         "expect: lasso L3 from 1",
     ] {
-        std::fs::write(path, trace.replace(header, wrong)).expect("it is written");
+        std::fs::write(path, trace.replace(header, wrong)).expect("the file is writable");
         assert_eq!(code(&fencepost(&["replay", path])), 1, "{wrong}");
     }
 }

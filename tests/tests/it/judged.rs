@@ -1,4 +1,4 @@
-//! `conform --bootstrap` from outside: a broker is judged, its failures are told, and what the report says can be done.
+//! `conform --bootstrap` end to end: verdicts, failure reports, and the commands that the reports suggest.
 
 use crate::support::{code, fencepost, json, root, stderr};
 use fencepost::coordinator::{EndTxn, Input, Request};
@@ -6,7 +6,7 @@ use fencepost::types::{TransactionResult, TransactionVersion};
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
 use std::process::Output;
 
-/// The case that this fault fails: whatever was asked for, the transaction is committed.
+/// The case that fails when the broker turns every abort into a commit.
 const FAILS: &str = "visible/02";
 
 fn right() -> Loopback {
@@ -78,7 +78,7 @@ fn patterns_choose_and_every_form_of_the_report_is_written() {
     assert_eq!(report["ok"], true);
 }
 
-/// The one line that a failure is told with, put into a shell's hands, fails in the same way.
+/// A failure's `reproduce` command fails in the same way.
 #[test]
 fn a_failure_is_told_with_a_line_that_fails_again() {
     let broker = wrong();
@@ -181,10 +181,10 @@ fn levels_that_were_not_run_are_named() {
     assert!(!told.contains("--level"), "{told}");
 }
 
-/// The trace that the README offers, as it stands there.
+/// The README's `replay --bootstrap` example passes as written.
 #[test]
 fn the_readme_names_a_trace_that_can_be_driven() {
-    let readme = std::fs::read_to_string(root().join("README.md")).expect("it is there");
+    let readme = std::fs::read_to_string(root().join("README.md")).expect("the file exists");
     let traces = readme
         .lines()
         .filter(|line| line.contains("--bootstrap"))
@@ -201,7 +201,7 @@ fn the_readme_names_a_trace_that_can_be_driven() {
     }
 }
 
-/// What no client can cause is no finding, and no pass either; the list tells such traces from the others.
+/// A trace with a step that no client can cause neither passes nor fails, and `--list` marks the replayable ones.
 #[test]
 fn a_trace_that_cannot_be_driven_is_said_to_judge_nothing() {
     let listed = json(&fencepost(&["replay", "--list", "--json"]));
@@ -225,7 +225,7 @@ fn a_trace_that_cannot_be_driven_is_said_to_judge_nothing() {
     }
 }
 
-/// A trace that differs is told with the line that replays it.
+/// A failed replay prints the command that reproduces it.
 #[test]
 fn a_trace_that_differs_is_told_with_its_own_line() {
     let trace = root().join("tests/traces/witness/S2_smoke_tv2.trace");

@@ -1,5 +1,4 @@
-//! End to end: the command line, its exit codes and JSON, the saved traces, and the tidiness of the
-//! sources.
+//! End-to-end tests of the command line, its exit codes and JSON, the saved traces, and source code conventions.
 
 mod ask;
 mod bad_input;

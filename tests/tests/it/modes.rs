@@ -1,4 +1,4 @@
-//! The modes of `check`: they agree where they must, say "incomplete" where they must, and survive `kill -9`.
+//! The search modes of `check`: they agree, report incomplete searches, and resume after `kill -9`.
 
 use crate::support::{code, command, fencepost, json, stderr};
 use serde_json::Value;
@@ -22,7 +22,7 @@ fn refused(arguments: &[&str], expected: &str) {
     assert!(message.contains(expected), "{arguments:?}: {message}");
 }
 
-/// What must be the same however the whole was searched.
+/// The results that must be equal for every complete search.
 fn whole(run: &Value) -> [&Value; 6] {
     [
         "distinct",
@@ -36,7 +36,7 @@ fn whole(run: &Value) -> [&Value; 6] {
 }
 
 fn text(path: &Path) -> &str {
-    path.to_str().expect("a path of ASCII")
+    path.to_str().expect("a UTF-8 path")
 }
 
 #[test]
@@ -76,14 +76,14 @@ fn minimised_counterexamples_replay() {
         }
         let violations = run["violations"].as_array().expect("a list");
         assert_eq!(saved, violations.len());
-        // Whatever was walked, what is left are the steps that matter.
+        // Minimisation brings any counterexample close to the shortest.
         for row in violations {
             let steps = |row: &Value| row["steps"].as_u64().expect("a number");
             let shortest = steps(find(&broad, &row["property"]).expect("it is violated"));
             let bound = shortest..=shortest + 25;
             assert!(
                 bound.contains(&steps(row)),
-                "{mode}: {shortest} steps do for {row}"
+                "{mode}: the shortest trace has {shortest} steps, but found {row}"
             );
         }
     }
@@ -109,7 +109,7 @@ fn walks_are_told_by_their_seed_and_show_nothing_to_hold() {
         (&"incomplete".into(), &"incomplete".into())
     );
     assert_eq!((&one["seed"], &one["ok"]), (&1.into(), &true.into()));
-    // A walk that meets what nobody expects is a finding all the same.
+    // An unexpected violation in a random walk still fails the run.
     let arguments = [
         "check", "smoke", "--rules", "tv2", "--mutant", "M04", "--mode", "simulate",
     ];
@@ -137,7 +137,7 @@ fn a_walk_through_a_crowd_has_few_faults_and_names_those_it_takes() {
         for fault in faults.iter().filter_map(Value::as_str) {
             assert!(header.is_some_and(|it| it.contains(fault)), "{header:?}");
         }
-        // A line of a trace does not say which of many ids a stranger names.
+        // A trace line does not record which transactional ID an arbitrary client used.
         if !faults.contains(&"stranger".into()) {
             let output = fencepost(&["replay", path]);
             assert_eq!(code(&output), 0, "{path}: {}", stderr(&output));
@@ -186,7 +186,7 @@ fn states_that_wait_on_disk_change_nothing() {
         assert_eq!(whole(&spilled), whole(&expected), "{flags:?}");
         assert_eq!(spilled["violations"], expected["violations"], "{flags:?}");
     }
-    // With a checkpoint they wait in its folder, and are gone at the end.
+    // With a checkpoint, states spill into its directory, and are removed at the end.
     let flags = ["--spill", "0", "--checkpoint", text(directory.path())];
     let kept = check(&[&run[..], &flags].concat());
     assert_eq!(whole(&kept), whole(&expected));
@@ -296,7 +296,7 @@ fn symmetry_changes_no_verdict_and_says_what_it_spared() {
             assert_eq!(broken(&on), broken(&off), "{run:?}");
             let states = |run: &Value| run["distinct"].as_f64().expect("a number");
             let factor = on["symmetry"]["factor"].as_f64().expect("a number");
-            // The orbits of what was visited are all that there is.
+            // The orbits of the visited states cover the whole state space.
             assert!(
                 (states(&on) * factor - states(&off)).abs() < 0.5,
                 "{run:?}: {factor}"
@@ -352,32 +352,32 @@ fn a_checkpoint_that_cannot_be_used_is_refused() {
         &["check", "late", "--resume", folder],
         "no checkpoint of these runs",
     );
-    // Of something else.
+    // The checkpoint of another run.
     let (mine, other) = (
         directory.path().join("smoke-tv1"),
         directory.path().join("smoke-tv2"),
     );
-    fs::rename(&mine, &other).expect("it is renamed");
+    fs::rename(&mine, &other).expect("the rename succeeds");
     refused(
         &["check", "smoke", "--rules", "tv2", "--resume", folder],
         "smoke tv1",
     );
-    // Spoilt.
-    fs::rename(&other, &mine).expect("it is renamed");
-    let file = fs::read_dir(&mine).expect("the folder is there").next();
+    // A corrupt checkpoint.
+    fs::rename(&other, &mine).expect("the rename succeeds");
+    let file = fs::read_dir(&mine).expect("the directory exists").next();
     let file = file.expect("a checkpoint").expect("an entry").path();
-    fs::write(&file, "nothing of the kind").expect("it is written");
+    fs::write(&file, "nothing of the kind").expect("the file is writable");
     let message = "not a checkpoint";
     refused(
         &["check", "smoke", "--rules", "tv1", "--resume", folder],
         message,
     );
-    // Where no folder can be made.
+    // The directory cannot be created.
     let arguments = ["check", "smoke", "--checkpoint", text(&file)];
     assert_eq!(code(&fencepost(&arguments)), 4);
 }
 
-/// The bytes of a folder's files.
+/// The total size of a directory's files, in bytes.
 fn size(folder: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(folder) else {
         return 0;
@@ -389,21 +389,21 @@ fn size(folder: &Path) -> u64 {
         .sum()
 }
 
-/// Runs until the folder holds so many bytes, then kills the process; false when it ended before.
+/// Kills the process once the directory holds this many bytes. Returns false if it finished first.
 fn killed_at(mut command: Command, folder: &Path, bytes: u64) -> bool {
     let mut victim = command
         .stdout(Stdio::null())
         .spawn()
         .expect("the program runs");
     for _ in 0..60_000 {
-        if size(folder) >= bytes || victim.try_wait().expect("it can be asked").is_some() {
+        if size(folder) >= bytes || victim.try_wait().expect("the child's status").is_some() {
             break;
         }
         std::thread::sleep(Duration::from_millis(1));
     }
-    // SIGKILL; of a process that has ended it is an error, or nothing.
+    // SIGKILL, which fails or does nothing if the process has exited.
     let _ = victim.kill();
-    !victim.wait().expect("it ends").success()
+    !victim.wait().expect("the process exits").success()
 }
 
 #[test]
@@ -427,7 +427,7 @@ fn kill_9_then_resume_gives_the_identical_report() {
             last * percent / 100,
         ));
     }
-    assert!(kills > 1, "it was to be killed, not to finish");
+    assert!(kills > 1, "the search finished before it could be killed");
     for threads in ["1", "2"] {
         let arguments = [
             "retry",

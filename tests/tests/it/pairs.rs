@@ -1,4 +1,4 @@
-//! Faults that strike together: searched when they are named, and the grid of all pairs.
+//! Searches of named fault pairs, and the group offsets model's mutants.
 
 use crate::support::{fencepost, json};
 
@@ -14,7 +14,7 @@ fn a_pair_is_searched_in_every_cast_and_shows_how_its_faults_meet() {
     for run in runs {
         let met = &run["met"];
         assert!(met["states"].as_u64() > Some(0), "{run}");
-        let way = met["way"].as_array().expect("a way is a list").iter();
+        let way = met["way"].as_array().expect("way is a list").iter();
         let way: Vec<_> = way.filter_map(|step| step.as_str()).collect();
         let has = |word: &str| way.iter().any(|step| step.contains(word));
         assert!(has(" timeout ") && has(" fail_append "), "{way:?}");

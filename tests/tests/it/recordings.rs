@@ -1,5 +1,4 @@
-//! `record`, `validate` and `explain` from outside: a run is written down, judged alike however its file was saved, and
-//! explained.
+//! `record`, `validate` and `explain` end to end: a run is recorded, validated in any file encoding, and explained.
 
 mod addresses;
 mod faults;
@@ -19,7 +18,7 @@ use std::process::{Child, Output, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-/// A recorder before a broker.
+/// A recording proxy in front of a broker.
 pub struct Recorder {
     process: Child,
     /// Where clients connect.
@@ -42,11 +41,11 @@ impl Recorder {
             .stdout(Stdio::piped())
             .spawn()
             .expect("the program runs");
-        let stdout = process.stdout.take().expect("it is piped");
+        let stdout = process.stdout.take().expect("stdout is piped");
         let mut said = String::new();
         BufReader::new(stdout)
             .read_line(&mut said)
-            .expect("it says where it listens");
+            .expect("the recorder prints its address");
         let address = said.split_whitespace().nth(1).expect("an address");
         Self {
             process,
@@ -55,10 +54,10 @@ impl Recorder {
         }
     }
 
-    /// Ends its input, waits for it, and gives what it wrote.
+    /// Closes its stdin, waits for it to exit, and returns the recording.
     pub fn finish(mut self) -> (tempfile::TempDir, PathBuf) {
         drop(self.process.stdin.take());
-        let ended = self.process.wait().expect("it ends");
+        let ended = self.process.wait().expect("the process exits");
         assert!(ended.success());
         let path = self.folder.path().join("run.jsonl");
         (self.folder, path)
@@ -71,14 +70,14 @@ fn broker() -> Loopback {
 }
 
 fn validate(path: &Path) -> Output {
-    fencepost(&["validate", path.to_str().expect("a path of ASCII")])
+    fencepost(&["validate", path.to_str().expect("a UTF-8 path")])
 }
 
 fn stdout(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// A recording of a few cases, and the folder that it lies in.
+/// A recording of a few cases, and its temporary directory.
 fn recorded() -> (tempfile::TempDir, PathBuf) {
     let broker = broker();
     let recorder = Recorder::start(broker.address(), Stdio::piped());
@@ -93,7 +92,7 @@ fn a_run_in_which_nothing_was_judged_has_no_verdict() {
     let path = folder.path().join("run.jsonl");
     let lost = r#"{"event":"lost","exchange":7}"#;
     for (text, says) in [("", "no events"), ("\n", "no events"), (lost, "1 events")] {
-        fs::write(&path, text).expect("it is written");
+        fs::write(&path, text).expect("the file is writable");
         let output = validate(&path);
         let message = stderr(&output);
         assert_eq!(code(&output), 2, "{text:?}: {message}");
@@ -102,7 +101,7 @@ fn a_run_in_which_nothing_was_judged_has_no_verdict() {
             "{message}"
         );
         assert!(!stdout(&output).contains("conform"), "{}", stdout(&output));
-        let shown = path.to_str().expect("a path of ASCII");
+        let shown = path.to_str().expect("a UTF-8 path");
         let output = fencepost(&["validate", shown, "--json"]);
         assert_eq!(code(&output), 2);
         assert_eq!(json(&output)["ok"], false);
@@ -114,17 +113,17 @@ fn a_recorder_without_input_goes_on_and_one_with_input_ends_with_it() {
     let broker = broker();
     let mut without = Recorder::start(broker.address(), Stdio::null());
     sleep(Duration::from_millis(300));
-    let ended = without.process.try_wait().expect("it can be asked");
+    let ended = without.process.try_wait().expect("the child's status");
     assert!(
         ended.is_none(),
-        "an input that never was ended it: {ended:?}"
+        "the recorder exited with stdin at /dev/null: {ended:?}"
     );
     without.process.kill().expect("it is running");
-    without.process.wait().expect("it ends");
+    without.process.wait().expect("the process exits");
     Recorder::start(broker.address(), Stdio::piped()).finish();
 }
 
-/// A port of this machine where nobody listens: one that was free a moment ago.
+/// A local port without a listener: one that was free a moment ago.
 fn nobody() -> SocketAddr {
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
     taken.local_addr().expect("it has an address")
@@ -134,7 +133,7 @@ fn nobody() -> SocketAddr {
 fn a_recorder_that_cannot_listen_leaves_the_older_recording() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let keep = folder.path().join("keep.jsonl");
-    fs::write(&keep, "an older run\n").expect("it is written");
+    fs::write(&keep, "an older run\n").expect("the file is writable");
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let listen = taken.local_addr().expect("an address").to_string();
     let out = keep.display().to_string();
@@ -151,7 +150,7 @@ fn a_recorder_that_cannot_listen_leaves_the_older_recording() {
     let refused = fencepost(&arguments);
     assert_eq!(code(&refused), 2);
     assert!(stderr(&refused).contains(&format!("cannot listen on {listen}")));
-    let kept = fs::read_to_string(&keep).expect("it is there");
+    let kept = fs::read_to_string(&keep).expect("the file exists");
     assert_eq!(kept, "an older run\n");
 }
 
@@ -167,10 +166,10 @@ fn a_recorder_says_at_once_that_its_broker_does_not_answer() {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the program runs");
-        // Longer than it waits to see whether it has an input.
+        // Longer than the recorder takes to detect whether stdin is open.
         sleep(Duration::from_secs(1));
         drop(recorder.stdin.take());
-        let ended = recorder.wait_with_output().expect("it ends");
+        let ended = recorder.wait_with_output().expect("the process exits");
         assert_eq!(code(&ended), 0);
         stderr(&ended)
     };
@@ -181,17 +180,17 @@ fn a_recorder_says_at_once_that_its_broker_does_not_answer() {
     assert_eq!(said_before(broker().address()), "");
 }
 
-/// Transactions of one id over four partitions, recorded before Apache Kafka: two commits and an abort.
+/// Transactions of one ID over four partitions, recorded on Apache Kafka: two commits and an abort.
 const FOUR_PARTITIONS: &str = include_str!("../../recordings/four_partitions.jsonl");
 
-/// Markers and batches of four partitions come in many orders, and all of them are looked at.
+/// The markers and batches of four partitions have many interleavings, and all are searched.
 #[test]
 fn a_wrong_answer_after_transactions_over_four_partitions_is_found() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let wrong = FOUR_PARTITIONS.replace(r#""producer":[6,3]"#, r#""producer":[99,42]"#);
     assert_ne!(wrong, FOUR_PARTITIONS);
-    fs::write(&path, wrong).expect("it is written");
+    fs::write(&path, wrong).expect("the file is writable");
     let output = validate(&path);
     let said = stdout(&output);
     assert_eq!(code(&output), 1, "{said}");
@@ -201,18 +200,18 @@ fn a_wrong_answer_after_transactions_over_four_partitions_is_found() {
     );
 }
 
-/// The answers are Kafka's, and the client is wrong all the same: its batch is refused, and it commits.
+/// The broker's responses are correct, but the client commits although its batch was rejected.
 #[test]
 fn a_commit_without_a_refused_batch_is_warned_of() {
     let version = TransactionVersion::V2;
     let broker = TestBroker::start_at(version).expect("a free port of 127.0.0.1");
-    broker.create_topic("orders", 1).expect("it is new");
+    broker.create_topic("orders", 1).expect("a new topic");
     let recorder = Recorder::start(broker.address(), Stdio::piped());
     let address = recorder.address.parse().expect("an address");
     let mut shop = Connection::open(address, Duration::from_secs(10)).expect("a broker");
     let producer = loop {
         let identity = shop.init_producer_id(4, InitProducerId::plain("shop"));
-        let identity = identity.expect("an answer");
+        let identity = identity.expect("a response");
         if identity.error == ErrorCode::NONE {
             break identity.producer;
         }
@@ -223,12 +222,12 @@ fn a_commit_without_a_refused_batch_is_warned_of() {
     let mut send = |sequence, value: &str| {
         let batch = Batch::transactional(producer, sequence, value);
         let answer = shop.produce(12, Some("shop"), &place, &batch);
-        answer.expect("an answer").error
+        answer.expect("a response").error
     };
     assert_eq!(send(0, "one"), ErrorCode::NONE);
     assert_ne!(send(7, "two"), ErrorCode::NONE);
     let ended = shop.end_txn(5, "shop", producer, TransactionResult::Commit);
-    assert_eq!(ended.expect("an answer").error, ErrorCode::NONE);
+    assert_eq!(ended.expect("a response").error, ErrorCode::NONE);
     let (_folder, path) = recorder.finish();
     let output = validate(&path);
     let told = stdout(&output);
@@ -244,17 +243,13 @@ fn an_id_that_is_given_up_is_named_with_the_event_and_the_reason() {
     let path = folder.path().join("run.jsonl");
     let begun: Vec<_> = FOUR_PARTITIONS.lines().take(6).collect();
     let marker = r#"{"event":"asked","exchange":99,"request":{"kind":"write_txn_markers","markers":[{"producer":[6,0],"commit":false,"coordinator_epoch":0,"version":1,"partitions":[["orders",0]]}]}}"#;
-    fs::write(&path, format!("{}\n{marker}\n", begun.join("\n"))).expect("it is written");
+    fs::write(&path, format!("{}\n{marker}\n", begun.join("\n"))).expect("the file is writable");
     let output = validate(&path);
     let said = stdout(&output);
     assert_eq!(code(&output), 2, "{said}");
     let expected = "shop was not checked from event 7 on: a marker was sent by an admin client";
     assert!(said.contains(expected), "{said}");
-    let output = fencepost(&[
-        "validate",
-        path.to_str().expect("a path of ASCII"),
-        "--json",
-    ]);
+    let output = fencepost(&["validate", path.to_str().expect("a UTF-8 path"), "--json"]);
     let report = json(&output);
     assert_eq!(report["given_up"], 1);
     let given_up = &report["given_up_ids"][0];
@@ -272,16 +267,16 @@ fn an_id_that_is_given_up_is_named_with_the_event_and_the_reason() {
 #[test]
 fn a_recording_is_judged_alike_however_it_was_saved() {
     let (_folder, path) = recorded();
-    let text = fs::read_to_string(&path).expect("it was written");
+    let text = fs::read_to_string(&path).expect("the file exists");
     let verdict = |bytes: &[u8]| {
-        fs::write(&path, bytes).expect("it is written");
+        fs::write(&path, bytes).expect("the file is writable");
         let output = validate(&path);
         assert_eq!(code(&output), 0, "{}", stderr(&output));
         let told = stdout(&output);
         assert!(told.contains("responses conform to the model"), "{told}");
         let sums = told.lines().find(|line| line.contains(" events, "));
         let sums = sums.and_then(|line| line.split(';').next());
-        (sums.expect("the sums").to_owned(), told.clone())
+        (sums.expect("the totals").to_owned(), told.clone())
     };
     let (sums, _) = verdict(text.as_bytes());
     assert!(!sums.contains(", 0 checked"), "{sums}");
@@ -309,7 +304,8 @@ fn a_damaged_line_is_named_and_a_trace_is_called_one() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let event = r#"{"event":"lost","exchange":7}"#;
-    fs::write(&path, format!("{event}\n{}\n{event}\n", &event[..12])).expect("it is written");
+    fs::write(&path, format!("{event}\n{}\n{event}\n", &event[..12]))
+        .expect("the file is writable");
     let output = validate(&path);
     assert_eq!(code(&output), 2);
     assert!(stderr(&output).contains("line 2"), "{}", stderr(&output));
@@ -322,8 +318,8 @@ fn a_damaged_line_is_named_and_a_trace_is_called_one() {
         message.contains(&format!("fencepost replay {trace}")),
         "{message}"
     );
-    fs::write(&path, format!("{event}\n")).expect("it is written");
-    let output = fencepost(&["replay", path.to_str().expect("a path of ASCII")]);
+    fs::write(&path, format!("{event}\n")).expect("the file is writable");
+    let output = fencepost(&["replay", path.to_str().expect("a UTF-8 path")]);
     assert_eq!(code(&output), 2);
     assert!(
         stderr(&output).contains("fencepost validate"),
@@ -335,33 +331,33 @@ fn a_damaged_line_is_named_and_a_trace_is_called_one() {
 #[test]
 fn an_oversized_line_is_rejected_by_its_size() {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    fs::write(file.path(), r#"{"event":""#).expect("it is written");
+    fs::write(file.path(), r#"{"event":""#).expect("the file is writable");
     file.as_file().set_len(3 << 30).expect("a sparse file");
     let output = validate(file.path());
     assert_eq!(code(&output), 2);
     assert!(stderr(&output).contains("line 1 exceeds the limit"));
 }
 
-/// A producer commits after another one has taken its transactional id.
+/// A producer commits after another instance has fenced it.
 #[test]
 fn a_fenced_producer_is_explained_by_its_recording() {
     let version = TransactionVersion::V2;
     let broker = TestBroker::start_at(version).expect("a free port of 127.0.0.1");
-    broker.create_topic("orders", 1).expect("it is new");
+    broker.create_topic("orders", 1).expect("a new topic");
     let recorder = Recorder::start(broker.address(), Stdio::piped());
     let address = recorder.address.parse().expect("an address");
-    let shop = || Producer::connect(address, version, "shop").expect("an identity");
+    let shop = || Producer::connect(address, version, "shop").expect("a producer ID and epoch");
     let mut first = shop();
-    first.begin().expect("it may begin");
-    first.send("orders", 0, "one").expect("it is written");
+    first.begin().expect("begin succeeds");
+    first.send("orders", 0, "one").expect("send succeeds");
     let mut second = shop();
     first.commit().expect_err("it is fenced");
-    second.begin().expect("it may begin");
-    second.send("orders", 0, "two").expect("it is written");
-    second.commit().expect("it is committed");
+    second.begin().expect("begin succeeds");
+    second.send("orders", 0, "two").expect("send succeeds");
+    second.commit().expect("commit succeeds");
     let (_folder, path) = recorder.finish();
 
-    let path = path.to_str().expect("a path of ASCII");
+    let path = path.to_str().expect("a UTF-8 path");
     let output = fencepost(&["explain", path, "--rules", "tv2"]);
     let told = stdout(&output);
     assert_eq!(code(&output), 0, "{told}{}", stderr(&output));
@@ -382,7 +378,7 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     let trace = way["trace"].as_array().expect("the steps");
     assert!(trace.iter().any(takes_over), "{report}");
 
-    // Both producers are seen from their beginning; the refusal is right, and the way to its explanation is told.
+    // Both producers are recorded from InitProducerId on. The rejection is valid, and the output points to `explain`.
     let judged = json(&fencepost(&["validate", path, "--json"]));
     assert_eq!(judged["unseen"], 0, "{judged}");
     assert_eq!(judged["refusals"], 1);
@@ -390,14 +386,14 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     let pointer = format!("1 rejected request: `fencepost explain {path}`");
     assert!(told.contains(&pointer), "{told}");
 
-    // The same recording as it is where nobody was fenced.
-    let text = fs::read_to_string(path).expect("it was written");
+    // The same recording without the fencing errors.
+    let text = fs::read_to_string(path).expect("the file exists");
     let number = |code: i16| format!("\"error\":{code}");
     let honest = text
         .replace(&number(90), &number(0))
         .replace(&number(47), &number(0));
     assert_ne!(honest, text);
-    fs::write(path, honest).expect("it is written");
+    fs::write(path, honest).expect("the file is writable");
     let output = fencepost(&["explain", path]);
     assert_eq!(code(&output), 2, "{}", stdout(&output));
     assert!(

@@ -1,4 +1,4 @@
-//! The saved traces: each replays, and ends as its header says.
+//! Each saved trace replays with the outcome that its header expects.
 
 use crate::support::{code, fencepost, root, stderr};
 use std::collections::BTreeSet;
@@ -8,7 +8,7 @@ use std::path::PathBuf;
 fn traces(folder: &str) -> Vec<PathBuf> {
     let folder = root().join("tests/traces").join(folder);
     let mut found: Vec<_> = fs::read_dir(&folder)
-        .expect("the folder is there")
+        .expect("the directory exists")
         .map(|entry| entry.expect("an entry").path())
         .filter(|path| path.extension().is_some_and(|e| e == "trace"))
         .collect();
@@ -52,10 +52,10 @@ fn every_stop_of_the_tour_replays() {
     replay_all(found);
 }
 
-/// What Kafka's own rules break: every trace is named in the table of deviations, and every trace named there is saved.
+/// Violations under Kafka's own rules: docs/DEVIATIONS.md names exactly the saved traces.
 #[test]
 fn every_deviation_that_breaks_a_property_has_a_trace() {
-    let table = fs::read_to_string(root().join("docs/DEVIATIONS.md")).expect("the table is there");
+    let table = fs::read_to_string(root().join("docs/DEVIATIONS.md")).expect("the page exists");
     let found = traces("kafka");
     let named: BTreeSet<String> = table
         .split('`')
@@ -73,24 +73,19 @@ fn every_deviation_that_breaks_a_property_has_a_trace() {
 
 fn replay_all(found: Vec<PathBuf>) {
     for path in found {
-        let output = fencepost(&["replay", path.to_str().expect("a path of ASCII"), "--json"]);
+        let output = fencepost(&["replay", path.to_str().expect("a UTF-8 path"), "--json"]);
         assert_eq!(code(&output), 0, "{}: {}", path.display(), stderr(&output));
     }
 }
 
-/// A regression trace was saved where the model and the implementation differed: it is red until they agree again.
+/// A regression trace records a past divergence of the model and the implementation, and fails until they agree.
 #[test]
 fn every_regression_trace_runs_alike_on_the_model_and_on_the_implementation() {
     let found = traces("regression");
     assert!(!found.is_empty());
     for path in found {
         for on in ["spec", "impl"] {
-            let output = fencepost(&[
-                "replay",
-                path.to_str().expect("a path of ASCII"),
-                "--on",
-                on,
-            ]);
+            let output = fencepost(&["replay", path.to_str().expect("a UTF-8 path"), "--on", on]);
             let said = String::from_utf8_lossy(&output.stdout).into_owned();
             assert_eq!(code(&output), 0, "{} on {on}: {said}", path.display());
         }
@@ -100,7 +95,7 @@ fn every_regression_trace_runs_alike_on_the_model_and_on_the_implementation() {
 #[test]
 fn a_mutants_trace_parts_from_the_implementation_where_its_rule_matters() {
     let path = root().join("tests/traces/counterexample/S1_m01a_retry_tv2.trace");
-    let path = path.to_str().expect("a path of ASCII").to_owned();
+    let path = path.to_str().expect("a UTF-8 path").to_owned();
     let output = fencepost(&["replay", &path, "--on", "impl", "--json"]);
     let report: serde_json::Value =
         serde_json::from_slice(&output.stdout).expect("a report is JSON");
@@ -116,7 +111,7 @@ fn a_mutants_trace_parts_from_the_implementation_where_its_rule_matters() {
 #[test]
 fn a_trace_becomes_a_chart() {
     let path = traces("counterexample").remove(0);
-    let path = path.to_str().expect("a path of ASCII").to_owned();
+    let path = path.to_str().expect("a UTF-8 path").to_owned();
     for (format, expected) in [
         ("mermaid", "sequenceDiagram"),
         ("svg", "<svg"),
@@ -138,7 +133,7 @@ fn a_chart_draws_each_message_from_its_sender_and_says_what_breaks() {
         assert_eq!(code(&output), 0, "{}", stderr(&output));
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
-    // Its answers arrive at once, so that a producer asks again within the step that answers it.
+    // Responses are immediate in this scenario, so a producer sends its next request in the step that responds to it.
     let chart = drawn("tests/traces/witness/S7_zombie_tv2.trace");
     let lane = |name: &str| {
         let line = chart
@@ -167,14 +162,14 @@ fn a_chart_draws_each_message_from_its_sender_and_says_what_breaks() {
     );
 }
 
-/// Editors and shells write a file anew in their own way: it is the same trace, or the message names the cause.
+/// Editors and shells re-encode files. The trace must replay the same, or the error must name the cause.
 #[test]
 fn a_trace_is_read_however_it_was_saved() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("saved.trace");
     let replay = |bytes: &[u8]| {
-        fs::write(&path, bytes).expect("it is written");
-        fencepost(&["replay", path.to_str().expect("a path of ASCII")])
+        fs::write(&path, bytes).expect("the file is writable");
+        fencepost(&["replay", path.to_str().expect("a UTF-8 path")])
     };
     let text = fs::read_to_string(root().join("tests/traces/tour/5_zombie.trace"));
     let text = text

@@ -1,4 +1,4 @@
-//! `fencepost serve` and `fencepost txn`, as whoever runs a broker meets them.
+//! `fencepost serve` and `fencepost txn`, as an operator uses them.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -21,7 +21,7 @@ fn json(arguments: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{arguments:?}: {told}"))
 }
 
-/// A transaction is open; the operator sees it, ends it, and it stays ended over a kill.
+/// The operator lists an open transaction and aborts it, and the abort survives `kill -9`.
 #[test]
 fn an_operator_ends_a_transaction() {
     let mut serve = Serve::start(program(), &[]).expect("the broker starts");
@@ -32,15 +32,15 @@ fn an_operator_ends_a_transaction() {
         replicas: vec![1, 1],
         configs: Vec::new(),
     };
-    let created = client.create_topic(&topic).expect("an answer");
+    let created = client.create_topic(&topic).expect("a response");
     assert_eq!(created, ErrorCode::NONE);
     let given = client
         .init_producer_id(5, InitProducerId::plain("shop"))
-        .expect("an answer");
+        .expect("a response");
     let at = TopicPartition::new("orders", 1);
     let added = client
         .add_partitions_to_txn(3, "shop", given.producer, std::slice::from_ref(&at))
-        .expect("an answer");
+        .expect("a response");
     assert_eq!(added, [(at, ErrorCode::NONE)]);
 
     let listed = json(&["txn", "list", "--bootstrap", &bootstrap, "--json"]);
@@ -58,8 +58,8 @@ fn an_operator_ends_a_transaction() {
     let epoch = aborted["producer_epoch"].as_i64().expect("a number");
     assert!(epoch > i64::from(given.producer.epoch));
 
-    serve.kill().expect("it runs");
-    serve.restart().expect("it starts again");
+    serve.kill().expect("the broker is running");
+    serve.restart().expect("the broker restarts");
     let described = json(&[
         "txn",
         "describe",
@@ -74,7 +74,7 @@ fn an_operator_ends_a_transaction() {
     assert_eq!(code(&unknown), 2);
 }
 
-/// A broker with a topic of one partition, which lets producers write there without telling their coordinator.
+/// A broker with a single-partition topic and partition verification disabled.
 fn lenient() -> (Serve, Connection, TopicPartition) {
     let lenient = [
         "--transaction-version=1",
@@ -83,26 +83,26 @@ fn lenient() -> (Serve, Connection, TopicPartition) {
     let serve = Serve::start(program(), &lenient).expect("the broker starts");
     let mut client = Connection::open(serve.address(), Duration::from_secs(10)).expect("a port");
     let created = client.create_topic(&TopicSpec::one_partition("orders"));
-    assert_eq!(created.expect("an answer"), ErrorCode::NONE);
+    assert_eq!(created.expect("a response"), ErrorCode::NONE);
     (serve, client, TopicPartition::new("orders", 0))
 }
 
-/// Two producers write to one partition. One of them never told its coordinator, which older brokers let pass: only that
-/// transaction hangs, and only that one is ended.
+/// Two producers write to one partition, one of them without AddPartitionsToTxn, as older brokers allow. Only that transaction
+/// hangs, and only it is aborted.
 #[test]
 fn a_hanging_transaction_is_found_and_ended() {
     let (serve, mut client, at) = lenient();
     let bootstrap = serve.address().to_string();
     let mut write = |id: &str, is_told: bool| {
         let given = client.init_producer_id(4, InitProducerId::plain(id));
-        let producer = given.expect("an answer").producer;
+        let producer = given.expect("a response").producer;
         if is_told {
             let added = client.add_partitions_to_txn(3, id, producer, std::slice::from_ref(&at));
-            assert_eq!(added.expect("an answer"), [(at.clone(), ErrorCode::NONE)]);
+            assert_eq!(added.expect("a response"), [(at.clone(), ErrorCode::NONE)]);
         }
         let batch = Batch::transactional(producer, 0, id);
         let written = client.produce(9, Some(id), &at, &batch);
-        assert_eq!(written.expect("an answer").error, ErrorCode::NONE);
+        assert_eq!(written.expect("a response").error, ErrorCode::NONE);
     };
     write("ghost", false);
     write("shop", true);
@@ -127,22 +127,22 @@ fn a_hanging_transaction_is_found_and_ended() {
     assert!(first["open_for_ms"].is_i64());
 }
 
-/// A producer wrote without telling its coordinator, so nobody ends that transaction but the marker of its next one.
+/// A producer wrote without AddPartitionsToTxn, so only the marker of its next transaction ends that one.
 #[test]
 fn a_transaction_without_a_marker_shows_in_the_log() {
     let (serve, mut client, at) = lenient();
     let bootstrap = serve.address().to_string();
     let mut write = |is_told: bool| {
         let given = client.init_producer_id(4, InitProducerId::plain("shop"));
-        let producer = given.expect("an answer").producer;
+        let producer = given.expect("a response").producer;
         if is_told {
             let added =
                 client.add_partitions_to_txn(3, "shop", producer, std::slice::from_ref(&at));
-            assert_eq!(added.expect("an answer"), [(at.clone(), ErrorCode::NONE)]);
+            assert_eq!(added.expect("a response"), [(at.clone(), ErrorCode::NONE)]);
         }
         let batch = Batch::transactional(producer, 0, "v");
         let written = client.produce(9, Some("shop"), &at, &batch);
-        assert_eq!(written.expect("an answer").error, ErrorCode::NONE);
+        assert_eq!(written.expect("a response").error, ErrorCode::NONE);
         producer
     };
     let audit = ["txn", "audit", "orders", "--bootstrap", &bootstrap];
@@ -150,14 +150,14 @@ fn a_transaction_without_a_marker_shows_in_the_log() {
     assert_eq!(code(&fencepost(&audit)), 0, "it may still get its marker");
     let producer = write(true);
     let ended = client.end_txn(3, "shop", producer, TransactionResult::Commit);
-    assert_eq!(ended.expect("an answer").error, ErrorCode::NONE);
+    assert_eq!(ended.expect("a response").error, ErrorCode::NONE);
 
     let found = fencepost(&audit);
     let says = String::from_utf8_lossy(&found.stdout).into_owned();
     let first = "orders-0, offset 0: a transaction without a marker; the next marker, at offset 2, is COMMIT";
     assert!(says.starts_with(first), "{says}");
     assert_eq!((says.lines().count(), code(&found)), (3, 1), "{says}");
-    // These records say that they are from 1970.
+    // These records have timestamp 0.
     for (last, expected) in [("1h", 0), ("1000000h", 1)] {
         let since = fencepost(&[&audit[..], &["--last", last]].concat());
         assert_eq!(code(&since), expected, "{last}");
@@ -166,9 +166,9 @@ fn a_transaction_without_a_marker_shows_in_the_log() {
     // The same log as a file.
     let folder = tempfile::tempdir().expect("a folder");
     let partition = folder.path().join("orders-0");
-    let (_, log) = client.fetch_log(&at, 0, 1_000_000).expect("an answer");
-    fs::create_dir(&partition).expect("it is ours");
-    fs::write(partition.join("00000000000000000000.log"), log).expect("it is ours");
+    let (_, log) = client.fetch_log(&at, 0, 1_000_000).expect("a response");
+    fs::create_dir(&partition).expect("the directory is writable");
+    fs::write(partition.join("00000000000000000000.log"), log).expect("the directory is writable");
     let files = partition.to_str().expect("text");
     let from_files = json(&["txn", "audit", "--files", files, "--json"]);
     assert_eq!(from_files, json(&[&audit[..], &["--json"]].concat()));
@@ -203,21 +203,21 @@ fn what_cannot_be_run_is_named() {
     }
 }
 
-/// A test of a client, in whatever language, has the coordinator move in the middle of a transaction.
+/// A client test in any language can move the coordinator in the middle of a transaction.
 #[test]
 fn a_coordinator_moves_when_it_is_told_to() {
     let mut serve = Serve::start(program(), &["--orders"]).expect("the broker starts");
     let mut client = Connection::open(serve.address(), Duration::from_secs(10)).expect("a port");
     let shop = InitProducerId::plain("shop");
-    let given = client.init_producer_id(4, shop).expect("an answer");
+    let given = client.init_producer_id(4, shop).expect("a response");
     let found = |client: &mut Connection| {
         let key = CoordinatorKey::Transaction("shop");
-        client.find_coordinator(key).expect("an answer").error.0
+        client.find_coordinator(key).expect("a response").error.0
     };
     assert_eq!(found(&mut client), 0);
     serve.order("coordinator away").expect("an order");
     assert_eq!(found(&mut client), 15);
-    let refused = client.init_producer_id(4, shop).expect("an answer");
+    let refused = client.init_producer_id(4, shop).expect("a response");
     assert_eq!(refused.error.0, 16);
     let unknown = serve.order("coordinator aside").expect_err("no such order");
     assert!(
@@ -226,7 +226,7 @@ fn a_coordinator_moves_when_it_is_told_to() {
     );
     serve.order("coordinator back").expect("an order");
     assert_eq!(found(&mut client), 0);
-    let again = client.init_producer_id(4, shop).expect("an answer");
+    let again = client.init_producer_id(4, shop).expect("a response");
     assert_eq!(again.producer.id, given.producer.id);
     assert_eq!(again.producer.epoch, given.producer.epoch + 1);
 }
@@ -246,17 +246,17 @@ fn a_broker_that_takes_orders_ends_with_whoever_gives_them() {
     let mut output = BufReader::new(output);
     output.read_line(&mut line).expect("a line");
     assert!(line.starts_with("ready "), "{line}");
-    assert!(broker.try_wait().expect("its state").is_none());
+    assert!(broker.try_wait().expect("the child's status").is_none());
     drop(broker.stdin.take());
     let began = Instant::now();
-    while broker.try_wait().expect("its state").is_none() {
+    while broker.try_wait().expect("the child's status").is_none() {
         if began.elapsed() > Duration::from_secs(60) {
-            broker.kill().expect("it runs");
-            panic!("the broker goes on");
+            broker.kill().expect("the broker is running");
+            panic!("the broker did not exit");
         }
         sleep(Duration::from_millis(10));
     }
-    assert!(broker.wait().expect("its state").success());
+    assert!(broker.wait().expect("the child's status").success());
 }
 
 #[test]

@@ -1,12 +1,12 @@
-//! `simulate` from outside: histories and events that leave the program are judged as those inside, and bad ones are named.
+//! `simulate` end to end: exported histories and events can be checked again, and malformed ones are reported.
 
 use crate::support::{code, fencepost, json, stderr};
 use std::fs;
 
 fn judged(text: &str) -> std::process::Output {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    fs::write(file.path(), text).expect("it is written");
-    let path = file.path().to_str().expect("a path of ASCII");
+    fs::write(file.path(), text).expect("the file is writable");
+    let path = file.path().to_str().expect("a UTF-8 path");
     fencepost(&["simulate", "--judge", path, "--json"])
 }
 
@@ -34,11 +34,11 @@ fn what_a_simulation_writes_down_can_be_judged_again() {
     assert_eq!(code(&validated), expected, "{report}");
     assert!(report["judged"].as_u64() > Some(0), "{report}");
 
-    let history = fs::read_to_string(history).expect("it was written");
+    let history = fs::read_to_string(history).expect("the file exists");
     let good = judged(&history);
     assert_eq!(code(&good), 0, "{}", stderr(&good));
     assert!(json(&good)["transactions"].as_u64() > Some(5));
-    // The same without its readers, but for one who sees nothing.
+    // The same history with one consumer, which receives nothing.
     let unread = history
         .lines()
         .filter(|line| !line.contains(r#""f":"poll""#));
@@ -49,10 +49,10 @@ fn what_a_simulation_writes_down_can_be_judged_again() {
     assert!(found.contains("unseen-message"), "{found}");
 }
 
-/// Somebody who sees nothing.
+/// A consumer that receives nothing.
 const ONE_READER: &str = r#"{"process":999,"type":"ok","f":"poll","value":[["poll",{}]]}"#;
 
-/// A transaction and its reader, as somebody's own test may write them down.
+/// A transaction and its consumer, as an external test might record them.
 const OWN: &str = r#"
 {"process":1,"type":"invoke","f":"txn","value":[["send","orders-0",1],["send","orders-0",2]]}
 {"process":1,"type":"ok","f":"txn","value":[["send","orders-0",[0,1]],["send","orders-0",[1,2]]]}

@@ -1,10 +1,10 @@
-//! The suite starts the broker itself: what no client can do to a broker is done to this one, and nothing is skipped.
+//! The suite starts the broker itself, so it can inject faults that no client can, and skips no case.
 
 use fencepost_conformance::suite::{CaseResult, Options, judge_program};
 
 use crate::support::program;
 
-/// The process is killed and started again; its coordinator moves away; markers are held; the log is held.
+/// Cases that kill and restart the broker, move its coordinator, block markers, or block the transaction log.
 const DONE_TO_IT: [&str; 8] = [
     "parts/24",
     "init/23",

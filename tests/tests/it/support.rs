@@ -4,7 +4,7 @@ use std::process::{Command, Output};
 
 pub use fencepost_tests::program::{program, root};
 
-/// What the program says to these arguments.
+/// Runs the program with these arguments.
 pub fn fencepost(arguments: &[&str]) -> Output {
     command(arguments).output().expect("the program runs")
 }
@@ -21,7 +21,10 @@ pub fn command(arguments: &[&str]) -> Command {
 
 /// The exit code.
 pub fn code(output: &Output) -> i32 {
-    output.status.code().expect("no signal ended it")
+    output
+        .status
+        .code()
+        .expect("the program was not killed by a signal")
 }
 
 /// Stdout as JSON.

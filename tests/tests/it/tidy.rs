@@ -1,4 +1,4 @@
-//! What the sources promise of themselves.
+//! Structural rules for the source code.
 
 mod imports;
 
@@ -12,7 +12,7 @@ fn sources(folder: &str) -> Vec<PathBuf> {
     let mut folders = vec![root().join(folder)];
     let mut found = Vec::new();
     while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).expect("the folder is there") {
+        for entry in fs::read_dir(&folder).expect("the directory exists") {
             let path = entry.expect("an entry").path();
             if path.is_dir() {
                 folders.push(path);
@@ -27,7 +27,7 @@ fn sources(folder: &str) -> Vec<PathBuf> {
 }
 
 fn text(path: &Path) -> String {
-    fs::read_to_string(path).expect("a source is text")
+    fs::read_to_string(path).expect("a UTF-8 source file")
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn sibling_modules_have_no_import_cycles() {
     assert!(found.is_empty(), "{found:#?}");
 }
 
-/// Spec and cores are compared without a wire, so that an edit in a core reaches its tests without the codec.
+/// Lockstep needs no wire protocol, so an edit to a state machine reaches its tests without rebuilding the codec.
 #[test]
 fn lockstep_needs_neither_codec_nor_broker() {
     let manifest = text(&root().join("conformance/lockstep/Cargo.toml"));
@@ -131,7 +131,7 @@ fn built(arguments: &[&str]) -> BTreeSet<String> {
     lines.lines().map(str::to_owned).collect()
 }
 
-/// One more feature that only tests ask for, and cargo builds a package again for them, with all that uses it.
+/// A feature that only tests enable would make cargo rebuild that package and all its dependants.
 #[test]
 fn tests_build_no_package_of_the_program_again() {
     let program = built(&["--package", "fencepost-checker", "--edges", "normal,build"]);

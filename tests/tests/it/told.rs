@@ -1,4 +1,4 @@
-//! What `check` says to a person: a dozen lines, and the rest where it is asked for.
+//! The human-readable output: a short summary, with details on request.
 
 use crate::support::{code, fencepost};
 
@@ -63,12 +63,12 @@ fn what_a_changed_rule_repairs_is_good_news() {
         let row = format!("\n  {scenario:<18} {rules} ");
         assert_eq!(text.matches(&row).count(), 1, "{text}");
     }
-    // Of its own rules a scenario says what they break.
+    // A scenario file with its own rules must declare exactly the violations that they cause.
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("own.txt");
     let own = "like: hanging\nrules: tv1\nbreaks: tv1 L1\nrule: verification=on\n";
-    std::fs::write(&path, own).expect("it is written");
-    let path = path.to_str().expect("a path of ASCII");
+    std::fs::write(&path, own).expect("the file is writable");
+    let path = path.to_str().expect("a UTF-8 path");
     let text = told(&["check", "--scenario", path], 1);
     assert!(
         text.contains("the known violation of L1 was not found"),
@@ -156,22 +156,22 @@ fn what_is_named_is_shown_alone() {
     assert!(rules.contains("\nverification=on"), "{rules}");
     assert!(!rules.contains("two_phase"), "{rules}");
     told(&["rules", "nosuch"], 2);
-    // By where they come from, and by what they say.
+    // Search by source and by description.
     let rules = told(&["rules", "kip-890"], 0);
     assert!(rules.contains("end_txn.bump_epoch_at_prepare"), "{rules}");
     let property = told(&["properties", "fencing"], 0);
     assert!(property.starts_with("S5 fencing"), "{property}");
 }
 
-/// Nobody in the scenario waits for it, so no later step shows it.
+/// No actor in the scenario awaits the response, so no later step shows it.
 #[test]
 fn what_a_stranger_is_answered_is_told() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("stranger.trace");
     let trace = "story: A stranger asks.\nscenario: any-client\nrules: tv2\nmutant: none\nexpect: holds\n\n\
                  coordinator/0 init_producer_id from=S unauthorized=true stranger=true\n";
-    std::fs::write(&path, trace).expect("it is written");
-    let text = told(&["replay", path.to_str().expect("a path of ASCII")], 0);
+    std::fs::write(&path, trace).expect("the file is writable");
+    let text = told(&["replay", path.to_str().expect("a UTF-8 path")], 0);
     assert!(
         text.contains("rejected with TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
         "{text}"

@@ -1,4 +1,4 @@
-//! Model and production in lockstep, and that such a run can fail.
+//! The model and production agree in lockstep, and injected faults make them diverge.
 
 use fencepost_lockstep::actors::Moment;
 use fencepost_lockstep::{
@@ -72,7 +72,7 @@ fn every_kind_of_write_is_crashed_before_inside_and_after() {
     }
 }
 
-/// An exclusion that is never met has nothing to say, and might hide something one day.
+/// An exclusion that never applies is dead, and could hide a later divergence.
 #[test]
 fn every_exclusion_is_met() {
     let bounded = Options {
@@ -101,8 +101,8 @@ fn every_exclusion_is_met() {
         .chain(&mutation.runs)
         .flat_map(|run| &run.exclusions);
     let mut met: BTreeSet<&str> = rows.map(|row| row.what.as_str()).collect();
-    // Where answers are really sent and batches given up, a client may ask in vain: that takes a crowd.
-    let entry = find("crowd").expect("the catalogue has it");
+    // One exclusion needs asynchronous responses and expired batches together, which only a `crowd` scenario has.
+    let entry = find("crowd").expect("a scenario of the catalogue");
     let rules = entry.rules(RuleSet::Tv1);
     let crowd = Lockstep::new(World::new(entry.scenario(RuleSet::Tv1), rules));
     let choices: Vec<u32> = (0..24_000)
@@ -114,11 +114,11 @@ fn every_exclusion_is_met() {
     }
     let all = Exclusion::ALL.iter();
     let never: Vec<_> = all.filter(|it| !met.contains(it.what())).collect();
-    assert!(never.is_empty(), "never met: {never:?}");
+    assert!(never.is_empty(), "never applied: {never:?}");
 }
 
-/// Seed B3: once PREPARE is durable the outcome is decided. A coordinator may crash and another be elected at every step
-/// of commit and abort, and each end has the decided outcome with every marker written.
+/// Once Prepare* is durable the outcome is decided. The coordinator may fail over at any step of a commit or abort, and every
+/// terminal state has the decided outcome with all markers written.
 #[test]
 fn b3_a_crash_anywhere_after_the_decision_ends_in_the_decided_outcome() {
     let cases = [RuleSet::Tv1, RuleSet::Tv2].map(|rules| case("offsets-election", rules));
@@ -136,16 +136,16 @@ fn b3_a_crash_anywhere_after_the_decision_ends_in_the_decided_outcome() {
     }
 }
 
-/// A counterexample of a mutant parts from production where the mutant's rule matters, or the mutant is about what is
-/// the model's own on both sides.
+/// A mutant's counterexample diverges from production where the mutated rule applies, unless it mutates a part that both sides
+/// take from the model.
 #[test]
 fn every_saved_counterexample_parts_from_production() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/traces/counterexample");
     let (mut diverged, mut left_out, mut unseen) = (0, 0, 0);
     let mut followed = Vec::new();
-    for entry in std::fs::read_dir(folder).expect("the folder is there") {
+    for entry in std::fs::read_dir(folder).expect("the directory exists") {
         let path = entry.expect("an entry").path();
-        let text = std::fs::read_to_string(&path).expect("a trace is text");
+        let text = std::fs::read_to_string(&path).expect("a UTF-8 trace");
         let file = TraceFile::read(&text).unwrap_or_else(|error| panic!("{path:?}: {error}"));
         match replay(&file) {
             Err(ReplayError::Differs(_)) => diverged += 1,
@@ -156,9 +156,9 @@ fn every_saved_counterexample_parts_from_production() {
         }
     }
     println!(
-        "{diverged} part from production, {left_out} have a step that it lacks, {unseen} are about the model's own"
+        "{diverged} diverge from production, {left_out} have an excluded step, {unseen} mutate only the model"
     );
-    assert!(followed.is_empty(), "production follows {followed:#?}");
+    assert!(followed.is_empty(), "production reproduces {followed:#?}");
     assert!(diverged > 60 && unseen > 10, "{diverged} {unseen}");
 }
 
@@ -191,7 +191,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "EndTxn of TV2 is judged by TV1's table: no bump (KAFKA-17754)",
+        name: "a TV2 EndTxn uses TV1's table and does not bump the epoch (KAFKA-17754)",
         case: case("smoke", RuleSet::Tv2),
         tamper: Tamper {
             takes: |action| {
@@ -207,7 +207,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a marker is written at the epoch before (KAFKA-19446)",
+        name: "a marker is written at the previous epoch (KAFKA-19446)",
         case: case("smoke", RuleSet::Tv2),
         tamper: Tamper {
             takes: |action| Some(with_message(action, older_marker)),
@@ -261,7 +261,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a refused verification counts as granted (KAFKA-12671)",
+        name: "a failed verification counts as successful (KAFKA-12671)",
         case: case("late", RuleSet::Tv1),
         tamper: Tamper {
             takes: |action| {
@@ -304,7 +304,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "the timer leaves an open transaction alone (L1)",
+        name: "a timeout does not abort an open transaction (L1)",
         case: case("timer", RuleSet::Tv2),
         tamper: Tamper {
             takes: |action| match action {
@@ -337,7 +337,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a batch keeps its flag but loses its transaction",
+        name: "a batch loses its transactional flag",
         case: case("smoke", RuleSet::Tv1),
         tamper: Tamper {
             takes: |action| {
@@ -364,7 +364,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a staged offset is another one",
+        name: "TxnOffsetCommit stores the wrong offset",
         case: case("offsets-only", RuleSet::Tv1),
         tamper: Tamper {
             takes: |action| {
@@ -380,7 +380,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a rebalance gives the input to nobody else",
+        name: "a rebalance never reassigns the input",
         case: case("rebalance", RuleSet::Tv1),
         tamper: Tamper {
             takes: |action| match action {
@@ -391,7 +391,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a fenced producer is told that it succeeded",
+        name: "a fenced producer gets a successful response",
         case: case("zombie", RuleSet::Tv1),
         tamper: Tamper {
             sends: |message| {
@@ -407,7 +407,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a question to the coordinator is never asked",
+        name: "a verification request is never sent",
         case: case("pipeline", RuleSet::Tv2),
         tamper: Tamper {
             sends: |message| match message {
@@ -418,7 +418,7 @@ const FAULTS: &[Fault] = &[
         },
     },
     Fault {
-        name: "a record carries the epoch before",
+        name: "a transaction log record has the previous epoch",
         case: case("rotation", RuleSet::Tv2),
         tamper: Tamper {
             sends: |message| {
@@ -471,7 +471,7 @@ fn every_fault_is_caught_with_a_trace_that_replays() {
         assert!(!divergence.differences.is_empty(), "{}", fault.name);
         let file = TraceFile::read(&divergence.to_string());
         let file = file.unwrap_or_else(|error| panic!("{}: {error}", fault.name));
-        // The fault is not in production itself, so there the trace is harmless.
+        // Production does not have the fault, so the trace replays cleanly on it.
         assert_eq!(replay(&file).ok(), Some(divergence.steps), "{}", fault.name);
         let replayed = file.replay();
         assert!(replayed.is_ok(), "{}: {replayed:?}", fault.name);

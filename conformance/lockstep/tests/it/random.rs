@@ -1,5 +1,5 @@
-//! Beyond the bounds: random walks of thousands of steps through crowds of ids, clients, partitions, elections and
-//! restarts, model and production compared at each step.
+//! Random walks beyond the search bounds: thousands of steps with many transactional IDs, clients, partitions, elections and
+//! restarts. The model and production are compared at each step.
 //!
 //! The seed is printed; `FENCEPOST_SEED` sets another one, and `FENCEPOST_WALKS` how many walks each case takes.
 
@@ -21,14 +21,14 @@ fn number(name: &str, default: u64) -> u64 {
     set.map_or(default, |text| text.parse().expect("a number"))
 }
 
-/// A crowd under a rule set.
+/// A large scenario under a rule set.
 struct Crowd {
     entry: &'static Entry,
     rules: RuleSet,
     lockstep: Lockstep,
 }
 
-/// What the walks of a crowd came to.
+/// Totals over a scenario's walks.
 #[derive(Debug, Default)]
 struct Walked {
     walks: u64,
@@ -40,7 +40,7 @@ struct Walked {
 
 impl Crowd {
     fn new(scenario: &str, rules: RuleSet) -> Self {
-        let entry = find(scenario).expect("the catalogue has it");
+        let entry = find(scenario).expect("a scenario of the catalogue");
         let world = World::new(entry.scenario(rules), entry.rules(rules));
         Self {
             entry,
@@ -49,8 +49,8 @@ impl Crowd {
         }
     }
 
-    /// So many walks of up to 6,000 steps; the first on which the sides differ is shrunk, first as a list of choices,
-    /// then as a list of actions.
+    /// Runs `walks` walks of up to 6,000 steps. The first that diverges is shrunk, as a list of choices and then as a list of
+    /// actions.
     fn walk(&self, walks: u64, seed: u64) -> Result<Walked, Box<Divergence>> {
         let walked = RefCell::new(Walked::default());
         let mut bytes = [0; 32];
@@ -73,7 +73,7 @@ impl Crowd {
             walked.crashes += walk.crashes;
             match walk.mismatch {
                 None => Ok(()),
-                Some(_) => Err(TestCaseError::fail("the sides differ")),
+                Some(_) => Err(TestCaseError::fail("production diverges from the model")),
             }
         });
         match found {
@@ -86,7 +86,7 @@ impl Crowd {
     fn shortest(&self, walk: Walk) -> Box<Divergence> {
         let short = self.lockstep.shorten(walk);
         let divergence = self.lockstep.divergence(&short, self.entry, self.rules);
-        Box::new(divergence.expect("a shortened walk still differs"))
+        Box::new(divergence.expect("a shrunk walk still diverges"))
     }
 }
 
@@ -97,7 +97,7 @@ fn long_walks_through_crowds_agree() {
         number("FENCEPOST_WALKS", 12),
     );
     println!("FENCEPOST_SEED={seed} FENCEPOST_WALKS={walks}");
-    // Over an upgrade, and through `crowd-wide`, the profile of mutants walks.
+    // The mutation profile covers the upgrade rules and `crowd-wide`.
     for rules in [RuleSet::Tv1, RuleSet::Tv2] {
         let name = format!("crowd_{}", rules.name());
         let walked = Crowd::new("crowd", rules).walk(walks, seed);
@@ -114,7 +114,7 @@ fn long_walks_through_crowds_agree() {
 
 #[test]
 fn a_walk_that_differs_becomes_a_short_trace_that_replays() {
-    // Production says that a transaction of another identity was never heard of.
+    // Production returns INVALID_PRODUCER_ID_MAPPING instead of PRODUCER_FENCED.
     let tamper = Tamper {
         sends: |message| {
             Some(match message {
@@ -138,6 +138,6 @@ fn a_walk_that_differs_becomes_a_short_trace_that_replays() {
     let saved = divergence.save(directory, "random_fenced").expect("saved");
     let text = std::fs::read_to_string(saved).expect("readable");
     let file = TraceFile::read(&text).expect("a trace");
-    // The fault is not in production itself, so there the trace is harmless.
+    // Production does not have the fault, so the trace replays cleanly on it.
     assert_eq!(replay(&file).ok(), Some(divergence.steps), "{divergence}");
 }

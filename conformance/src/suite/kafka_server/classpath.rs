@@ -8,11 +8,10 @@ use std::sync::{Mutex, PoisonError};
 
 use super::{StartError, kafka_folder};
 
-/// Held while the classpath is resolved: a process has one name for the file that it writes.
+/// Held while the classpath is resolved, because a process's threads share one temporary file name.
 static RESOLVING: Mutex<()> = Mutex::new(());
 
-/// The classpath, from Maven's output folder where an earlier run left it and every file of it is
-/// still there. `release` overrides the version in `pom.xml`.
+/// The classpath, from the cache if all of its files still exist. `release` overrides the version in `pom.xml`.
 pub fn resolve(release: Option<&str>) -> Result<String, StartError> {
     let _alone = RESOLVING.lock().unwrap_or_else(PoisonError::into_inner);
     run("java", Command::new("java").arg("-version"))?;

@@ -1,4 +1,4 @@
-//! Where the files lie that start Kafka: in the source tree, or written out where a program runs away from it.
+//! The directory of Kafka's launch files: the source tree, or a cached copy if the binary runs without it.
 
 use std::env;
 use std::fs;
@@ -20,7 +20,7 @@ const FILES: [(&str, &str); 4] = [
     ),
 ];
 
-/// The folder with them. Maven's classpath is kept there, too.
+/// The directory of the launch files, which also caches Maven's classpath.
 pub fn kafka_folder() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(|| {
@@ -35,7 +35,7 @@ pub fn kafka_folder() -> &'static Path {
     })
 }
 
-/// The user's folder for what can be made again.
+/// The user's cache directory.
 fn cache() -> PathBuf {
     let named = env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
     let home = || env::var_os("HOME").map(|home| Path::new(&home).join(".cache"));
@@ -49,7 +49,7 @@ fn write_out(folder: &Path) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     for (name, text) in FILES {
         let path = folder.join(name);
-        // Another process may read it now: a file that is right stays as it is.
+        // Another process may be reading, so an up-to-date file is not rewritten.
         if fs::read_to_string(&path).ok().as_deref() != Some(text) {
             let fresh = folder.join(format!("{name}.{}", std::process::id()));
             fs::write(&fresh, text)?;
@@ -76,6 +76,6 @@ mod tests {
             let read = |path: PathBuf| fs::read(path).expect(name);
             assert_eq!(read(folder.join(name)), read(source), "{name}");
         }
-        fs::remove_dir_all(folder).expect("it is ours");
+        fs::remove_dir_all(folder).expect("the directory can be removed");
     }
 }

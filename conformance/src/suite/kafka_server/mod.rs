@@ -193,8 +193,7 @@ impl KafkaServer {
         Self::start_with(Some(release), config, &common, QUICK_START, "", &Ok)
     }
 
-    /// One node as its users have it, to be measured: with the Java options of Kafka's own start scripts, and Kafka's default
-    /// for each setting but those given.
+    /// One node for benchmarks, with the JVM options of Kafka's start scripts and Kafka's default for each setting not given.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -344,7 +343,7 @@ impl Drop for KafkaServer {
             // A node that cannot be stopped dies with its standard input, which closes here.
             let _ = node.stop();
         }
-        // Best effort: what is left stands in the temporary directory.
+        // Best effort: any leftovers are in the temporary directory.
         let _ = fs::remove_dir_all(&self.directory);
     }
 }

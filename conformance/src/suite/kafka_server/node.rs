@@ -24,9 +24,9 @@ pub struct Node {
     pub address: SocketAddr,
     /// Its properties, its log file and its data.
     pub directory: PathBuf,
-    /// What Maven resolved.
+    /// The classpath that Maven resolved.
     pub classpath: String,
-    /// For the Java machine that runs it.
+    /// JVM options.
     pub java_options: &'static [&'static str],
     /// The launcher, and the node's own process ID.
     pub process: Option<(Child, u32)>,

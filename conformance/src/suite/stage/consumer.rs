@@ -127,7 +127,7 @@ impl Stage {
         }
     }
 
-    /// The same with a instance ID.
+    /// The same with an instance ID.
     pub fn consumer_as(&self, name: &'static str, instance_id: &'static str) -> Consumer {
         Consumer {
             instance_id: Some(instance_id),

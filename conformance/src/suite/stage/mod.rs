@@ -457,7 +457,7 @@ impl Stage {
 
 /// A producer ID of the model that no coordinator gives.
 const STRANGER: ProducerId = ProducerId(200);
-/// As it stands on the wire: far above any block of producer IDs.
+/// Its wire value, far above any block of producer IDs.
 const STRANGER_ON_THE_WIRE: i64 = i64::MAX / 2;
 
 /// What the runner fixes for every case.

@@ -160,7 +160,7 @@ impl Stage {
         Ok(())
     }
 
-    /// A member with a instance ID joins and is the group's only member.
+    /// A static member joins as the group's only member.
     pub fn join_as(&mut self, instance: Option<&str>) -> Result<GroupMember, Stop> {
         let group = self.group.clone();
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;

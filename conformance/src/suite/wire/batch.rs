@@ -153,8 +153,7 @@ pub struct RecordView {
     pub value: Option<Bytes>,
 }
 
-/// Reads all whole batches from a piece of a log; a cut last batch is left out, as Kafka's own
-/// clients do with a fetch that ends inside a batch.
+/// Reads all complete batches from part of a log. Like Kafka's clients, it ignores a truncated last batch.
 ///
 /// # Errors
 /// [`WireError::Malformed`] on another magic, a wrong CRC, a compressed batch, or a length that
@@ -300,7 +299,7 @@ mod tests {
 
     #[test]
     fn a_batch_reads_back_as_it_was_written() {
-        let views = read_batches(&sample().encode()).expect("own batch");
+        let views = read_batches(&sample().encode()).expect("a valid batch");
         let [view] = views.as_slice() else {
             panic!("one batch: {views:?}");
         };
@@ -313,7 +312,7 @@ mod tests {
     #[test]
     fn a_compressed_batch_has_its_header() {
         let mut bytes = sample().encode().to_vec();
-        // LZ4, over records that no one here could unpack.
+        // The LZ4 attribute, on records that cannot be decompressed.
         bytes[22] |= 3;
         bytes.truncate(HEADER + 5);
         let length = (bytes.len() - 12) as i32;
@@ -335,7 +334,7 @@ mod tests {
     fn every_cut_and_every_flipped_byte_is_refused_or_left_out() {
         let whole = sample().encode();
         for cut in 0..whole.len() {
-            let views = read_batches(&whole.slice(..cut)).expect("a cut batch is no error");
+            let views = read_batches(&whole.slice(..cut)).expect("a truncated batch is ignored");
             assert!(views.is_empty());
         }
         for index in 16..whole.len() {

@@ -17,7 +17,7 @@ use super::sasl::Session;
 use super::shapes::response_shape;
 use super::stream::{Stream, invalid_length};
 
-/// The largest response that is read, in bytes: far above anything a test asks for.
+/// The maximum response size in bytes, far above what any test needs.
 const MAX_FRAME: usize = 64 * 1024 * 1024;
 
 /// What is known of a request before its body: enough to frame it and to read its response's header.

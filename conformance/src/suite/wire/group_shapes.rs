@@ -1,4 +1,4 @@
-//! The shapes of responses about groups, beside those of [`super::shapes`].
+//! The schemas of group API responses; [`super::shapes`] has the others.
 
 use super::preflight::Kind::{Array, Blob, Fixed, Struct, Text, Texts, Values};
 use super::preflight::{Field, Shape};
@@ -11,7 +11,7 @@ const TEXT: Field = Field::always(Text);
 const BLOB: Field = Field::always(Blob);
 const NUMBERS: Field = Field::always(Values(4));
 
-/// The response's shape for an API key; nothing where this client does not support it.
+/// The response schema for an API key; `None` if this client does not support it.
 pub(super) fn response_shape(api_key: i16) -> Option<&'static Shape> {
     Some(match api_key {
         9 => &OFFSET_FETCH,
@@ -23,7 +23,7 @@ pub(super) fn response_shape(api_key: i16) -> Option<&'static Shape> {
     })
 }
 
-/// OffsetFetch since version 8, which asks for several groups.
+/// OffsetFetch from version 8, which queries several groups.
 static OFFSET_FETCH: Shape = Shape {
     flexible_from: 6,
     fields: &[

@@ -1,5 +1,5 @@
-//! The shape of every response that this client reads, for [`super::preflight`]. From Kafka's message schemas; only lengths and
-//! counts matter, so numbers stand as their size in bytes.
+//! The schema of every response that this client reads, for [`super::preflight`], after Kafka's message definitions. Only
+//! lengths and counts matter, so a numeric field is just its size in bytes.
 
 use super::preflight::Kind::{Array, Blob, Fixed, Struct, Tagged, Text, Texts, Values};
 use super::preflight::{Field, Shape};
@@ -12,7 +12,7 @@ const INT64: Field = Field::always(Fixed(8));
 const TEXT: Field = Field::always(Text);
 const BLOB: Field = Field::always(Blob);
 
-/// The response's shape for an API key; nothing where this client does not support it.
+/// The response schema for an API key; `None` if this client does not support it.
 pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
     Some(match api_key {
         0 => &PRODUCE,
@@ -422,9 +422,9 @@ pub(super) mod tests {
         TopicName(StrBytes::from_static_str("topic"))
     }
 
-    /// The crate's own encoding fits the shape, and no cut of it does.
+    /// The protocol crate's encoding matches the schema, and no truncation of it does.
     pub(in crate::suite::wire) fn fits(api_key: i16, version: i16, message: &impl Encodable) {
-        let shape = response_shape(api_key, version).expect("a shape");
+        let shape = response_shape(api_key, version).expect("a schema");
         let mut bytes = BytesMut::new();
         message.encode(&mut bytes, version).expect("encodes");
         check(shape, version, &bytes).unwrap_or_else(|error| {

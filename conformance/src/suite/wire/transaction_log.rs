@@ -221,7 +221,7 @@ mod tests {
         for version in [0, 1] {
             let written = value(version);
             assert_eq!(
-                TransactionLogValue::decode(&written.encode()).expect("own value"),
+                TransactionLogValue::decode(&written.encode()).expect("a valid value"),
                 written
             );
         }

@@ -1,4 +1,4 @@
-//! EndTxn: every state, verb and epoch.
+//! EndTxn with every state, result and epoch.
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};
@@ -6,7 +6,7 @@ use fencepost_conformance::suite::wire::{ErrorCode, Producer, TransactionResult}
 
 const VERBS: [TransactionResult; 2] = [Commit, Abort];
 
-/// EndTxn v0 to v4: the answer has no pair.
+/// EndTxn v0 to v4, whose response has no producer ID and epoch.
 pub fn classic(facts: &mut Facts) {
     let story = facts.story("end v4").named("no mapping");
     refused(
@@ -178,8 +178,7 @@ fn prepare(facts: &mut Facts) {
     }
 }
 
-/// TV0's log has no room for what EndTxn v5 stores: the request is refused half-way, and the
-/// pending transition stays.
+/// TV0's log format cannot store what EndTxn v5 needs: the request is rejected midway, and the transition stays pending.
 fn left_pending(error: ErrorCode) -> bool {
     error == ErrorCode(35)
 }

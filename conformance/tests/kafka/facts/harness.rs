@@ -1,4 +1,4 @@
-//! Stories told to a running Kafka, and what it answered.
+//! Sends request sequences to a running Kafka, and records its responses.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,14 +12,14 @@ use fencepost_conformance::suite::wire::{
 
 use super::story::Story;
 
-/// How long anything may take.
+/// The timeout of every wait.
 pub const TIMEOUT: Duration = Duration::from_secs(15);
 /// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
 pub const NOT_YET: [i16; 3] = [14, 15, 16];
 /// A coordinator epoch that no real coordinator reaches in a test.
 pub const FAR_EPOCH: i32 = 1_000_000;
 
-/// A running Kafka and the lines so far.
+/// A running Kafka and the rows recorded so far.
 pub struct Facts {
     pub server: KafkaServer,
     pub wire: Connection,
@@ -31,7 +31,7 @@ pub struct Facts {
 impl Facts {
     pub fn start(config: &KafkaConfig) -> Result<Self, StartError> {
         let server = KafkaServer::start(config)?;
-        let wire = Connection::open(server.bootstrap(), TIMEOUT).expect("Kafka accepts");
+        let wire = Connection::open(server.bootstrap(), TIMEOUT).expect("a connection to Kafka");
         let mut facts = Self {
             server,
             wire,
@@ -44,7 +44,7 @@ impl Facts {
         Ok(facts)
     }
 
-    /// Waits until the coordinator of a group answers.
+    /// Waits until the group's coordinator is available.
     pub fn await_group(&mut self, group_id: &str) {
         let end = Instant::now() + Duration::from_secs(30);
         let partition = TopicPartition::new("none", 0);
@@ -84,7 +84,7 @@ impl Facts {
         }
     }
 
-    /// Waits until the coordinator of `id` answers.
+    /// Waits until the coordinator of `id` is available.
     pub fn await_coordinator(&mut self, id: &str) {
         let end = Instant::now() + Duration::from_secs(30);
         loop {
@@ -106,13 +106,13 @@ impl Facts {
         }
     }
 
-    /// Stops the broker in good order and starts it again on its data. Not with SIGKILL: Kafka then
-    /// elects the leaders of its partitions one after the other, and a coordinator that comes up
-    /// before a data partition's leader drops that partition's markers (KAFKA-20734), or not.
+    /// Shuts the broker down cleanly and restarts it on its data. After SIGKILL, Kafka would elect partition leaders one by
+    /// one, and a coordinator that loads before a data partition has a leader drops that partition's markers (KAFKA-20734).
     pub fn restart(&mut self) {
         self.server.stop(1).expect("SIGTERM");
         self.server.restart(1).expect("restart");
-        self.wire = Connection::open(self.server.bootstrap(), TIMEOUT).expect("Kafka accepts");
+        self.wire =
+            Connection::open(self.server.bootstrap(), TIMEOUT).expect("a connection to Kafka");
         // One id for each partition of __transaction_state.
         for id in ["a", "b", "c"] {
             self.await_coordinator(id);
@@ -122,16 +122,16 @@ impl Facts {
 
     /// A second connection.
     pub fn connect(&self) -> Connection {
-        Connection::open(self.server.bootstrap(), TIMEOUT).expect("Kafka accepts")
+        Connection::open(self.server.bootstrap(), TIMEOUT).expect("a connection to Kafka")
     }
 
     /// A connection that may write to internal topics.
     pub fn connect_as_admin(&self) -> Connection {
         Connection::open_as("__admin_client", self.server.bootstrap(), TIMEOUT)
-            .expect("Kafka accepts")
+            .expect("a connection to Kafka")
     }
 
-    /// A new story with its own transactional id and topic.
+    /// A new request sequence with its own transactional ID and topic.
     pub fn story(&mut self, area: &'static str) -> Story<'_> {
         self.serial += 1;
         let id = format!("id-{}", self.serial);
@@ -169,11 +169,11 @@ impl Facts {
     }
 }
 
-/// Asks until the answer is yes.
+/// Polls until the condition holds.
 pub fn wait_until(what: &str, mut ready: impl FnMut() -> bool) {
     let end = Instant::now() + TIMEOUT;
     while !ready() {
-        assert!(Instant::now() < end, "waited in vain: {what}");
+        assert!(Instant::now() < end, "timed out waiting for: {what}");
         std::thread::sleep(Duration::from_millis(5));
     }
 }

@@ -171,7 +171,7 @@ fn prepare(facts: &mut Facts) {
     }
 }
 
-/// Ids whose last request a client may send again after a restart.
+/// Transactional IDs whose last request a client may retry after a restart.
 pub fn before_restart(facts: &mut Facts) -> [Seed; 2] {
     let mut story = facts.story("seed").empty_at(1);
     assert_eq!(story.init_raw(5, story.producer).error, ErrorCode::NONE);
@@ -194,7 +194,7 @@ fn seed_of(story: &Story<'_>, start: &str) -> Seed {
     }
 }
 
-/// What of a retry's memory survives a reload of the coordinator (lastProducerEpoch does not).
+/// Which retries are still recognised after a coordinator reload, which loses lastProducerEpoch.
 pub fn after_restart(facts: &mut Facts, [init, end]: &[Seed; 2]) {
     let mut story = end.go_on(facts);
     story.end(5, end.producer, Commit, "NONE (P,2)");

@@ -1,4 +1,4 @@
-//! Apache Kafka's own answers, request by request, against those that are kept in `conformance/answers`.
+//! Compares Apache Kafka's responses, request by request, with those recorded in `conformance/answers`.
 //!
 //! `FENCEPOST_RECORD=1` writes the files instead of comparing them.
 
@@ -27,7 +27,7 @@ pub use harness::Facts;
 
 type Area = fn(&mut Facts);
 
-/// The areas of a cluster with one node; TV0 has no EndTxn v5 and no room for its records.
+/// The areas for every single-node cluster. TV0 has no EndTxn v5, and its log format cannot store that request's fields.
 const COMMON: [Area; 7] = [
     init::all,
     parts::all,

@@ -99,7 +99,7 @@ impl Group<'_, '_> {
     }
 }
 
-/// The story's own group, once the group coordinator is there.
+/// The sequence's own group, once the group coordinator is available.
 fn group<'a, 'b>(story: &'a mut Story<'b>) -> Group<'a, 'b> {
     let id = format!("group-of-{}", story.id);
     story.facts.await_group(&id);
@@ -181,7 +181,7 @@ fn simple_group(facts: &mut Facts) {
     }
 }
 
-/// Joins as the only member and gives its id and generation.
+/// Joins as the only member, and returns the member ID and generation.
 fn join(group: &mut Group<'_, '_>, instance: Option<&str>) -> GroupMember {
     let id = group.id.clone();
     let mut answer = group
@@ -291,7 +291,7 @@ fn visibility(facts: &mut Facts) {
         group.fetch(true, seen);
         group.fetch(false, seen);
     }
-    // A plain commit after the staged one is later in the log and wins.
+    // A plain commit after the pending transactional one is later in the log, and wins.
     let mut story = facts.story("offsets").empty_at(1);
     let current = story.producer;
     let mut group = group(&mut story);

@@ -10,7 +10,7 @@ const PF: &str = "PRODUCER_FENCED";
 const CT: &str = "CONCURRENT_TRANSACTIONS";
 const ABORTABLE: &str = "TRANSACTION_ABORTABLE";
 
-/// How partitions are asked for.
+/// The request that adds or verifies partitions.
 #[derive(Clone, Copy, PartialEq)]
 enum Form {
     Client(i16),

@@ -1,5 +1,5 @@
-//! Two brokers: the participant's leader is halted, so a transaction stays in Prepare* with its
-//! markers under way, as it does for milliseconds in life.
+//! Two brokers: the data partition's leader is paused, so a transaction stays in Prepare* with its markers in flight. Normally
+//! that lasts milliseconds.
 
 use fencepost::types::Offset;
 use fencepost_conformance::audit::{Decision, Flaw, LogAudit, read_live};
@@ -70,7 +70,7 @@ fn end_version(story: &Story<'_>) -> i16 {
     }
 }
 
-/// Halts broker 2, then ends the transaction: the answer comes all the same.
+/// Pauses broker 2, then ends the transaction. The response does not wait for the marker.
 fn end_without_leader(story: &mut Story<'_>, done: TransactionResult) -> Producer {
     story.facts.server.pause(2).expect("SIGSTOP");
     story.hold();
@@ -82,7 +82,7 @@ fn end_without_leader(story: &mut Story<'_>, done: TransactionResult) -> Produce
     current
 }
 
-/// Lets broker 2 go on, and notes the state and the log once the markers are written.
+/// Resumes broker 2, and records the state and the log once the markers are written.
 fn let_go(story: &mut Story<'_>, promised: &str) {
     story.facts.server.resume(2).expect("SIGCONT");
     story.let_go();
@@ -120,7 +120,7 @@ fn held(facts: &mut Facts, done: TransactionResult) {
     story.end(version, current, done, promised);
 }
 
-/// A deleted topic owes no marker.
+/// A deleted topic needs no marker.
 fn topic_deleted(facts: &mut Facts) {
     let mut story = ongoing(facts, "prepare");
     end_without_leader(&mut story, Commit);
@@ -137,9 +137,8 @@ fn topic_deleted(facts: &mut Facts) {
     story.row("broker goes on", promised, &state);
 }
 
-/// KAFKA-20734, open when this was written: where the partition has no leader alive, the
-/// coordinator takes it for deleted, drops its marker and completes. The partition keeps the
-/// transaction open, and the next transaction of the producer decides over its records.
+/// KAFKA-20734: the coordinator treats a partition without a live leader as deleted, drops its marker and completes. The
+/// transaction stays open on the partition, and takes the outcome of the producer's next one.
 fn leader_gone(facts: &mut Facts) {
     let mut story = ongoing(facts, "prepare");
     let topic = story.partition.topic.clone();
@@ -214,7 +213,7 @@ fn leader_gone(facts: &mut Facts) {
         &format!("{firsts:?}"),
         "",
     );
-    // What the log shows of it: before version 2 the next transaction has the same epoch, and nothing.
+    // The audit detects this only under TV2. Under TV1 the next transaction has the same epoch.
     let mut audit = LogAudit::default();
     let read = read_live(&mut leader, &partition, None, |batch| audit.take(batch));
     read.expect("the log can be read");

@@ -19,7 +19,7 @@ pub fn all(facts: &mut Facts) {
     not_transactional(facts);
 }
 
-/// Sends one record and notes the answer with its offset.
+/// Sends one record, and records the response with its offset.
 pub fn send(
     story: &mut Story<'_>,
     version: i16,
@@ -100,7 +100,7 @@ fn sequences(facts: &mut Facts) {
 
 fn after_a_marker(facts: &mut Facts) {
     for done in [Commit, Abort] {
-        // EndTxn v4: the marker carries the same epoch, sequences go on.
+        // EndTxn v4: the marker carries the same epoch, and sequences continue.
         for (sequence, promised) in [(1, "NONE at 2"), (0, "?"), (2, SEQUENCE)] {
             let mut story = facts.story("produce").complete_from(1, done, 4);
             let current = story.producer;
@@ -110,7 +110,7 @@ fn after_a_marker(facts: &mut Facts) {
         if !tv2(facts) {
             continue;
         }
-        // EndTxn v5: the marker carries the next epoch, sequences begin again.
+        // EndTxn v5: the marker carries the next epoch, and sequences restart.
         for (sequence, promised) in [(0, "NONE at 2"), (1, SEQUENCE)] {
             for version in [11, 12] {
                 let mut story = facts.story("produce").complete_from(1, done, 5);
@@ -180,9 +180,8 @@ fn identity(facts: &mut Facts) {
     }
 }
 
-/// A refused Produce of a higher epoch is remembered as the lowest sequence seen (the guard's
-/// entry), and the owner's next batch, above it, is then out of order. A lower epoch is refused
-/// before that.
+/// A rejected Produce at a higher epoch leaves its sequence in the verification state as the lowest seen, so the producer's
+/// next batch is out of order. A lower epoch is rejected before that.
 fn refused_attempt_leaves_a_trace(facts: &mut Facts) {
     for version in [11, 12] {
         for (epoch, then) in [(0, "NONE at 1"), (2, SEQUENCE)] {

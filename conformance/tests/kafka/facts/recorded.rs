@@ -1,4 +1,4 @@
-//! The answers that are kept in `conformance/answers`: one file a cluster, one line a request.
+//! The responses recorded in `conformance/answers`: one file per cluster, one line per request.
 
 use std::fs;
 use std::path::Path;
@@ -12,22 +12,22 @@ pub fn compare(file: &str, lines: &[String]) {
         .join(file);
     if std::env::var_os("FENCEPOST_RECORD").is_some_and(|value| value == "1") {
         let text = format!("{HEAD}\n{}\n", lines.join("\n"));
-        fs::write(path, text).expect("write the answers");
+        fs::write(path, text).expect("the file is writable");
         return;
     }
-    let text = fs::read_to_string(path).expect("the answers that are kept");
+    let text = fs::read_to_string(path).expect("the recorded responses");
     let kept: Vec<&str> = text.lines().skip(1).collect();
     let mut differences = Vec::new();
     for index in 0..kept.len().max(lines.len()) {
         let was = kept.get(index).copied().unwrap_or("(no line)");
         let is = lines.get(index).map_or("(no line)", String::as_str);
         if was != is {
-            differences.push(format!("kept {was}\nnow  {is}"));
+            differences.push(format!("recorded {was}\nactual   {is}"));
         }
     }
     assert!(
         differences.is_empty(),
-        "{file}: {} of {} answers differ from those that are kept:\n{}",
+        "{file}: {} of {} responses differ from the recorded ones:\n{}",
         differences.len(),
         kept.len(),
         differences[..differences.len().min(20)].join("\n")

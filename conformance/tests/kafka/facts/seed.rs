@@ -18,7 +18,7 @@ pub const PREPARE_ABORT: i8 = 3;
 pub const COMPLETE_COMMIT: i8 = 4;
 pub const COMPLETE_ABORT: i8 = 5;
 
-/// A seeded id: its story goes on after the restart.
+/// A seeded transactional ID, whose request sequence continues after the restart.
 pub struct Seed {
     pub id: String,
     pub partition: TopicPartition,
@@ -27,7 +27,7 @@ pub struct Seed {
 }
 
 impl Seed {
-    /// The story of the seeded id, on the restarted broker.
+    /// The seeded ID's request sequence, on the restarted broker.
     pub fn go_on<'a>(&self, facts: &'a mut Facts) -> Story<'a> {
         let mut story = facts.story("seeded");
         story.id.clone_from(&self.id);
@@ -79,7 +79,7 @@ fn write(facts: &Facts, seed: &Seed, status: i8, timeout_ms: i32, tags: &[(u32, 
         producer: seed.producer,
         timeout_ms,
         status,
-        // Null only in Empty: a broker that loads null in another state gives up on the partition.
+        // Null only in Empty: in any other state it makes the broker abandon loading the partition.
         partitions: match (status, in_transaction) {
             (EMPTY, _) => None,
             (_, true) => Some(vec![seed.partition.clone()]),
@@ -114,7 +114,7 @@ fn tag_bytes(tag: u32, number: i64) -> Bytes {
     }
 }
 
-/// Java's String.hashCode over the three partitions, as Kafka spreads ids.
+/// Java's String.hashCode modulo the three partitions, as Kafka assigns transactional IDs.
 fn partition_for(id: &str) -> i32 {
     let hash = id.encode_utf16().fold(0_i32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(i32::from(unit))

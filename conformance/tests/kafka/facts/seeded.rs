@@ -65,7 +65,7 @@ pub fn all(facts: &mut Facts) {
     produce_over_older_open(facts, &older_open);
     still_held(facts, &held);
 
-    // Once more over the log: what of a rotation is remembered.
+    // Reload again, to see what survives of a producer ID rotation.
     let again = facts.rows.len();
     facts.restart();
     retries_after_reload(facts, &empties, &ongoing);
@@ -93,7 +93,7 @@ fn empty_at_exh(facts: &mut Facts, seeds: &[Seed]) {
     story.init(old.at(EXH - 1), "PRODUCER_FENCED");
     story.init(old.at(MAX), "PRODUCER_FENCED");
 
-    // Left for the second restart: rotated with the expected pair.
+    // Left for the second restart: rotated with an expected producer ID and epoch.
     let mut story = seeds[3].go_on(facts);
     let old = story.producer;
     story.init(old, "NONE (Q,0)");
@@ -214,7 +214,7 @@ fn ongoing_at_exh(facts: &mut Facts, seeds: &[Seed], expiring: &Seed) {
     let mut story = seeds[5].go_on(facts);
     let old = story.producer;
     story.end(5, old, Commit, "NONE (Q,0)");
-    // The sweep.
+    // The transaction timeout check.
     let mut story = expiring.go_on(facts);
     let old = story.producer;
     for _ in 0..300 {
@@ -301,7 +301,7 @@ fn retries_after_reload(facts: &mut Facts, empties: &[Seed], ongoing: &[Seed]) {
     story.init(old, "?");
 }
 
-/// PrepareCommit whose markers the partition refuses.
+/// PrepareCommit whose markers the partition rejects.
 fn held(facts: &mut Facts) -> Seed {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
     let story = facts.story("seed").stuck_from(1, Commit, end);
@@ -313,7 +313,7 @@ fn held(facts: &mut Facts) -> Seed {
     }
 }
 
-/// A reload in Prepare* asks for the markers again, is refused again, and stays pending.
+/// A reload in Prepare* resends the markers. They are rejected again, and the transition stays pending.
 fn still_held(facts: &mut Facts, seed: &Seed) {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
     let mut story = seed.go_on(facts);

@@ -1,4 +1,4 @@
-//! One transactional id on its way through some requests.
+//! A request sequence for one transactional ID.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -16,22 +16,21 @@ pub use TransactionResult::{Abort, Commit};
 
 const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
 
-/// A transactional id on its way through some requests; producer ids are called P, Q, R in the
-/// order in which they appear.
+/// A request sequence for one transactional ID. Producer IDs are named P, Q and R in order of appearance.
 pub struct Story<'a> {
     pub facts: &'a mut Facts,
     pub area: &'static str,
     pub id: String,
     pub partition: TopicPartition,
     pub start: String,
-    /// The identity that the story's client holds.
+    /// The client's producer ID and epoch.
     pub producer: Producer,
     pub names: BTreeMap<i64, String>,
     pub stuck: bool,
 }
 
 impl Story<'_> {
-    /// What the story begins with, for the table.
+    /// The initial state, for the table.
     pub fn named(mut self, start: &str) -> Self {
         start.clone_into(&mut self.start);
         self
@@ -41,7 +40,7 @@ impl Story<'_> {
         &mut self.facts.wire
     }
 
-    // --- setting the scene: these insist ---
+    // --- setup: these panic on an error ---
 
     /// Empty at epoch `epoch`.
     pub fn empty_at(mut self, epoch: i16) -> Self {
@@ -61,14 +60,14 @@ impl Story<'_> {
         self.named(&format!("Empty (P,{epoch})"))
     }
 
-    /// Ongoing at epoch `epoch` with the story's partition and one record in it.
+    /// Ongoing at epoch `epoch`, with one record in the sequence's partition.
     pub fn ongoing_at(self, epoch: i16) -> Self {
         let mut story = self.empty_at(epoch);
         story.begin();
         story.named(&format!("Ongoing (P,{epoch})"))
     }
 
-    /// Adds the partition and produces one record; insists.
+    /// Adds the partition and produces one record, or panics.
     pub fn begin(&mut self) {
         self.add_insisting();
         let batch = Batch::transactional(self.producer, 0, "v");
@@ -105,8 +104,8 @@ impl Story<'_> {
         story.named(&start)
     }
 
-    /// Prepare*, held there: a marker from a far higher coordinator epoch fences the coordinator
-    /// at the data partition, which makes it give the transaction up until it is reloaded.
+    /// Stuck in Prepare*: a marker with a far higher coordinator epoch fences the coordinator at the data partition, so it
+    /// abandons the transaction until a reload.
     pub fn stuck_from(self, epoch: i16, result: TransactionResult, version: i16) -> Self {
         let mut story = self.ongoing_at(epoch);
         story.hold_markers();
@@ -121,7 +120,7 @@ impl Story<'_> {
         story.named(&start)
     }
 
-    /// Fences every real coordinator at the story's partition for the story's producer.
+    /// Fences every real coordinator at the sequence's partition, for its producer.
     pub fn hold_markers(&mut self) {
         let marker = Marker {
             producer: self.producer,
@@ -135,7 +134,7 @@ impl Story<'_> {
         self.stuck = true;
     }
 
-    /// From here on the story does not wait for Prepare* to pass.
+    /// Stops waiting for Prepare* to complete.
     pub fn hold(&mut self) {
         self.stuck = true;
     }
@@ -150,14 +149,14 @@ impl Story<'_> {
     pub fn settle(&mut self) {
         let end = Instant::now() + TIMEOUT;
         while self.describe().state.starts_with("Prepare") {
-            assert!(Instant::now() < end, "{} never settles", self.id);
+            assert!(Instant::now() < end, "{} stays in Prepare*", self.id);
             std::thread::sleep(Duration::from_millis(2));
         }
-        // DescribeTransactions shows Complete* once it is applied; CT may still be answered in
-        // the instant before pendingState is cleared, which is the same instant.
+        // DescribeTransactions shows Complete* once it is applied. pendingState is cleared in the same step, so
+        // CONCURRENT_TRANSACTIONS cannot follow.
     }
 
-    /// As [`Self::settle`], unless the story holds its markers back.
+    /// As [`Self::settle`], unless the markers are blocked.
     pub fn settle_unless_stuck(&mut self) {
         if !self.stuck {
             self.settle();
@@ -201,7 +200,7 @@ impl Story<'_> {
 
     // --- cells: one request, one line ---
 
-    /// InitProducerId v5 with an expected pair, or [`Producer::NONE`].
+    /// InitProducerId v5 with an expected producer ID and epoch, or [`Producer::NONE`].
     pub fn init(&mut self, expected: Producer, promised: &str) -> InitProducerIdAnswer {
         self.init_version(5, expected, promised)
     }

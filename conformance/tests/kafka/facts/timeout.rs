@@ -1,4 +1,4 @@
-//! The sweep's abort, and what its owner is told afterwards.
+//! The abort of a timed-out transaction, and the responses that its producer gets afterwards.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ fn ending(facts: &mut Facts, version: i16, verb: TransactionResult) {
         (_, 4, _) => "PRODUCER_FENCED",
         (true, _, Abort) => "NONE (P,1)",
         (true, _, Commit) => "PRODUCER_FENCED (KAFKA-20785)",
-        // The page says "PF" for TV1 and means the TV1 client's v4; v5 there is open.
+        // PRODUCER_FENCED is documented for a TV1 client's v4. The response to v5 under TV1 is undocumented.
         (false, _, _) => "?",
     };
     let mut story = timed_out(facts);
@@ -47,7 +47,7 @@ fn ending(facts: &mut Facts, version: i16, verb: TransactionResult) {
     story.end(version, producer, verb, promised);
 }
 
-/// Begun with (P,0) and a timeout of 300 ms, and aborted by the sweep.
+/// Begun with (P,0) and a timeout of 300 ms, and aborted by the timeout check.
 fn timed_out(facts: &mut Facts) -> Story<'_> {
     let mut story = facts.story("timeout");
     let id = story.id.clone();

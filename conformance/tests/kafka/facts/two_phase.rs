@@ -81,7 +81,7 @@ fn flags(facts: &mut Facts) {
     }
 }
 
-/// What the page takes from the KIP: a broker without keepPreparedTxn is not judged by it.
+/// Marks the responses that only KIP-939 specifies, which do not bind a broker without keepPreparedTxn.
 fn kip(keep_prepared: bool, promised: &'static str) -> &'static str {
     match (keep_prepared, promised) {
         (true, "NONE (P,0)") => "KIP-939: NONE (P,0)",

@@ -1,4 +1,4 @@
-//! What readers see: last stable offset, aborted list, and the coordinator's lists.
+//! What consumers see: the last stable offset, the aborted list, and the coordinator's lists.
 
 use fencepost_conformance::suite::wire::{
     Batch, ErrorCode, IsolationLevel, Producer, TransactionResult,
@@ -102,7 +102,7 @@ fn read(story: &mut Story<'_>, promised: &str) {
     let last = answer.batches.last().map_or(-1, |batch| batch.last_offset);
     assert!(
         last < bound,
-        "nothing at or above the last stable offset is handed out"
+        "nothing at or above the last stable offset is returned"
     );
     let aborted: Vec<String> = answer
         .aborted

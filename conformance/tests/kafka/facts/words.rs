@@ -1,4 +1,4 @@
-//! Answers and states in the table's short words.
+//! Formats responses and states for the table.
 
 use std::fmt::Write as _;
 
@@ -25,7 +25,7 @@ impl Story<'_> {
         format!("({name},{})", producer.epoch)
     }
 
-    /// An error code, and the pair where the answer carries one.
+    /// An error code, with the producer ID and epoch if the response has them.
     pub fn with_pair(&mut self, error: ErrorCode, producer: Producer) -> String {
         if producer == Producer::NONE {
             return error.to_string();
@@ -56,7 +56,7 @@ impl Story<'_> {
         text
     }
 
-    /// What the data partition holds of every producer.
+    /// The data partition's producer state.
     pub fn producers(&mut self) -> String {
         let mut leader = self.facts.connect();
         self.producers_at(&mut leader)
@@ -110,7 +110,7 @@ impl Story<'_> {
         let partition = self.partition.clone();
         let mut batches = Vec::new();
         let mut offset = 0;
-        // Kafka may stop an answer at a batch's end, so it is asked until nothing is left.
+        // Kafka may end a response at any batch boundary, so fetch until the log end.
         let answer = loop {
             let mut answer = leader
                 .fetch(&partition, offset, IsolationLevel::ReadUncommitted)

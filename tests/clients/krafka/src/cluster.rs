@@ -1,4 +1,4 @@
-//! Clients, and names that no other run has.
+//! Creates clients, and names that are unique to this run.
 
 use std::env::var;
 use std::hash::{BuildHasher, RandomState};
@@ -28,7 +28,7 @@ pub enum End {
     Abort,
 }
 
-/// With SASL_SSL if the environment asks for it (see ../../README.md).
+/// Uses SASL_SSL if the environment selects it (see ../../README.md).
 async fn connect(bootstrap: &str) -> Outcome<Kafka> {
     let mut builder = Kafka::builder(bootstrap);
     if var("TEST_PAUSE").is_ok() {
@@ -50,7 +50,7 @@ async fn connect(bootstrap: &str) -> Outcome<Kafka> {
 
 impl Cluster {
     pub async fn connect(bootstrap: &str) -> Outcome<Self> {
-        // Keyed anew in each process.
+        // Randomly seeded in each process.
         let prefix = format!("{:x}-", RandomState::new().hash_one(bootstrap));
         let kafka = connect(bootstrap).await?;
         Ok(Self {
@@ -60,7 +60,7 @@ impl Cluster {
         })
     }
 
-    /// The same names over connections of its own, as another process has them.
+    /// The same names with separate connections, as in another process.
     pub async fn apart(&self) -> Outcome<Self> {
         Ok(Self {
             kafka: connect(&self.bootstrap).await?,
@@ -73,7 +73,7 @@ impl Cluster {
         format!("{}{name}", self.prefix)
     }
 
-    /// Creates a topic, and gives its full name.
+    /// Creates a topic, and returns its full name.
     pub async fn topic(&self, name: &str, partitions: i32) -> Outcome<String> {
         let topic = NewTopic::new(self.own(name), partitions, 1)?;
         let admin = self.kafka.admin();
@@ -86,7 +86,7 @@ impl Cluster {
         Ok(self.own(name))
     }
 
-    /// A producer that has its identity.
+    /// An initialized transactional producer.
     pub async fn producer(&self, name: &str) -> Outcome<TransactionalProducer> {
         Ok(self
             .kafka
@@ -143,7 +143,7 @@ pub async fn transaction(
     Ok(())
 }
 
-/// The next values, at least so many: what should not be read takes the place of what should.
+/// The next values, at least this many. A record that should be hidden displaces an expected one.
 pub async fn take(reader: &Consumer, count: usize) -> Outcome<Vec<String>> {
     let mut values = Vec::new();
     while values.len() < count {
@@ -152,7 +152,7 @@ pub async fn take(reader: &Consumer, count: usize) -> Outcome<Vec<String>> {
     Ok(values)
 }
 
-/// What can be read in a moment.
+/// The values that one short poll returns.
 pub async fn poll(reader: &Consumer) -> Outcome<Vec<String>> {
     let records = reader.poll(POLL).await?;
     Ok(records
@@ -166,5 +166,5 @@ pub fn same(expected: &[impl AsRef<str>], found: &[String]) -> Outcome {
     if expected == found {
         return Ok(());
     }
-    Err(format!("read {found:?} where {expected:?} is right").into())
+    Err(format!("read {found:?}, expected {expected:?}").into())
 }

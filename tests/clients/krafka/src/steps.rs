@@ -1,4 +1,4 @@
-//! Each step but one.
+//! Every step except consume-transform-produce.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::Outcome;
 use crate::cluster::{Cluster, End, poll, same, take, transaction};
 
 pub async fn init(cluster: &Cluster) -> Outcome {
-    // The second time as after a restart.
+    // The second iteration acts as a restarted producer.
     for _ in 0..2 {
         cluster.producer("init").await?.close().await?;
     }
@@ -64,7 +64,7 @@ pub async fn fence(cluster: &Cluster) -> Outcome {
     let successor = cluster.producer("fence").await?;
     refused(zombie.send(Record::new(&*topic, "zombie again")).await)?;
     refused(zombie.commit().await)?;
-    // It may abort, and can then do nothing more.
+    // It may abort, but every later call must fail.
     let _ = zombie.abort().await;
     let again = match zombie.begin() {
         Ok(()) => zombie
@@ -74,7 +74,7 @@ pub async fn fence(cluster: &Cluster) -> Outcome {
         refused => refused,
     };
     if again.is_ok() {
-        return Err("a producer went on whose id another has".into());
+        return Err("a fenced producer succeeded".into());
     }
     transaction(&successor, End::Commit, &[(&topic, "successor")]).await?;
     cluster.read(&topic, ReadCommitted, &["successor"]).await?;
@@ -147,10 +147,10 @@ pub async fn partitions(cluster: &Cluster) -> Outcome {
     Ok(producer.close().await?)
 }
 
-/// Wants the error of a producer whose id another has now, or whose transaction the coordinator has ended.
+/// Expects the error of a fenced producer, or of a transaction that the coordinator has aborted.
 fn refused<T>(outcome: krafka::Result<T>) -> Outcome {
     match outcome {
-        Ok(_) => Err("a producer went on that should have been refused".into()),
+        Ok(_) => Err("a call succeeded that should have been rejected".into()),
         Err(KrafkaError::Fenced { .. } | KrafkaError::TransactionAbortable { .. }) => Ok(()),
         Err(error) if error.is_fatal() => Ok(()),
         Err(error) => Err(error.into()),

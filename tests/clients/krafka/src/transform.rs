@@ -16,10 +16,10 @@ use crate::Outcome;
 use crate::cluster::{Cluster, End, same, take, transaction};
 
 const INPUT_PARTITIONS: i32 = 4;
-/// Copies that show that a member has its share.
+/// The number of copied records that shows that a member has partitions.
 const SHARE: usize = 20;
 
-/// What a member and whoever watches it know of each other.
+/// State shared between a member and the test.
 #[derive(Default)]
 struct Shared {
     copied: AtomicUsize,
@@ -38,7 +38,7 @@ impl Member {
         name: &str,
         (input, output): (&str, &str),
     ) -> Outcome<Self> {
-        // A JoinGroup waits for the other members, and no request passes it on its connection, their heartbeats neither.
+        // A JoinGroup waits for the other members and blocks its connection, which would hold up their heartbeats.
         let cluster = cluster.apart().await?;
         let consumer = cluster
             .kafka
@@ -66,7 +66,7 @@ impl Member {
     /// How many records it has copied in committed transactions.
     fn count(&self) -> Outcome<usize> {
         match self.task.is_finished() {
-            true => Err("a member has ended".into()),
+            true => Err("a member has exited".into()),
             false => Ok(self.shared.copied.load(SeqCst)),
         }
     }
@@ -97,7 +97,7 @@ async fn copy(
             Ok(()) => {
                 shared.copied.fetch_add(records.len(), SeqCst);
             }
-            // A rebalance came between: whoever has the partitions now copies these records.
+            // A rebalance intervened: the partitions' new owner copies these records.
             Err(_) => {
                 producer.abort().await?;
                 go_back(&consumer, &records).await?;
@@ -133,7 +133,7 @@ async fn copy_batch(
     producer.send_offsets(&offsets, &member).await
 }
 
-/// Reads an aborted batch again, as far as this member still has its partitions.
+/// Rewinds to the start of an aborted batch, on the partitions that this member still owns.
 async fn go_back(consumer: &Consumer, records: &[ConsumerRecord]) -> Outcome {
     let mut first = BTreeMap::new();
     for record in records {
@@ -153,7 +153,7 @@ async fn go_back(consumer: &Consumer, records: &[ConsumerRecord]) -> Outcome {
     Ok(())
 }
 
-/// Writes to the input until this is so.
+/// Produces input until the condition holds.
 async fn feed(
     plain: &Producer,
     input: &str,
@@ -171,7 +171,7 @@ async fn feed(
     Ok(())
 }
 
-/// By the protocol of KIP-848 the broker assigns the partitions.
+/// With KIP-848, the broker assigns the partitions.
 pub async fn transform(cluster: &Cluster, protocol: GroupProtocol) -> Outcome {
     let named = |name| format!("{protocol:?}-{name}");
     let input = cluster.topic(&named("input"), INPUT_PARTITIONS).await?;

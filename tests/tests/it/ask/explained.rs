@@ -1,4 +1,4 @@
-//! `fencepost explain`, with the files that people have.
+//! `fencepost explain` on the output of Kafka's tools and on recordings.
 
 use super::{path, refused, saved, stdout};
 use crate::support::{code, command, fencepost, json, stderr};
@@ -8,7 +8,7 @@ use std::process::{Output, Stdio};
 const HANGING: &str = "Topic \tPartition\tProducerId\tProducerEpoch\tCoordinatorEpoch\tStartOffset\tLastTimestamp\tDuration(min)\t\n";
 const ROW: &str = "orders\t0        \t3546      \t0            \t-1              \t17         \t1758202920271\t84           \t\n";
 
-/// Explained by a scenario that is searched in no time.
+/// Runs `explain` with a scenario that is quick to search.
 fn explained(bytes: &[u8], more: &[&str]) -> Output {
     let file = saved(bytes);
     let arguments = ["explain", path(&file), "smoke", "--rules", "tv2"];
@@ -81,9 +81,9 @@ fn standard_input_is_read() {
     let mut input = child.stdin.take().expect("a pipe");
     input
         .write_all(format!("{HANGING}{ROW}").as_bytes())
-        .expect("it is read");
+        .expect("the child reads stdin");
     drop(input);
-    let output = child.wait_with_output().expect("it ends");
+    let output = child.wait_with_output().expect("the process exits");
     assert!(stdout(&output).starts_with("orders-0 is held open"));
 }
 
@@ -131,7 +131,7 @@ fn a_file_that_is_none_of_these_is_named() {
     }
 }
 
-/// One instance writes, is refused, and may still abort: its own time-out was it, not another instance.
+/// A producer's write is rejected but its abort succeeds, so the cause is a transaction timeout, not another instance.
 #[test]
 fn a_recording_rules_out_what_it_does_not_show() {
     let asked = |exchange: u8, request: &str| {
@@ -167,7 +167,7 @@ fn a_recording_rules_out_what_it_does_not_show() {
     ]
     .concat();
     let file = saved(text.as_bytes());
-    // Two instances of one id; somebody without an id; a time-out beside a request that is sent again.
+    // The scenarios: two instances of one transactional ID; an idempotent producer; a timeout with a retried request.
     let scenarios = ["answers", "idempotent", "timer"];
     let arguments = [
         &["explain", path(&file)],
@@ -181,7 +181,7 @@ fn a_recording_rules_out_what_it_does_not_show() {
     assert_eq!(way["others"], serde_json::json!([]));
     let refused = "report: produce to stock-0 was answered INVALID_PRODUCER_EPOCH (exchange 3)";
     assert_eq!(report["refused"], serde_json::json!([refused]));
-    // Another instance is possible where the first was refused to the end, and then it is one of several causes.
+    // If the abort is rejected too, another instance is one of several possible causes.
     let fenced = text.replace(
         &answered(4, identity),
         &answered(4, "\"kind\":\"identity\",\"error\":90,\"producer\":[-1,-1]"),

@@ -1,4 +1,4 @@
-//! Whoever asks wrongly, or goes away, concerns nobody else.
+//! A malformed request or a disconnecting client affects no other client.
 
 use super::server::Explorer;
 use crate::support::{code, fencepost, stderr};
@@ -82,10 +82,10 @@ fn a_client_that_goes_away_takes_nothing_with_it() {
         let mut stream = explorer.connect();
         stream
             .write_all(&whole.as_bytes()[..cut])
-            .expect("it listens");
-        // A byte is read of some answers, the rest is reset.
+            .expect("the server is listening");
+        // Read one byte of some responses, then reset the connection.
         if cut == whole.len() {
-            stream.read_exact(&mut [0]).expect("it answers");
+            stream.read_exact(&mut [0]).expect("a response");
         }
     }
     assert_eq!(explorer.get(steps).body, before.body);

@@ -108,7 +108,7 @@ fn an_exported_page_escapes_the_description() {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
     let trace =
         "story: <img src=x>\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\nP start\n";
-    std::fs::write(&file, trace).expect("it is written");
+    std::fs::write(&file, trace).expect("the file is writable");
     let page = succeeds(&[
         "export",
         file.path().to_str().expect("a UTF-8 path"),

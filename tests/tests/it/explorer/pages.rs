@@ -1,4 +1,4 @@
-//! What the pages show, and that an address leads to the same step in another process.
+//! The pages' content, and that a URL opens the same step in another process.
 
 use super::server::Explorer;
 use crate::support::{code, fencepost, json, root};
@@ -37,9 +37,9 @@ fn the_start_page_lists_every_scenario_mutant_and_trace() {
     assert!(mutants > 100);
     let folder = root().join("tests/traces/counterexample");
     let mut traces = 0;
-    for entry in std::fs::read_dir(folder).expect("the folder is there") {
+    for entry in std::fs::read_dir(folder).expect("the directory exists") {
         let name = entry.expect("an entry").file_name();
-        let name = name.to_str().expect("a name of ASCII");
+        let name = name.to_str().expect("a UTF-8 name");
         assert!(
             start
                 .body
@@ -74,14 +74,14 @@ fn a_mutant_opens_at_the_last_step_of_its_counterexample_in_every_process() {
     assert_eq!(page, "http://HOST/explore/late/tv1/M08/");
     assert_eq!(places.split('/').count() as u64, steps + 2);
 
-    let (before, last) = places.rsplit_once('/').expect("more than one place");
+    let (before, last) = places.rsplit_once('/').expect("more than one step index");
     let folder = page.trim_start_matches("http://HOST");
     let choices = explorer.get(&format!("{folder}.states{before}"));
     let choices: Value = serde_json::from_str(&choices.body).expect("it is JSON");
     let choices = choices.as_array().expect("a list");
-    let index: u64 = last.parse().expect("a place is a number");
+    let index: u64 = last.parse().expect("a step index is a number");
     let chosen = choices.iter().find(|choice| choice["actionIndex"] == index);
-    let chosen = chosen.expect("the last step is a choice of the state before");
+    let chosen = chosen.expect("the last step is enabled in the previous state");
     assert!(
         chosen["outcome"]
             .as_str()
@@ -155,7 +155,7 @@ fn every_saved_trace_opens() {
     let explorer = Explorer::start(&["--traces", "tests/traces/counterexample"]);
     for entry in std::fs::read_dir(root().join("tests/traces/counterexample")).expect("a folder") {
         let name = entry.expect("an entry").file_name();
-        let name = name.to_str().expect("a name of ASCII");
+        let name = name.to_str().expect("a UTF-8 name");
         let answer = explorer.get(&format!("/trace/{name}"));
         assert_eq!(answer.status, 303, "{name}: {}", answer.body);
     }

@@ -74,7 +74,7 @@ fn no_process_outlives_its_parent() {
         let opened = children(explorer.child.id());
         assert_eq!(opened.len(), 2);
         send(signal, explorer.child.id());
-        let ended = explorer.child.wait().expect("it has ended");
+        let ended = explorer.child.wait().expect("the process exits");
         assert_eq!(ended.code(), code, "{signal}");
         until_ended(&opened);
     }

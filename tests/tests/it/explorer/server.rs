@@ -7,17 +7,17 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, ChildStderr, ChildStdout, Stdio};
 use std::time::Duration;
 
-/// A server on a free port; it ends with this.
+/// A server on a free port, killed on drop.
 pub struct Explorer {
     pub child: Child,
     pub address: SocketAddr,
-    /// What it said when it listened.
+    /// The JSON line that it printed at startup.
     pub opened: Value,
     _stdout: ChildStdout,
     stderr: ChildStderr,
 }
 
-/// An answer.
+/// An HTTP response.
 pub struct Answer {
     pub status: u16,
     pub head: String,
@@ -36,7 +36,10 @@ impl Explorer {
         let mut stdout = child.stdout.take().expect("a pipe");
         let stderr = child.stderr.take().expect("a pipe");
         let mut said = serde_json::Deserializer::from_reader(&mut stdout).into_iter();
-        let opened: Value = said.next().expect("it says where").expect("it is JSON");
+        let opened: Value = said
+            .next()
+            .expect("the server prints its address")
+            .expect("it is JSON");
         let url = opened["url"].as_str().expect("an address");
         let address = url["http://".len()..].split('/').next();
         let address = address.expect("a host").parse().expect("HOST:PORT");
@@ -49,7 +52,7 @@ impl Explorer {
         }
     }
 
-    /// The answer to a page.
+    /// Sends a GET request.
     pub fn get(&self, path: &str) -> Answer {
         let host = self.address;
         self.ask(
@@ -57,19 +60,19 @@ impl Explorer {
         )
     }
 
-    /// A connection on which nothing waits for ever.
+    /// A connection with read and write timeouts.
     pub fn connect(&self) -> TcpStream {
-        let stream = TcpStream::connect(self.address).expect("it listens");
+        let stream = TcpStream::connect(self.address).expect("the server is listening");
         let patience = Some(Duration::from_secs(60));
         stream.set_read_timeout(patience).expect("a timeout");
         stream.set_write_timeout(patience).expect("a timeout");
         stream
     }
 
-    /// The answer to these bytes.
+    /// Sends raw bytes, and returns the response.
     pub fn ask(&self, request: &[u8]) -> Answer {
         let mut stream = self.connect();
-        // It may answer, and close, before it has read everything.
+        // The server may respond and close before it has read everything.
         let _ = stream.write_all(request);
         let mut bytes = Vec::new();
         let _ = stream.read_to_end(&mut bytes);
@@ -83,7 +86,7 @@ impl Explorer {
         }
     }
 
-    /// Ends it and gives what it said on stderr.
+    /// Kills the server and returns its stderr.
     pub fn end(mut self) -> String {
         self.child.kill().expect("it still runs");
         let mut said = String::new();
@@ -101,7 +104,7 @@ impl Drop for Explorer {
 }
 
 impl Answer {
-    /// Where it leads on.
+    /// The redirect target.
     pub fn location(&self) -> &str {
         let line = self.head.lines().find_map(|line| {
             let (name, value) = line.split_once(": ")?;

@@ -1,4 +1,4 @@
-//! Histories made by hand: a good one, and one for each thing that must not be.
+//! Handwritten histories: a valid one, and one for each violation.
 
 use std::time::Duration;
 

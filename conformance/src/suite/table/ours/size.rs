@@ -180,7 +180,7 @@ pub(super) const CASES: &[Case] = &[
             const ID: &str = "expiring-id";
             const IDS: usize = 40;
             const TIMES: &str = "transactional.id.expiration.ms";
-            // What is here already goes first.
+            // Expire the existing IDs first.
             s.operate(Order::StopClock)?;
             s.pass_ms(WEEK_MS)?;
             let ids: Vec<String> = (10..10 + IDS).map(|n| format!("{ID}{n}")).collect();

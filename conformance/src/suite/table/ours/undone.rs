@@ -6,7 +6,7 @@ use super::{Case, ours};
 use crate::suite::loopback::Order;
 use crate::suite::stage::{Abort, Commit};
 
-/// More than anything here takes.
+/// Longer than any step of these cases.
 const AN_HOUR: Duration = Duration::from_secs(3600);
 
 pub(super) const CASES: &[Case] = &[

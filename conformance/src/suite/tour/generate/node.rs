@@ -153,7 +153,7 @@ impl Node {
     }
 }
 
-/// The cell of an OffsetFetch, which the model does not count for a reader from outside the group.
+/// The cell of an OffsetFetch, which the model does not count for a client outside the group.
 fn offset_fetch_cell(staged: bool) -> Cell {
     Cell {
         request: CellRequest::OffsetFetch,

@@ -13,7 +13,7 @@ pub struct InitProducerId<'a> {
     pub transactional_id: Option<&'a str>,
     /// Transaction timeout in milliseconds.
     pub timeout_ms: i32,
-    /// The pair that the client believes to be current (v3 and later), or [`Producer::NONE`].
+    /// The expected producer ID and epoch (v3 and later), or [`Producer::NONE`].
     pub expected: Producer,
     /// KIP-939's enable2Pc (v6 only, not sent in lower versions).
     pub enable_2pc: bool,
@@ -34,7 +34,7 @@ impl<'a> InitProducerId<'a> {
         }
     }
 
-    /// The same request with an expected pair (KIP-360).
+    /// The same request with an expected producer ID and epoch (KIP-360).
     #[must_use]
     pub const fn expecting(mut self, expected: Producer) -> Self {
         self.expected = expected;
@@ -85,7 +85,7 @@ impl Connection {
         })
     }
 
-    /// KIP-939: two flags after the epoch, the open transaction's pair after the response's epoch.
+    /// KIP-939 adds two flags to the request, and the ongoing transaction's producer ID and epoch to the response.
     fn init_producer_id_by_hand(
         &mut self,
         version: i16,

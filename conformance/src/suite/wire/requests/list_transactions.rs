@@ -17,8 +17,8 @@ pub struct ListedTransaction {
 }
 
 impl Connection {
-    /// ListTransactions v1, sorted by ID. Empty filters ask for everything; `min_duration_ms` keeps transactions that are open for
-    /// longer, -1 asks for all.
+    /// ListTransactions v1, sorted by ID. An empty filter matches everything. `min_duration_ms` selects transactions that have
+    /// been open for longer; -1 selects all.
     ///
     /// # Errors
     /// As [`Connection::call`].

@@ -48,7 +48,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::{ErrorCode, WireError};
 
-/// A producer ID with an epoch, as they stand on the wire.
+/// A producer ID and epoch, with their wire values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Producer {
     /// Producer ID, -1 for none.
@@ -106,7 +106,7 @@ fn transactional_id(value: &str) -> TransactionalId {
     TransactionalId(text(value))
 }
 
-/// The only element of a response's array, where one was asked for.
+/// The only element of a response's array, when one was requested.
 fn only<T>(items: Vec<T>, what: &str) -> Result<T, WireError> {
     let count = items.len();
     let mut items = items.into_iter();

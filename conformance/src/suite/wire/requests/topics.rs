@@ -1,4 +1,4 @@
-//! Metadata, CreateTopics, DeleteTopics: where partitions are, and making and removing them.
+//! Metadata, CreateTopics and DeleteTopics.
 
 use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use kafka_protocol::messages::create_topics_request::{
@@ -26,7 +26,7 @@ pub struct Broker {
     pub port: u16,
 }
 
-/// Who leads a partition.
+/// A partition's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionLeader {
     /// Partition, from 0.
@@ -140,8 +140,7 @@ impl Connection {
         self.call(12, &request).map(drop)
     }
 
-    /// A topic's error code and the leader of each of its partitions (Metadata v12; the topic is
-    /// not created by asking).
+    /// A topic's error code and partition leaders (Metadata v12, without auto-creation).
     ///
     /// # Errors
     /// As [`Connection::call`].

@@ -39,7 +39,7 @@ pub(super) const CASES: &[Case] = &[
             )?;
             s.pulse(&mut a, KEEP, &["epoch 2"])?;
             s.group_becomes("Stable 2/2 uniform; a 2 has 0 1")?;
-            // The same topic by its name, and no expression any more.
+            // Subscribe to the same topic by name, and clear the regex.
             let by_name = Beat {
                 topics: Some(&[""]),
                 regex: Some(""),
@@ -199,7 +199,7 @@ pub(super) const CASES: &[Case] = &[
             s.pulse(&mut a, other, &["epoch 2, assigned -b/0"])?;
             s.delete("-b")?;
             s.create_topic("-b", 2)?;
-            // The coordinator may have seen that there was none.
+            // The coordinator may have seen the topic while it was deleted.
             let anew = ["epoch 3 with -b/0 -b/1", "epoch 4 with -b/0 -b/1"];
             s.comes_to_any(&mut a, &anew)
         },
