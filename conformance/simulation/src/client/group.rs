@@ -66,7 +66,9 @@ fn assignment(partitions: Vec<i32>) -> Bytes {
 fn versioned(message: &impl Encodable) -> Bytes {
     let mut bytes = BytesMut::new();
     bytes.put_i16(0);
-    message.encode(&mut bytes, 0).expect("it has version 0");
+    message
+        .encode(&mut bytes, 0)
+        .expect("the protocol supports version 0");
     bytes.freeze()
 }
 

@@ -47,7 +47,7 @@ pub(crate) fn parts(key: &str) -> (&str, i32) {
     let parts = key.rsplit_once('-');
     let parts = parts.and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
     let Some(parts) = parts else {
-        panic!("{key} is no partition");
+        panic!("{key} is not a partition");
     };
     parts
 }
@@ -178,7 +178,7 @@ fn values(position: &mut i64, data: PartitionData) -> Vec<(i64, Value)> {
     let from = *position;
     let consumed = match read_committed(Offset::new(from), &batches, &aborted) {
         Ok(consumed) => consumed,
-        Err(error) => panic!("a fetch brought a marker that cannot be read: {error}"),
+        Err(error) => panic!("a client cannot decode a fetched marker: {error}"),
     };
     *position = consumed.position.get();
     let mut values = Vec::new();

@@ -135,7 +135,10 @@ impl Session {
     /// If no request is in flight, which means that the transaction manager is stuck.
     async fn poll_response(&mut self) {
         let Some(flight) = self.in_flight.pop_front() else {
-            panic!("a producer waits for nothing: {:?}", self.manager);
+            panic!(
+                "a producer is stuck with no request in flight: {:?}",
+                self.manager
+            );
         };
         let input = match self.answer(&flight).await {
             Ok(input) => input,
@@ -227,7 +230,7 @@ impl Session {
         let records = written(records, self.context.time_of_day());
         let mut request = match wire::produce(&self.transactional_id, batch, records) {
             Ok(request) => request,
-            Err(error) => panic!("a batch that cannot be written: {error}"),
+            Err(error) => panic!("a client cannot encode a batch: {error}"),
         };
         compress(&mut request, batch.batch.0 + u64::from(self.process));
         let version = wire::produce_version(batch.version);

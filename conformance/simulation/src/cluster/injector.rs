@@ -167,7 +167,7 @@ impl Injector {
             }
             FaultKind::Wipe => nodes.replace_disk(node, duration),
             FaultKind::Removal => {
-                nodes.record(node, "is to be removed");
+                nodes.record(node, "is scheduled for removal");
                 nodes.operator.removing = Some(node);
             }
             FaultKind::TransferLeadership => {

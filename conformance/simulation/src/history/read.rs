@@ -61,8 +61,7 @@ impl Before {
             return match self.open.remove(&event.process) {
                 true => Ok(()),
                 false => Err(
-                    "a transaction ends that has not begun; expected a line of type invoke before"
-                        .to_owned(),
+                    "a transaction completes without a preceding line of type invoke".to_owned(),
                 ),
             };
         }
@@ -70,7 +69,7 @@ impl Before {
         match txn.sent.iter().find(|it| !self.sent.insert(it.value)) {
             None => Ok(()),
             Some(again) => Err(format!(
-                "{} is sent again; expected another number for each record, also where a client repeats what was aborted",
+                "{} is sent twice; each record needs a unique value, even when a client resends an aborted record",
                 again.value
             )),
         }
@@ -90,7 +89,7 @@ fn event(json: &Json) -> Result<Event, String> {
         number => Some(whole(number, "process")?),
     };
     let function = json["f"].as_str();
-    let function = function.ok_or_else(|| expected("f", "a word", &json["f"]))?;
+    let function = function.ok_or_else(|| expected("f", "a string", &json["f"]))?;
     let value = &json["value"];
     let what = match function {
         "txn" | "send" => What::Txn(txn(value)?),
@@ -100,7 +99,7 @@ fn event(json: &Json) -> Result<Event, String> {
             is_committed: function == "subscribe",
         },
         "init" => What::Init {
-            producer_id: whole(&value[0], "a producer id")?,
+            producer_id: whole(&value[0], "a producer ID")?,
             epoch: whole(&value[1], "an epoch")?,
         },
         "start" => What::Start {
@@ -132,7 +131,7 @@ fn whole<T: TryFrom<i64>>(json: &Json, name: &str) -> Result<T, String> {
 
 fn map(json: &Json) -> Result<&Map<String, Json>, String> {
     json.as_object()
-        .ok_or_else(|| expected("value", "a partition's key with what belongs to it", json))
+        .ok_or_else(|| expected("value", "an object keyed by partition", json))
 }
 
 fn list(json: &Json) -> Result<&Vec<Json>, String> {
@@ -147,7 +146,13 @@ fn txn(json: &Json) -> Result<Txn, String> {
             Some("send") => txn.sent.push(sent(&part[1], &part[2])?),
             Some("poll") => txn.polled.extend(polled(&part[1])?),
             Some("offsets") => txn.offsets.extend(offsets(&part[1])?),
-            _ => return Err(expected("a part of value", "send, poll or offsets", part)),
+            _ => {
+                return Err(expected(
+                    "an operation in value",
+                    "send, poll or offsets",
+                    part,
+                ));
+            }
         }
     }
     Ok(txn)
@@ -222,11 +227,14 @@ mod tests {
         };
         let good = line(1, "invoke") + &line(1, "fail");
         assert_eq!(read(&good).map(|it| it.len()), Ok(2));
-        let why = |text: &str| read(text).expect_err("it cannot be judged").to_string();
+        let why = |text: &str| read(text).expect_err("an invalid history").to_string();
         let again = why(&(good.clone() + &line(2, "invoke")));
-        assert!(again.starts_with("line 3: 7 is sent again"), "{again}");
+        assert!(again.starts_with("line 3: 7 is sent twice"), "{again}");
         let ended = why(&(good + &line(2, "ok")));
-        assert!(ended.starts_with("line 3: a transaction ends"), "{ended}");
+        assert!(
+            ended.starts_with("line 3: a transaction completes"),
+            "{ended}"
+        );
     }
 
     #[test]
@@ -245,7 +253,7 @@ mod tests {
             ),
         ] {
             let text = format!("\n{line}\n");
-            let unreadable = read(&text).expect_err("it is no event");
+            let unreadable = read(&text).expect_err("a malformed line");
             assert_eq!(unreadable.line, 2, "{line}");
             assert!(unreadable.why.contains(why), "{unreadable}");
         }

@@ -7,7 +7,7 @@ use super::text::LEGEND;
 use crate::suite::result::{CaseResult, Report};
 
 const HEAD: &str = "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
-<title>Transactions, rule by rule</title><style>\
+<title>Kafka transaction conformance report</title><style>\
 body{font:14px/1.5 system-ui,sans-serif;margin:2em auto;max-width:70em;padding:0 1em}\
 table{border-collapse:collapse;width:100%}td,th{text-align:left;padding:.2em .6em;\
 border-bottom:1px solid #ddd;vertical-align:top}pre{white-space:pre-wrap}\
@@ -19,7 +19,7 @@ pub(super) fn render(report: &Report) -> String {
     let mut text = HEAD.to_owned();
     let _ = writeln!(
         text,
-        "<h1>Transactions, rule by rule</h1><p>{}</p>",
+        "<h1>Kafka transaction conformance report</h1><p>{}</p>",
         escape(&report.summary())
     );
     text.push_str("<table><tr><th>verdict</th><th>case</th><th>level</th><th>rule</th></tr>\n");

@@ -16,7 +16,7 @@ impl Stage {
         } else {
             "some"
         };
-        self.expect("the id in its answer", found, &["some"], "KIP-848")
+        self.expect("the member ID in the response", found, &["some"], "KIP-848")
     }
 
     /// OffsetCommit for the active partition.
@@ -71,7 +71,7 @@ impl Stage {
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
         let groups = coordinator.list_groups_of(types, states)?;
         let found = groups.iter().find(|it| it.id == group);
-        let found = found.map_or("not there".to_owned(), |it| {
+        let found = found.map_or("not listed".to_owned(), |it| {
             format!("{} {} {}", it.protocol_type, it.state, it.kind)
         });
         let request = format!("ListGroups v5 {types:?} {states:?}");

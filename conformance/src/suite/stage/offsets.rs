@@ -102,7 +102,7 @@ impl Stage {
         self.require(28, "TxnOffsetCommit", version)?;
         if version >= 5 && self.transaction_version < 1 {
             return Err(Stop::Skip(
-                "TxnOffsetCommit v5 cannot add at transaction.version 0".to_owned(),
+                "TxnOffsetCommit v5 cannot add its partition at transaction.version 0".to_owned(),
             ));
         }
         let message = Message::TxnOffsetCommit(message::TxnOffsetCommit {

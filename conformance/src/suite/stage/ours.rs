@@ -112,7 +112,7 @@ impl Stage {
         let leader = self.route.leader(&partition)?;
         let answer = leader.produce(11, Some(&id), &partition, &batch)?;
         let request = format!(
-            "Produce v11 {} sequence {sequence}, failing",
+            "Produce v11 {} sequence {sequence}, append fails",
             pair(self.me())
         );
         let error = answer.error.to_string();
@@ -138,7 +138,10 @@ impl Stage {
         };
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
         let error = coordinator.txn_offset_commit(version, &commit)?.to_string();
-        let request = format!("TxnOffsetCommit v{version} {}, failing", pair(self.me()));
+        let request = format!(
+            "TxnOffsetCommit v{version} {}, append fails",
+            pair(self.me())
+        );
         self.expect(
             &request,
             &error,

@@ -46,7 +46,7 @@ impl Stage {
         let version = self.require(0, "Produce", version)?;
         if version >= 12 && self.transaction_version < 1 {
             return Err(Stop::Skip(
-                "Produce v12 cannot add at transaction.version 0".to_owned(),
+                "Produce v12 cannot add its partition at transaction.version 0".to_owned(),
             ));
         }
         self.payload = self.payload.wrapping_add(1);

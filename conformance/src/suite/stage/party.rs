@@ -105,7 +105,7 @@ impl Stage {
         self.joined(seat, allowed)?;
         let differs = seat.member.member_id != old.member.member_id;
         self.expect(
-            "its member id",
+            "the member ID has changed",
             &differs.to_string(),
             &["true"],
             "KIP-345: each restart gets a new member ID",
@@ -167,7 +167,7 @@ impl Stage {
             };
             if found == expected {
                 let found = found.to_string();
-                return self.expect("requests that wait", &found, &[&found], CLASSIC);
+                return self.expect("pending requests", &found, &[&found], CLASSIC);
             }
             if !self.route.pause(std::time::Duration::from_millis(1)) {
                 return Err(waited(&format!("{expected} requests: {found} pending")).into());
@@ -186,7 +186,7 @@ impl Stage {
             None => Ok(()),
             Some(found) => {
                 let (found, expected) = (found.to_string(), expected.to_string());
-                self.expect("requests that wait", &found, &[&expected], CLASSIC)
+                self.expect("pending requests", &found, &[&expected], CLASSIC)
             }
         }
     }
@@ -212,7 +212,7 @@ impl Stage {
     }
 
     fn known(&self, id: &str) -> &'static str {
-        self.party.get(id).copied().unwrap_or("a stranger")
+        self.party.get(id).copied().unwrap_or("an unknown member")
     }
 }
 

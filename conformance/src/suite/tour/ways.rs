@@ -230,7 +230,7 @@ mod tests {
 
     fn written(level: i16, ways: &Ways) -> String {
         let mut text = format!(
-            "# The shortest way to each cell at transaction.version {level}, generated from the model:\n\
+            "# The shortest path to each cell at transaction.version {level}, generated from the model:\n\
              # FENCEPOST_RECORD=1 cargo test --release -p fencepost-conformance the_tour\n"
         );
         for (id, way) in ways {

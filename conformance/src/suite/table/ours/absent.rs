@@ -8,7 +8,7 @@ use crate::suite::wire::Terms;
 pub(super) const CASES: &[Case] = &[
     ours(
         "party/13",
-        "an-id-that-nobody-has-joined-with",
+        "pending-member-in-initial-rebalance",
         "GroupMetadataManager: an initial rebalance waits for no pending member, which stays pending; KIP-394",
         "An initial rebalance completes without pending members; their member IDs stay valid, and the leader is unchanged.",
         |s| {
@@ -35,7 +35,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/14",
-        "a-static-member-that-is-away",
+        "absent-static-member",
         "GroupMetadataManager.completeClassicGroupJoin removes only dynamic members, expirePendingSync all; KIP-345, KAFKA-12890",
         "A static member that misses the join stays in the next generation until it also misses the SyncGroup deadline.",
         |s| {
@@ -67,7 +67,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/15",
-        "a-marker-in-a-rebalance",
+        "marker-during-rebalance",
         "OffsetMetadataManager.replayEndTransactionMarker ignores the group's state",
         "Offsets of a transaction that ends while the group rebalances are committed.",
         |s| {

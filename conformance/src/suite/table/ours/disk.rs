@@ -33,7 +33,7 @@ const REFUSALS: [(ErrorCode, &str); 9] = [
 pub(super) const CASES: &[Case] = &[
     ours(
         "disk/01",
-        "a-failed-batch",
+        "batch-append-fails",
         DISK,
         "A batch whose append fails is rejected without effect, and its retry succeeds.",
         |s| {
@@ -49,7 +49,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/02",
-        "a-failed-first-batch",
+        "first-batch-append-fails",
         DISK,
         "A transaction whose first batch fails is not open at the partition.",
         |s| {
@@ -66,7 +66,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/03",
-        "a-failed-offset",
+        "offset-append-fails",
         DISK,
         "A transactional offset whose append fails is rejected and is not pending.",
         |s| {
@@ -83,7 +83,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/04",
-        "a-failed-write-brings-nobody-back",
+        "failed-append-after-producer-expiry",
         DISK,
         "A failed append does not restore expired producer state.",
         |s| {
@@ -104,7 +104,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/05",
-        "a-failed-record",
+        "transaction-log-append-fails",
         LOG,
         "A failed transaction log append returns an error that clients handle, and changes no state.",
         |s| {
@@ -129,7 +129,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/06",
-        "a-failed-fence",
+        "fencing-append-fails",
         "KAFKA-9666: a failed fencing append consumes no further epoch",
         "InitProducerId can be retried after its abort fails to append, and the next one bumps the epoch again.",
         |s| {
@@ -152,7 +152,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/07",
-        "a-failed-abort-of-the-timer",
+        "timeout-abort-append-fails",
         "KAFKA-9666, KAFKA-19367: the timeout is retried",
         "A timeout abort that fails to append is retried by the next check, and the next timeout bumps the epoch.",
         |s| {
@@ -176,7 +176,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "disk/08",
-        "a-failed-completion",
+        "completion-append-fails",
         "KAFKA-10080: completion is retried after a retriable error",
         "A transaction whose completion fails to append completes later, at the latest after failover.",
         |s| {

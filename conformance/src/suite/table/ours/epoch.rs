@@ -9,7 +9,7 @@ const END: &str = "KIP-98, KIP-360: producer IDs rotate before their epochs run 
 pub(super) const CASES: &[Case] = &[
     ours(
         "epochs/01",
-        "a-session-after-the-last",
+        "init-at-32766-rotates",
         END,
         "At epoch 32766, a request with the current epoch or none gets a new producer ID; other epochs are rejected.",
         |s| {
@@ -31,7 +31,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "epochs/02",
-        "the-last-session",
+        "bump-to-32766",
         END,
         "The bump from 32765 to 32766 is ordinary and can be retried.",
         |s| {
@@ -52,7 +52,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "epochs/03",
-        "a-decision-at-the-end",
+        "end-v5-at-32766-rotates",
         "KAFKA-18660, KAFKA-20090: the response carries the new producer ID",
         "EndTxn v5 at epoch 32766 writes markers at 32767 and returns a new producer ID at epoch 0, as does a retry.",
         |s| {
@@ -82,7 +82,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "epochs/04",
-        "a-fence-at-the-end",
+        "fence-at-32766",
         "KAFKA-20090: fencing at the last epoch rotates the producer ID, or reserves 32767 for the coordinator",
         "A new instance aborts a transaction that is open at epoch 32766 and gets a new producer ID.",
         |s| {
@@ -102,7 +102,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "epochs/05",
-        "past-the-end",
+        "only-abort-at-32767",
         "KAFKA-20090: at 32767 a transaction can be aborted and not be committed",
         "A transaction that was fenced to epoch 32767 can only be aborted, at that epoch.",
         |s| {
@@ -125,7 +125,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "epochs/06",
-        "the-timer-at-the-end",
+        "timeout-at-32766",
         "KAFKA-20090: the coordinator's own abort at the last epoch",
         "A transaction at epoch 32766 times out, and the next instance gets a new producer ID.",
         |s| {
@@ -144,7 +144,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "epochs/07",
-        "a-fence-forgets-the-epoch-before",
+        "retry-after-fencing-is-rejected",
         "KIP-360: a fenced instance's request is not a retry",
         "After fencing has bumped the epoch, a retry of the earlier request is rejected.",
         |s| {

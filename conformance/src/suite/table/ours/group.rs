@@ -8,7 +8,7 @@ use crate::suite::wire::GroupMember;
 pub(super) const CASES: &[Case] = &[
     ours(
         "group/01",
-        "who-may-join",
+        "join-group-validation",
         "the classic group protocol",
         "JoinGroup validates the session timeout, the protocols and the member ID.",
         |s| {
@@ -48,7 +48,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "group/02",
-        "a-silent-second-member",
+        "rebalance-removes-unresponsive-member",
         "the classic group protocol",
         "A rebalance waits for existing members, and removes unresponsive ones after the timeout.",
         |s| {
@@ -73,7 +73,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "group/03",
-        "staging-in-a-group-that-has-offsets",
+        "unknown-generation-is-rejected",
         "KIP-447: group metadata in TxnOffsetCommit",
         "An unknown generation is rejected whether the group has members, only offsets, or neither.",
         |s| {

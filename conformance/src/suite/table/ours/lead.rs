@@ -8,7 +8,7 @@ use crate::suite::wire::InitProducerId;
 pub(super) const CASES: &[Case] = &[
     ours(
         "lead/01",
-        "notices-of-an-election",
+        "stale-leadership-changes",
         "KAFKA-9307, KAFKA-15468: an election at the same epoch reloads nothing, and an older one is stale",
         "A coordinator ignores leadership changes at its own or an older epoch, and resigns at a newer one.",
         |s| {
@@ -39,7 +39,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "lead/02",
-        "while-the-log-is-read",
+        "coordinator-loading",
         "KIP-98, KIP-890: errors of a loading coordinator",
         "A loading coordinator rejects all requests, and partition leaders map that to an error that clients handle.",
         |s| {
@@ -67,7 +67,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "lead/03",
-        "half-of-the-log",
+        "coordinator-of-some-log-partitions",
         "KIP-98: a transactional ID's hash selects its log partition",
         "A broker coordinates only the transactional IDs of the log partitions that it leads.",
         |s| {

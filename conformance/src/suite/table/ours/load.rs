@@ -55,7 +55,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "load/03",
-        "staged-offsets-survive-a-restart",
+        "pending-offsets-survive-a-restart",
         RELOAD,
         "Pending transactional offsets survive a restart and commit.",
         |s| {
@@ -116,7 +116,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "load/06",
-        "damaged-files",
+        "corrupt-snapshot-or-index",
         "ProducerStateManager, TransactionIndex: a corrupt file is discarded",
         "Corruption of a producer snapshot or transaction index is detected.",
         |s| {
@@ -136,7 +136,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "load/07",
-        "a-group-that-is-gone",
+        "empty-group-stays-deleted",
         RELOAD,
         "A reloaded group without members or offsets is deleted permanently.",
         |s| {

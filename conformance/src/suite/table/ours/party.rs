@@ -167,7 +167,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/03",
-        "a-member-is-lost-on-the-way",
+        "membership-changes-during-sync",
         CLASSIC,
         "A member waiting in SyncGroup must rejoin when another member joins or leaves.",
         |s| {
@@ -185,7 +185,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/04",
-        "an-id-that-nobody-uses",
+        "pending-member-expires",
         "KIP-394: a pending member is awaited for one session timeout",
         "A rebalance waits for a pending member for exactly its session timeout.",
         |s| {
@@ -215,7 +215,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/05",
-        "sessions-and-rebalances",
+        "session-and-rebalance-timeouts",
         CLASSIC,
         "A member waiting in JoinGroup does not expire; one that does not rejoin is removed at the rebalance timeout.",
         |s| {
@@ -266,7 +266,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/07",
-        "a-silent-follower",
+        "follower-session-timeout",
         CLASSIC,
         "A member's session timeout triggers a rebalance.",
         |s| {
@@ -358,7 +358,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/10",
-        "the-protocol-that-most-like",
+        "protocol-selection",
         CLASSIC,
         "Among the protocols that all members support, the one with the most votes is selected.",
         |s| {
@@ -393,7 +393,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/11",
-        "a-group-that-is-read-back",
+        "group-survives-a-restart",
         "KIP-98: state is rebuilt from the log",
         "Members, leader, protocol and assignments survive clean and unclean restarts.",
         |s| {
@@ -419,7 +419,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "party/12",
-        "a-generation-that-is-not-written",
+        "group-metadata-append-fails",
         "GroupMetadataManager: a SyncGroup whose record fails resets the assignment and begins a rebalance",
         "If the group metadata append fails, the assignment is discarded and members rejoin.",
         |s| {

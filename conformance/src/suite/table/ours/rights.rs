@@ -17,7 +17,7 @@ const NO_TWO_PHASE: Rights = Rights {
 pub(super) const CASES: &[Case] = &[
     ours(
         "rights/01",
-        "who-may-not-is-told",
+        "unauthorized-requests",
         "KIP-98, KIP-939: authorization comes first",
         "Unauthorized requests are rejected; two-phase commit needs its own permission and setting.",
         |s| {
@@ -45,7 +45,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "rights/02",
-        "what-the-log-cannot-hold",
+        "tv2-requests-at-tv0",
         "observed on Kafka 4.4.0 (FINDINGS-kafka-4.4, D6)",
         "At transaction.version 0, TV2 requests that need an append are rejected; TV1 requests succeed.",
         |s| {
@@ -67,7 +67,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "rights/03",
-        "what-is-kept-for-another-session",
+        "keep-prepared-needs-tv2",
         "KIP-939: keepPreparedTxn requires transaction.version 2",
         "Below transaction.version 2, a new instance cannot resume a prepared transaction.",
         |s| {

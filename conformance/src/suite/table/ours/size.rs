@@ -35,7 +35,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/02",
-        "damaged-batches",
+        "malformed-batches",
         LIMITS,
         "A malformed batch is rejected without effect.",
         |s| {
@@ -64,7 +64,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/03",
-        "every-offset-of-a-group",
+        "offset-fetch-of-all-partitions",
         LIMITS,
         "OffsetFetch for all partitions covers those with a committed offset, stable or not, and omits those with only a pending one.",
         |s| {
@@ -85,7 +85,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/04",
-        "words-beside-an-offset",
+        "offset-metadata-limit",
         LIMITS,
         "An offset may carry 4,096 bytes of metadata, and no more.",
         |s| {
@@ -96,7 +96,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/05",
-        "timeouts-that-may-be-asked-for",
+        "transaction-timeout-limits",
         LIMITS,
         "A transaction timeout is above 0 and at most transaction.max.timeout.ms.",
         |s| {
@@ -117,7 +117,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/06",
-        "an-unknown-partition-spoils-the-request",
+        "unknown-partition-fails-the-request",
         LIMITS,
         "If one partition is unknown, none is added.",
         |s| {
@@ -155,7 +155,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/10",
-        "blocks-that-cannot-be-used",
+        "invalid-producer-id-blocks",
         "KIP-98: a producer ID is given once",
         "A repeated, empty or overflowing block is rejected, and another is requested.",
         |s| {
@@ -199,7 +199,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "size/08",
-        "the-longest-id",
+        "transactional-id-length-limit",
         LIMITS,
         "A transactional ID may have 32,767 bytes, the limit of its record key.",
         |s| s.init_long(32_767, "NONE"),

@@ -12,7 +12,7 @@ const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
 pub(super) const CASES: &[Case] = &[
     ours(
         "time/01",
-        "the-timer-aborts",
+        "transaction-timeout-aborts",
         TIME,
         "A transaction that is open for longer than its timeout is aborted, and not before.",
         |s| {
@@ -70,7 +70,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/04",
-        "idle-producers-are-forgotten",
+        "idle-producer-state-expires",
         TIME,
         "A producer that was idle for a day may start at any sequence, unless it has an open transaction.",
         |s| {
@@ -104,7 +104,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/06",
-        "a-silent-member-is-dropped",
+        "session-timeout-removes-member",
         TIME,
         "A member is removed after its session timeout, leaving the group empty.",
         |s| {
@@ -119,7 +119,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/07",
-        "to-the-millisecond",
+        "transaction-timeout-boundary",
         TIME,
         "A transaction is aborted only once its timeout is exceeded; the duration filter is also strict.",
         |s| {
@@ -147,7 +147,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/08",
-        "ids-to-the-millisecond",
+        "id-expiration-boundary",
         TIME,
         "An idle transactional ID is retained for exactly a week.",
         |s| {
@@ -161,7 +161,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/09",
-        "members-to-the-millisecond",
+        "session-timeout-boundary",
         TIME,
         "A heartbeat restarts the session timeout, after which the member is removed.",
         |s| {
@@ -179,7 +179,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/10",
-        "offsets-to-the-millisecond",
+        "offset-retention-boundary",
         TIME,
         "An offset is kept for a week after its commit, or after its group became empty.",
         |s| {
@@ -211,7 +211,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "time/12",
-        "an-empty-group-that-is-read-back",
+        "offset-retention-survives-a-restart",
         "KIP-211: offsets of a group that has become empty are kept for offsets.retention.minutes from then on",
         "The time at which a group became empty survives a restart, and offset retention counts from it.",
         |s| {

@@ -12,7 +12,7 @@ const AN_HOUR: Duration = Duration::from_secs(3600);
 pub(super) const CASES: &[Case] = &[
     ours(
         "undone/01",
-        "a-decision-outlives-its-coordinator",
+        "prepared-transaction-survives-a-crash",
         "KIP-98: a coordinator that loads a prepared transaction sends its markers",
         "A prepared transaction is completed by the next coordinator after a crash.",
         |s| {
@@ -31,7 +31,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "undone/02",
-        "a-marker-that-the-disk-refuses",
+        "failed-marker-is-retried",
         "KIP-98: markers are sent until they are written",
         "A marker that a partition cannot write is sent again, and the transaction completes.",
         |s| {
@@ -48,7 +48,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "undone/03",
-        "a-marker-for-a-topic-that-is-gone",
+        "marker-for-a-deleted-topic",
         "TransactionMarkerChannelManager: an unknown partition is treated as deleted, and skipped",
         "A prepared transaction completes even if its topic is deleted before the marker is written.",
         |s| {
@@ -63,7 +63,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     ours(
         "undone/04",
-        "a-clock-that-is-set-back",
+        "clock-steps-back",
         "KAFKA-5415, KAFKA-8803: timestamps need not be monotonic",
         "A transaction completes, and the next begins, after the broker's clock steps back.",
         |s| {

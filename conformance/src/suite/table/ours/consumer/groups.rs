@@ -7,7 +7,7 @@ use crate::suite::wire::GroupMember;
 pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/40",
-        "deletions",
+        "delete-group-and-offsets",
         "ConsumerGroup.validateDeleteGroup, isSubscribedToTopic",
         "A group with members cannot be deleted, nor can the offsets of its subscribed topics.",
         |s| {
@@ -29,7 +29,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/41",
-        "lists",
+        "list-and-describe-groups",
         "KIP-848: ListGroups",
         "ListGroups filters consumer groups by type and state; DescribeGroups does not find them.",
         |s| {
@@ -38,9 +38,9 @@ pub(super) const CASES: &[Case] = &[
             s.listed(&[], &[], "consumer Stable consumer")?;
             s.listed(&["consumer"], &["stable"], "consumer Stable consumer")?;
             s.listed(&["Consumer"], &[], "consumer Stable consumer")?;
-            s.listed(&["classic"], &[], "not there")?;
-            s.listed(&["strange"], &[], "not there")?;
-            s.listed(&["consumer"], &["Empty"], "not there")?;
+            s.listed(&["classic"], &[], "not listed")?;
+            s.listed(&["strange"], &[], "not listed")?;
+            s.listed(&["consumer"], &["Empty"], "not listed")?;
             s.described_by_the_old_request("GROUP_ID_NOT_FOUND Dead")?;
             s.pulse(&mut a, LEAVE, &["epoch -1"])?;
             s.listed(
@@ -53,7 +53,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/42",
-        "from-one-protocol-to-the-other",
+        "empty-group-changes-protocol",
         "KIP-848: an empty group changes its protocol",
         "An empty group accepts members of either protocol and keeps its offsets.",
         |s| {
@@ -86,7 +86,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/43",
-        "the-old-requests",
+        "classic-requests",
         "GroupMetadataManager.classicGroupLeaveToConsumerGroup",
         "LeaveGroup removes members by member ID or instance ID; Heartbeat and SyncGroup reject them.",
         |s| {

@@ -6,7 +6,7 @@ use crate::suite::stage::{Beat, HAS, JOIN, KEEP, LEAVE, Owned};
 pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/01",
-        "alone",
+        "single-member",
         "KIP-848: ConsumerGroupHeartbeat",
         "A sole member is assigned all partitions immediately; an unchanged assignment is not resent.",
         |s| {
@@ -30,7 +30,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/02",
-        "two",
+        "revocation-before-assignment",
         "KIP-848: Rebalance Process",
         "A second member receives a partition only after the first has revoked it.",
         |s| {
@@ -52,7 +52,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/03",
-        "one-leaves",
+        "member-leaves",
         "KIP-848: Rebalance Process",
         "A leaving member's partitions are assigned to the remaining member.",
         |s| {
@@ -66,7 +66,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/04",
-        "a-lost-answer",
+        "heartbeat-retry",
         "ConsumerGroup: the previous epoch is valid if the member owns only assigned partitions",
         "A heartbeat may be retried with the previous epoch; any other epoch fences the member.",
         |s| {
@@ -93,7 +93,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/05",
-        "strangers",
+        "unknown-group-or-member",
         "KIP-848: ConsumerGroupHeartbeat, errors",
         "Only a joining heartbeat creates a group or member.",
         |s| {
@@ -114,7 +114,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/06",
-        "who-gives-ids",
+        "member-id-generation",
         "KIP-1082: clients generate member IDs from version 1",
         "Version 0 generates a missing member ID; version 1 does not.",
         |s| {
@@ -136,7 +136,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/07",
-        "invalid",
+        "invalid-heartbeats",
         "GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid",
         "An invalid heartbeat is rejected and creates no group.",
         |s| {
@@ -209,7 +209,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/08",
-        "one-that-keeps-what-it-is-to-give-up",
+        "revocation-timeout",
         "KIP-848: Rebalance Timeout",
         "A member that does not revoke within the rebalance timeout is removed, and its partitions are reassigned.",
         |s| {
@@ -229,7 +229,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/09",
-        "three",
+        "uniform-assignor",
         "KIP-848: Server-side assignors",
         "The uniform assignor balances partitions and moves as few as possible.",
         |s| {

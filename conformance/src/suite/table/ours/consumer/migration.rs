@@ -8,7 +8,7 @@ const POLICY: &str = "KIP-848: group.consumer.migration.policy is bidirectional"
 pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/44",
-        "there-and-back",
+        "online-upgrade-and-downgrade",
         POLICY,
         "Members of both protocols share the partitions; the group downgrades when its last KIP-848 member leaves.",
         |s| {
@@ -63,7 +63,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/46",
-        "what-cannot-be-shared",
+        "unparsable-metadata-prevents-upgrade",
         "ConsumerGroup.fromClassicGroup",
         "A group whose member metadata cannot be parsed stays classic.",
         |s| {

@@ -9,7 +9,7 @@ const COMMIT: &str = "ConsumerGroup.validateOffsetCommit";
 pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/30",
-        "commits",
+        "offset-commit-epoch",
         COMMIT,
         "A non-empty group accepts commits only from a member at its epoch.",
         |s| {
@@ -35,7 +35,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/31",
-        "an-older-epoch",
+        "offset-commit-at-older-epoch",
         "KIP-1251: Assignment epochs for consumer groups",
         "An older member epoch is valid for partitions that the member has owned since then.",
         |s| {
@@ -56,7 +56,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/32",
-        "fetches",
+        "offset-fetch-epoch",
         "ConsumerGroup.validateOffsetFetch",
         "OffsetFetch requires the current member epoch, or none.",
         |s| {
@@ -74,7 +74,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/33",
-        "in-a-transaction",
+        "txn-offset-commit-epoch",
         COMMIT,
         "TxnOffsetCommit validates the member epoch as a generation.",
         |s| {

@@ -6,7 +6,7 @@ use crate::suite::stage::{Beat, HAS, JOIN, KEEP, LEAVE, PAUSE};
 pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/10",
-        "a-static-member",
+        "static-member-replacement",
         "KIP-848: Static Membership",
         "An instance ID is released only by a temporary leave, and its next member inherits the assignment.",
         |s| {
@@ -57,7 +57,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/11",
-        "away",
+        "absent-static-member",
         "KIP-848: Static Membership",
         "An absent static member keeps its partitions, and revokes them when it returns.",
         |s| {
@@ -79,7 +79,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/12",
-        "back-with-other-topics",
+        "static-member-changes-subscription",
         "GroupMetadataManager.replaceMember",
         "A static member that returns with another subscription bumps the group epoch.",
         |s| {
@@ -99,7 +99,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/13",
-        "on-the-way",
+        "partitions-pending-revocation",
         "CurrentAssignmentBuilder: UNREVOKED_PARTITIONS",
         "A member can commit partitions pending revocation; rejoining counts as revoking them.",
         |s| {

@@ -13,7 +13,7 @@ const MATCH: Beat = Beat {
 pub(super) const CASES: &[Case] = &[
     consumer(
         "consumer/20",
-        "by-an-expression",
+        "regex-subscription",
         "KIP-848: SubscribedTopicRegex",
         "A regex subscription takes effect once it is resolved; an invalid regex is rejected.",
         |s| {
@@ -52,7 +52,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/21",
-        "names-and-an-expression",
+        "names-and-regex",
         "KIP-848: SubscribedTopicRegex",
         "Topic names and a regex combine; the regex must match the whole name.",
         |s| {
@@ -73,7 +73,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/22",
-        "by-range",
+        "range-assignor",
         "KIP-848: Server-side assignors",
         "The range assignor co-partitions topics; the assignor that most members request is used.",
         |s| {
@@ -107,7 +107,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/23",
-        "a-topic-that-comes-and-grows",
+        "topic-created-and-expanded",
         "KIP-848: Group epoch",
         "Creating or expanding a subscribed topic bumps the group epoch and assigns the new partitions.",
         |s| {
@@ -127,7 +127,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/24",
-        "a-topic-that-goes",
+        "topic-deleted",
         "KIP-848: Group epoch",
         "A deleted topic is removed from the assignment.",
         |s| {
@@ -145,7 +145,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/25",
-        "other-topics",
+        "subscription-change",
         "CurrentAssignmentBuilder.updateCurrentAssignment",
         "A changed subscription revokes the old topics immediately, and assigns the new one in the next epoch.",
         |s| {
@@ -170,7 +170,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/26",
-        "nothing-to-read",
+        "empty-subscription",
         "ModernGroup: the first epoch is 1",
         "A member with an empty subscription joins at the first epoch.",
         |s| {
@@ -186,7 +186,7 @@ pub(super) const CASES: &[Case] = &[
     ),
     consumer(
         "consumer/27",
-        "a-topic-that-is-made-anew",
+        "topic-recreated",
         "KIP-516: a recreated topic has a new ID",
         "A subscriber of a recreated topic is assigned the new topic's partitions.",
         |s| {
