@@ -134,7 +134,7 @@ fn the_tutorials_producer_commits_to_both_topics() {
 
 /// Classic and KIP-848 members replace each other in a running group, and each record is copied exactly once.
 #[test]
-fn a_group_changes_its_protocol_while_it_works() {
+fn a_running_group_migrates_between_classic_and_kip_848() {
     let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
     for broker in [Broker::Kafka, Broker::Ours] {
         let Some(running) = start(broker) else {

@@ -60,7 +60,7 @@ fn keeps_its_word(
 const PAUSE: Trouble = Trouble::Pause(Duration::from_millis(1500));
 
 #[test]
-fn apache_kafka_keeps_its_word_through_crashes() {
+fn apache_kafka_keeps_transactions_atomic_and_durable_through_crashes() {
     match KafkaServer::start(&KafkaConfig::one_node(2)) {
         Ok(server) => {
             let troubles = [Trouble::Kill, PAUSE, Trouble::Kill, Trouble::Kill];
@@ -75,7 +75,7 @@ fn apache_kafka_keeps_its_word_through_crashes() {
 }
 
 #[test]
-fn our_own_broker_keeps_its_word_through_fifty_crashes() {
+fn fencepost_keeps_transactions_atomic_and_durable_through_fifty_crashes() {
     const HOUR: i64 = 3_600_000;
     let five = |clock| {
         let step = Trouble::ClockStep(clock);

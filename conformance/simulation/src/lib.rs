@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_has_one_history() {
+    fn a_seed_determines_the_history() {
         for seed in 0..5 {
             let plan = Plan::new(seed);
             let [first, second] = [simulate(&plan), simulate(&plan)];
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn members_process_by_either_protocol_and_by_both() {
+    fn groups_commit_offsets_under_classic_consumer_and_mixed_protocols() {
         use history::{Kind, What};
         let (mut processed, mut runs) = ([0, 0, 0], [0, 0, 0]);
         for seed in 0..150 {
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_breaks_and_much_goes_wrong() {
+    fn every_kind_of_fault_is_injected_without_a_violation() {
         let mut counts = Counts::default();
         for seed in 0..40 {
             let outcome = simulate(&Plan::new(seed));

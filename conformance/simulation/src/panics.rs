@@ -34,7 +34,7 @@ mod tests {
     use super::caught;
 
     #[test]
-    fn a_panic_says_where_and_why() {
+    fn a_caught_panic_has_its_location_and_message() {
         assert_eq!(caught(|| 1), Ok(1));
         let said = caught(|| panic!("no")).expect_err("it panics");
         assert!(said.contains("panics.rs") && said.contains("no"), "{said}");

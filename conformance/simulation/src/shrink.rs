@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_part_can_be_left_out() {
+    fn shrinking_can_remove_each_part_of_a_plan() {
         let plan = Plan::new(4);
         let all = parts(&plan);
         assert!(all > 2);

@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_line_is_read_and_written_as_it_was() {
+    fn recorded_response_files_round_trip() {
         for cluster in &CLUSTERS {
             let lines: Vec<String> = cluster
                 .stories()

@@ -75,7 +75,7 @@ fn decided(offset: i64, result: TransactionResult) -> Flaw {
 }
 
 #[test]
-fn transactions_with_their_markers_are_fine() {
+fn transactions_with_markers_have_no_findings() {
     // A marker has the next epoch under TV2, and the same epoch under TV1.
     let second = Log::default().data(1, 0, 0).data(2, 4, 0).data(1, 0, 1);
     let second = second
@@ -95,7 +95,7 @@ fn transactions_with_their_markers_are_fine() {
 }
 
 #[test]
-fn a_missing_marker_shows_when_its_producer_goes_on() {
+fn a_missing_marker_is_detected_at_the_producers_next_epoch() {
     let log = Log::default().data(1, 0, 0).data(1, 0, 1).data(1, 1, 0);
     assert_eq!(log.found(), [(0, Flaw::Unmarked(None))]);
     let log = log.marker(1, 2, Commit);
@@ -105,13 +105,13 @@ fn a_missing_marker_shows_when_its_producer_goes_on() {
 }
 
 #[test]
-fn a_fenced_producer_shows() {
+fn a_write_with_a_stale_producer_epoch_is_detected() {
     let log = Log::default().data(1, 3, 0).marker(1, 4, Abort);
     assert_eq!(log.data(1, 3, 1).found(), [(2, Flaw::Late)]);
 }
 
 #[test]
-fn a_batch_that_is_there_twice_shows() {
+fn a_duplicate_batch_is_detected() {
     let log = Log::default().data(1, 0, 0).data(1, 0, 1).data(1, 0, 0);
     assert_eq!(log.found(), [(2, Flaw::Repeated(Offset::new(0)))]);
     // Sequences restart in each epoch.
@@ -120,7 +120,7 @@ fn a_batch_that_is_there_twice_shows() {
 }
 
 #[test]
-fn segments_are_read_in_order_up_to_a_batch_that_is_being_written() {
+fn segments_are_read_in_order_and_only_the_last_may_be_truncated() {
     let folder = tempfile::tempdir().expect("a folder");
     let log = Log::default()
         .data(1, 0, 0)

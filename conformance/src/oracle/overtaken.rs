@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_is_refused_only_while_a_marker_of_its_epoch_may_overtake_it() {
+    fn produce_may_be_rejected_only_while_a_marker_of_its_epoch_is_in_flight() {
         let mut oracle = Oracle::new(Rules::kafka(TransactionVersion::Tv2));
         let init = Message::InitProducerId(InitProducerId {
             correlation: oracle.correlation(),

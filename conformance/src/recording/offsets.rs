@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_is_given_up_may_have_committed_whatever_it_staged() {
+    fn an_abandoned_id_may_have_committed_any_offset_that_it_submitted() {
         let mut groups = Groups::default();
         groups.begin_empty();
         let (own, others) = (("t".to_owned(), 0), ("t".to_owned(), 1));

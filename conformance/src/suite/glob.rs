@@ -37,7 +37,7 @@ mod tests {
     use super::matches;
 
     #[test]
-    fn ids_areas_and_patterns() {
+    fn globs_match_ids_areas_and_wildcards() {
         assert!(matches("end/07", "end/07"));
         assert!(matches("end", "end/07"));
         assert!(matches("end/*", "end/07"));

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_with_reasons() {
+    fn case_ids_are_parsed_with_their_reasons() {
         let known =
             KnownFailures::parse("# ours\nend/21  # KAFKA-20785\n\ninit/01\n").expect("reads");
         assert_eq!(known.reason("end/21"), Some("KAFKA-20785"));
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_id_is_named_with_its_line() {
+    fn an_unknown_case_id_is_reported_with_its_line() {
         let error = KnownFailures::parse("init/01\nend/99 # gone\n").expect_err("no such case");
         assert_eq!(error.line, 2);
     }

@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_answer_fails_unless_it_is_known_or_only_a_may() {
+    fn a_wrong_response_fails_unless_it_is_a_known_failure_or_optional() {
         let must = first(Level::Core);
         let may = Case {
             requirement: Requirement::May,
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_judged_is_never_a_failure() {
+    fn a_skipped_or_inconclusive_case_is_not_a_failure() {
         let must = first(Level::Core);
         let skip = Some(Stop::Skip("no EndTxn v5".to_owned()));
         assert_eq!(judged(&must, skip, Some("ours")).0, Verdict::Skip);
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_cannot_say_whether_a_rule_is_kept_is_not_as_expected() {
+    fn an_inconclusive_must_or_should_case_keeps_the_run_from_passing() {
         let case = |requirement: Requirement, verdict| CaseResult {
             id: String::new(),
             name: String::new(),
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn patterns_reach_every_level_and_no_pattern_means_core() {
+    fn patterns_select_from_every_level_and_the_default_is_core() {
         let plain = chosen(&Options::default()).expect("cases");
         assert!(plain.iter().all(|case| case.level == Level::Core));
         let globs = Options {

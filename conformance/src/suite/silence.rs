@@ -52,7 +52,7 @@ mod tests {
     use crate::suite::wire::WireError;
 
     #[test]
-    fn only_silence_in_a_row_ends_a_run() {
+    fn only_consecutive_timeouts_abandon_a_run() {
         let no_answer: Stop = WireError::Io(Error::from(ErrorKind::WouldBlock)).into();
         let garbage: Stop = WireError::Malformed("ends too early".to_owned()).into();
         let skipped = Stop::Skip("the broker lacks EndTxn v5".to_owned());

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn results_are_in_order_and_who_kills_the_broker_is_alone() {
+    fn results_are_in_order_and_disruptive_cases_run_alone() {
         let all = super::super::all();
         let pace = Pace {
             at_once: 4,
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_to_the_first_bad_case_ends_there() {
+    fn a_fail_fast_run_stops_at_the_first_failure() {
         let all = super::super::all();
         let pace = Pace {
             at_once: 1,

@@ -107,7 +107,7 @@ fn transaction_version_0() {
 
 /// Two-phase commit is disabled by default, and enable2Pc then returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
 #[test]
-fn two_phase_commit_that_is_not_enabled() {
+fn enable_2pc_is_unauthorized_while_two_phase_commit_is_disabled() {
     let _turn = Turn::wait();
     let disabled = ("transaction.two.phase.commit.enable", "false");
     let config = KafkaConfig {
@@ -298,7 +298,7 @@ fn offer(stream: &mut TcpStream, correlation: [u8; 4]) {
 }
 
 #[test]
-fn no_broker_at_all() {
+fn a_peer_without_a_valid_api_versions_response_is_not_a_broker() {
     let silent: fn(&mut TcpStream) = |_| std::thread::sleep(Duration::from_secs(2));
     let closing: fn(&mut TcpStream) = |_| {};
     let garbage: fn(&mut TcpStream) = |stream| {
@@ -316,7 +316,7 @@ fn no_broker_at_all() {
 }
 
 #[test]
-fn a_broker_that_lies_after_its_first_answer() {
+fn malformed_or_missing_responses_after_api_versions_never_pass() {
     let nonsense: fn(&mut TcpStream) = |stream| {
         while let Some((correlation, key)) = request(stream) {
             match key {

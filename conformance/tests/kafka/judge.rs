@@ -45,12 +45,12 @@ fn held_tour(transaction_version: i16) {
 }
 
 #[test]
-fn tour_over_a_held_log_at_transaction_version_2() {
+fn tour_with_replication_blocked_at_transaction_version_2() {
     held_tour(2);
 }
 
 #[test]
-fn tour_over_a_held_log_at_transaction_version_1() {
+fn tour_with_replication_blocked_at_transaction_version_1() {
     held_tour(1);
 }
 
@@ -65,12 +65,12 @@ fn a_leader_is_halted(transaction_version: i16) {
 }
 
 #[test]
-fn a_leader_is_halted_at_transaction_version_2() {
+fn end_txn_with_a_paused_leader_at_transaction_version_2() {
     a_leader_is_halted(2);
 }
 
 #[test]
-fn a_leader_is_halted_at_transaction_version_1() {
+fn end_txn_with_a_paused_leader_at_transaction_version_1() {
     a_leader_is_halted(1);
 }
 
@@ -165,7 +165,7 @@ const ASKED_OF_KAFKA_TOO: [&str; 54] = [
 ];
 
 #[test]
-fn cases_of_our_own_broker() {
+fn fencepost_specific_cases_pass_on_kafka() {
     let _turn = Turn::wait();
     let Some(judge) = judge(Configuration::OneNode, 2) else {
         return;
@@ -182,7 +182,7 @@ fn cases_of_our_own_broker() {
 
 #[test]
 #[ignore = "ten minutes: 100,000 exchanges"]
-fn a_hundred_thousand_exchanges() {
+fn random_walks_of_100_000_requests_pass() {
     let _turn = Turn::wait();
     let Some(judge) = judge(Configuration::OneNode, 2) else {
         return;

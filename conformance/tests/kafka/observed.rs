@@ -74,11 +74,11 @@ fn kafkas_own_clients(level: i16, version: TransactionVersion) {
 }
 
 #[test]
-fn kafkas_own_clients_are_a_behaviour_of_the_model_at_transaction_version_2() {
+fn a_java_client_recording_validates_at_transaction_version_2() {
     kafkas_own_clients(2, TransactionVersion::Tv2);
 }
 
 #[test]
-fn kafkas_own_clients_are_a_behaviour_of_the_model_at_transaction_version_1() {
+fn a_java_client_recording_validates_at_transaction_version_1() {
     kafkas_own_clients(1, TransactionVersion::Tv1);
 }

@@ -49,7 +49,7 @@ fn told(
 }
 
 #[test]
-fn what_a_client_is_told_depends_on_its_neighbours_version() {
+fn transaction_abortable_depends_on_a_concurrent_clients_version() {
     const OLD: &str = "INVALID_TXN_STATE";
     const NEW: &str = "TRANSACTION_ABORTABLE";
     let _turn = Turn::wait();

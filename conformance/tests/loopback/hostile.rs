@@ -58,7 +58,7 @@ fn throw(broker: &Loopback, bytes: &[u8]) {
 }
 
 #[test]
-fn hostile_bytes_end_a_connection_and_nothing_else() {
+fn malformed_requests_do_not_crash_or_hang_the_broker() {
     let broker = broker(TransactionVersion::V2);
     let versions = offered(&mut open(&broker));
     throw(&broker, &[0x7f; 64]);
@@ -99,7 +99,7 @@ fn hostile_bodies() -> Vec<Vec<u8>> {
 
 /// Kafka closes the connection on an unsupported API version, except for ApiVersions (KIP-511).
 #[test]
-fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
+fn an_unsupported_api_versions_request_gets_a_v0_error_response() {
     let broker = broker(TransactionVersion::V1);
     let mut connection = open(&broker);
     let frame = Frame {

@@ -55,7 +55,7 @@ fn told(events: &[Event], refusal: &Refusal) -> String {
 }
 
 #[test]
-fn every_case_leaves_a_behaviour_of_the_model() {
+fn the_internal_recording_of_every_case_validates() {
     for level in [TransactionVersion::V2, TransactionVersion::V1] {
         for cases in [Level::Full, Level::Admin, Level::TwoPhase, Level::Fault] {
             let events = logged(level, Tamper::NONE, |address| {
@@ -71,7 +71,7 @@ fn every_case_leaves_a_behaviour_of_the_model() {
 
 /// The model also accepts the same cases recorded by a proxy, which sees only client traffic.
 #[test]
-fn every_case_is_recorded_as_a_behaviour_of_the_model() {
+fn the_proxy_recording_of_every_case_validates() {
     let (mut offsets, mut two_phase) = (0, 0);
     for cases in [Level::Full, Level::Admin, Level::TwoPhase, Level::Fault] {
         let broker = Loopback::start(LoopbackConfig::new(V2)).expect("a free port");
@@ -180,7 +180,7 @@ fn one(id: &str) -> Options {
 }
 
 #[test]
-fn a_fault_is_refused_at_the_first_event_that_shows_it() {
+fn the_validator_rejects_injected_faults() {
     for ((fault, id, tamper), (same, says)) in FAULTS.into_iter().zip(SAYS) {
         assert_eq!(fault, same);
         let events = logged(V2, tamper, |address| {
@@ -282,7 +282,7 @@ const HIDDEN: [Hidden; 4] = [
 ];
 
 #[test]
-fn what_only_the_cores_see_is_refused_too() {
+fn transaction_log_faults_are_detected_only_with_internal_events() {
     for (fault, coordinator_asks, says) in HIDDEN {
         let tamper = Tamper {
             coordinator_asks,

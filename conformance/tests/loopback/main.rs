@@ -72,7 +72,7 @@ fn transaction_version_1() {
 
 /// `--probe` predicts how many cases run on a single broker, with and without two-phase commit.
 #[test]
-fn a_probe_counts_what_a_run_plays() {
+fn the_probe_predicts_how_many_cases_run() {
     let broker = broker(TransactionVersion::V2);
     let every = &[Level::Full, Level::Admin, Level::TwoPhase][..];
     for (two_phase, levels) in [(true, every), (false, &[Level::TwoPhase])] {
@@ -97,7 +97,7 @@ fn a_probe_counts_what_a_run_plays() {
 
 /// Two concurrent runs on a shared broker both pass, and affect neither each other nor the other tenant.
 #[test]
-fn safe_on_a_shared_broker() {
+fn concurrent_runs_do_not_affect_a_shared_broker() {
     for version in [TransactionVersion::V2, TransactionVersion::V1] {
         let broker = broker(version);
         let mut neighbour = Neighbour::begin(broker.address());
@@ -131,7 +131,7 @@ fn consumer_groups() {
 
 /// 98,304 InitProducerIds: the epochs of three producer ids.
 #[test]
-fn epochs_to_their_end() {
+fn epoch_exhaustion_cases_pass() {
     let broker = broker(TransactionVersion::V2);
     assert_eq!(all_pass(broker.address(), Level::Slow).skipped, 0);
 }

@@ -38,7 +38,7 @@ fn ends_with(case: &CaseResult, request: &str, answer: &str) {
 }
 
 #[test]
-fn an_answer_that_is_cut_short_is_told_with_its_request() {
+fn a_truncated_response_is_reported_with_its_request() {
     // The correlation id and the header's tags are left.
     let cut: Change = |key, answer| {
         if key == END_TXN {
@@ -63,7 +63,7 @@ fn an_answer_that_is_cut_short_is_told_with_its_request() {
 const PATIENCE: Duration = Duration::from_secs(5);
 
 #[test]
-fn an_answer_that_does_not_come_is_told_with_its_request() {
+fn a_missing_response_is_reported_with_its_request() {
     let report = judged(|key, _| key != END_TXN, &["end/04"], PATIENCE);
     let case = &report.cases[0];
     assert_eq!(case.verdict, Verdict::Inconclusive);
@@ -74,7 +74,7 @@ fn an_answer_that_does_not_come_is_told_with_its_request() {
 
 /// The report names the failed routing request, and the run does not time out in every remaining case.
 #[test]
-fn a_run_without_answers_is_given_up() {
+fn a_run_on_an_unresponsive_broker_is_abandoned() {
     let report = judged(|key, _| key != FIND_COORDINATOR, &["end"], PATIENCE);
     let (asked, rest) = report.cases.split_at(3);
     for case in asked {
@@ -96,7 +96,7 @@ fn a_run_without_answers_is_given_up() {
 
 /// Cases that need a missing API are skipped, so the totals alone would suggest a correct broker.
 #[test]
-fn a_broker_without_a_request_of_transactions_is_told_so() {
+fn a_missing_transaction_api_is_reported() {
     let without: Change = |_, answer| {
         // In ApiVersions, replace EndTxn v0 to v5 with an unknown API key.
         between::replace(answer, &[0, 26, 0, 0, 0, 5], &[3, 231, 0, 0, 0, 5]);

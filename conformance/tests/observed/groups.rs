@@ -75,7 +75,7 @@ fn refused_at(run: &Recording, event: usize, word: &str) {
 }
 
 #[test]
-fn offsets_are_told_once_they_are_decided() {
+fn offset_fetch_of_a_committed_transactional_offset_validates() {
     let mut run = honest();
     run.offset(true, 7, 0);
     let validator = judged(&run.events).unwrap_or_else(|refusal| panic!("{refusal}"));
@@ -84,21 +84,21 @@ fn offsets_are_told_once_they_are_decided() {
 }
 
 #[test]
-fn an_aborted_offset_is_refused() {
+fn an_aborted_offset_is_rejected() {
     let mut run = honest();
     let told = run.offset(true, 9, 0);
     refused_at(&run, told, "offset 7");
 }
 
 #[test]
-fn an_offset_from_nowhere_is_refused() {
+fn an_offset_that_was_never_committed_is_rejected() {
     let mut run = honest();
     let told = run.offset(false, 8, 0);
     refused_at(&run, told, "never committed");
 }
 
 #[test]
-fn a_lost_commit_is_refused() {
+fn a_lost_offset_commit_is_rejected() {
     let mut run = Recording::default();
     run.offset(true, -1, 0);
     let producer = run.init("a");
@@ -110,7 +110,7 @@ fn a_lost_commit_is_refused() {
 
 /// Only a timeout explains the stable response, and then the commit cannot succeed.
 #[test]
-fn an_undecided_offset_that_was_passed_over_is_refused_at_its_commit() {
+fn a_stable_fetch_that_ignores_a_pending_offset_is_rejected_at_end_txn() {
     let mut run = Recording::default();
     run.offset(true, -1, 0);
     let producer = run.init("a");
@@ -122,14 +122,14 @@ fn an_undecided_offset_that_was_passed_over_is_refused_at_its_commit() {
 }
 
 #[test]
-fn unstable_is_only_told_to_who_asks_for_it() {
+fn unstable_offset_commit_without_require_stable_is_rejected() {
     let mut run = honest();
     let told = run.offset(false, -1, UNSTABLE);
     refused_at(&run, told, "without require_stable");
 }
 
 #[test]
-fn unstable_without_a_staged_offset_is_refused() {
+fn unstable_offset_commit_without_a_pending_offset_is_rejected() {
     let mut run = honest();
     run.offset(true, 7, 0);
     let told = run.offset(true, -1, UNSTABLE);
@@ -138,7 +138,7 @@ fn unstable_without_a_staged_offset_is_refused() {
 
 /// With two writers to one partition the model cannot order their offsets, but still rules out uncommitted ones.
 #[test]
-fn several_writers_of_an_offset_are_not_confused() {
+fn offset_commits_from_several_clients_validate() {
     let mut run = honest();
     run.commit_plainly(11);
     run.offset(true, 11, 0);
@@ -152,7 +152,7 @@ fn several_writers_of_an_offset_are_not_confused() {
 }
 
 #[test]
-fn a_group_of_kip_848_is_told_of() {
+fn kip_848_requests_are_counted() {
     let mut run = honest();
     let group = GROUP.to_owned();
     run.exchange(Asked::ConsumerGroup { group }, Answered::Plain { error: 0 });
@@ -162,7 +162,7 @@ fn a_group_of_kip_848_is_told_of() {
 
 /// After an operator's marker, validation of its transactional ID is abandoned, and that is reported.
 #[test]
-fn an_operators_marker_gives_its_id_up() {
+fn an_operators_marker_abandons_validation_of_its_id() {
     let mut run = honest();
     let markers = vec![fencepost_conformance::recording::MarkerAsked {
         producer: (1_001, 2),

@@ -182,7 +182,7 @@ fn judged(events: &[Event]) -> Result<Validator, Refusal> {
 }
 
 #[test]
-fn an_honest_run_is_a_behaviour_of_the_model() {
+fn a_correct_recording_validates() {
     let run = honest();
     let validator = judged(&run.events).unwrap_or_else(|refusal| panic!("{refusal}"));
     let summary = validator.summary();
@@ -385,7 +385,7 @@ const CORRUPTIONS: [Corruption; 13] = [
 ];
 
 #[test]
-fn every_corruption_is_refused_at_its_event() {
+fn every_corruption_is_rejected_at_its_event() {
     for (story, corrupt, word) in CORRUPTIONS {
         let mut events = honest().events;
         let shows = corrupt(&mut events);
@@ -410,7 +410,7 @@ fn a_compacted_batch_is_accepted_only_with_expiry() {
 }
 
 #[test]
-fn swapped_answers_are_refused() {
+fn swapped_responses_are_rejected() {
     let mut events = honest().events;
     let ends: Vec<usize> = answers(&mut events)
         .filter(|(_, it)| matches!(it, Answered::Identity { .. }))
@@ -435,7 +435,7 @@ fn swapped_answers_are_refused() {
 /// Measures validation throughput with many transactional IDs, as on a busy broker.
 #[test]
 #[ignore = "a measurement"]
-fn a_million_events() {
+fn validation_throughput_over_a_million_events() {
     let mut run = Recording::default();
     let places = [place(0), place(1)];
     let mut identities: Vec<(String, Pair)> = Vec::new();

@@ -41,7 +41,7 @@ fn taken_over(client: Pair, ongoing: Option<Pair>) -> (Recording, usize) {
 }
 
 #[test]
-fn a_prepared_transaction_is_kept_and_ended_by_who_took_it_over() {
+fn a_new_instance_commits_a_prepared_transaction() {
     let (mut run, _) = taken_over((1_001, 1), Some((1_001, 0)));
     run.decide((1_001, 1), (1_001, 2));
     let validator = judged(&run.events).unwrap_or_else(|refusal| panic!("{refusal}"));
@@ -50,7 +50,7 @@ fn a_prepared_transaction_is_kept_and_ended_by_who_took_it_over() {
 }
 
 #[test]
-fn the_transaction_that_goes_on_must_be_named() {
+fn keep_prepared_txn_must_return_the_ongoing_producer_id_and_epoch() {
     for ongoing in [None, Some((1_001, 1)), Some((1_002, 0))] {
         let (run, told) = taken_over((1_001, 1), ongoing);
         let refusal = judged(&run.events).expect_err("another transaction");
@@ -59,7 +59,7 @@ fn the_transaction_that_goes_on_must_be_named() {
 }
 
 #[test]
-fn the_new_owner_has_the_next_epoch() {
+fn keep_prepared_txn_must_return_the_next_epoch() {
     for client in [(1_001, 0), (1_001, 2)] {
         let (run, told) = taken_over(client, Some((1_001, 0)));
         let refusal = judged(&run.events).expect_err("a wrong epoch");

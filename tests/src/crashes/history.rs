@@ -192,13 +192,13 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_outcome_may_be_either() {
+    fn an_unknown_outcome_may_be_a_commit_or_an_abort() {
         assert_eq!(shown(&records(0, 0)), []);
         assert_eq!(shown(&(records(0, 0) + &records(2, 6))), []);
     }
 
     #[test]
-    fn each_kind_of_damage_is_found() {
+    fn each_kind_of_violation_is_detected() {
         let committed = records(0, 0);
         let without = |record: &str| committed.replace(record, "");
         assert_eq!(shown(""), [Property::UnseenMessage]);
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_not_judged() {
+    fn excluded_transactions_are_not_checked() {
         let read = records(0, 0) + &records(1, 3);
         let judged = |left_out: BTreeSet<Transaction>| {
             let mut history = History::without(left_out);

@@ -29,7 +29,7 @@ fn refused(arguments: &[&str], expected: &str) {
 }
 
 #[test]
-fn a_rule_changed_by_hand_is_the_mutant_that_changes_it() {
+fn a_rule_override_has_the_digest_of_the_equivalent_mutant() {
     let digest = |arguments: &[&str]| {
         let output = fencepost(
             &[
@@ -59,7 +59,7 @@ fn a_rule_changed_by_hand_is_the_mutant_that_changes_it() {
 }
 
 #[test]
-fn rules_are_changed_together_or_refused() {
+fn rule_overrides_combine_and_contradictory_ones_are_rejected() {
     const CELL: &str = "end_txn.cell=tv2:complete_commit:abort:current:already_done";
     const LATE: &str = "later.late_commit_is_fenced=on";
     let table = |rules: &[&str]| {
@@ -107,7 +107,7 @@ fn rules_are_changed_together_or_refused() {
 }
 
 #[test]
-fn a_scenario_given_as_something_else_is_named() {
+fn a_scenario_file_as_a_positional_argument_suggests_the_option() {
     let file = saved(b"scenario: mine\nP: id 0, send p0\n");
     for command in ["check", "explain", "replay", "explore", "coverage"] {
         refused(
@@ -118,7 +118,7 @@ fn a_scenario_given_as_something_else_is_named() {
 }
 
 #[test]
-fn a_wrong_word_is_usage_and_gets_the_right_one() {
+fn a_misspelt_name_is_a_usage_error_with_a_suggestion() {
     refused(
         &["check", "smoke", "--rule", "end_txn.bump=off"],
         "end_txn.bump_epoch_at_prepare",
@@ -146,7 +146,7 @@ fn a_wrong_word_is_usage_and_gets_the_right_one() {
 }
 
 #[test]
-fn a_table_shows_what_a_changed_rule_decides() {
+fn a_decision_table_reflects_a_rule_override() {
     let table = |arguments: &[&str]| {
         stdout(&fencepost(
             &[&["table", "end_txn", "--rules", "tv2"], arguments].concat(),
@@ -160,7 +160,7 @@ fn a_table_shows_what_a_changed_rule_decides() {
 }
 
 #[test]
-fn a_scenario_is_read_however_it_was_saved() {
+fn a_scenario_file_is_read_in_any_encoding() {
     let printed = stdout(&fencepost(&["scenarios", "timer-once"]));
     let digest = |arguments: &[&str]| {
         let output = fencepost(&[&["check", "--json"], arguments].concat());
@@ -198,7 +198,7 @@ fn a_scenario_is_read_however_it_was_saved() {
 }
 
 #[test]
-fn coverage_shows_what_a_scenario_and_rules_of_ones_own_reach() {
+fn coverage_accepts_scenario_files_and_rule_overrides() {
     let cells = |arguments: &[&str]| {
         let output = fencepost(&[&["coverage", "--json"], arguments].concat());
         assert_eq!(code(&output), 0, "{}", stderr(&output));
@@ -212,7 +212,7 @@ fn coverage_shows_what_a_scenario_and_rules_of_ones_own_reach() {
 }
 
 #[test]
-fn a_state_of_kafkas_tools_is_explained() {
+fn find_hanging_output_is_explained() {
     let hanging = "Topic \tPartition\tProducerId\tProducerEpoch\tCoordinatorEpoch\tStartOffset\tLastTimestamp\tDuration(min)\n\
                    orders\t0        \t3546      \t0            \t-1              \t17         \t1758202920  \t84\n";
     let file = saved(hanging.as_bytes());

@@ -27,7 +27,7 @@ fn path(file: &tempfile::NamedTempFile) -> &str {
 }
 
 #[test]
-fn an_unknown_command_or_flag_is_usage() {
+fn an_unknown_command_or_flag_is_a_usage_error() {
     refused(&["chekc"], "check");
     refused(&["check", "--depht", "3"], "--depht");
     refused(&["check", "--threads", "0"], "0");
@@ -35,27 +35,27 @@ fn an_unknown_command_or_flag_is_usage() {
 }
 
 #[test]
-fn an_unknown_scenario_names_those_that_there_are() {
+fn an_unknown_scenario_lists_the_valid_ones() {
     refused(&["check", "nosuch"], "smoke");
     refused(&["coverage", "nosuch"], "smoke");
     refused(&["conform", "nosuch"], "smoke");
 }
 
 #[test]
-fn a_case_without_a_broker_is_told_how_to_ask_one() {
+fn a_case_id_without_a_broker_suggests_bootstrap() {
     for name in ["end/1?", "end/04", "lso", "nosuch/*"] {
         refused(&["conform", name], "add --bootstrap HOST:PORT");
     }
 }
 
 #[test]
-fn an_unknown_mutant_names_those_that_there_are() {
+fn an_unknown_mutant_lists_the_valid_ones() {
     refused(&["check", "--mutant", "M00"], "M01a");
     refused(&["mutants", "M00"], "M01a");
 }
 
 #[test]
-fn what_a_node_does_not_take_is_usage() {
+fn an_option_that_the_journal_model_lacks_is_a_usage_error() {
     refused(&["check", "nosuch"], "power-cut");
     refused(&["check", "--mutant", "M00"], "J01");
     refused(&["check", "smoke", "--mutant", "J01"], "journal");
@@ -68,18 +68,18 @@ fn what_a_node_does_not_take_is_usage() {
 }
 
 #[test]
-fn unknown_rules_name_those_that_there_are() {
+fn an_unknown_rule_set_lists_the_valid_ones() {
     refused(&["check", "--rules", "tv3"], "tv2");
     refused(&["check", "upgrade", "--rules", "tv1"], "upgrade");
 }
 
 #[test]
-fn an_unknown_table_names_those_that_there_are() {
+fn an_unknown_table_lists_the_valid_ones() {
     refused(&["table", "Nonsense"], "EndTxn");
 }
 
 #[test]
-fn a_table_has_kafkas_name_and_a_traces() {
+fn table_names_ignore_case_and_separators() {
     let printed = |name| {
         let output = fencepost(&["table", name]);
         assert_eq!(code(&output), 0, "{name}: {}", stderr(&output));
@@ -92,12 +92,12 @@ fn a_table_has_kafkas_name_and_a_traces() {
 }
 
 #[test]
-fn a_missing_trace_is_unreadable() {
+fn a_missing_trace_file_is_reported_with_its_path() {
     refused(&["replay", "no/such.trace"], "no/such.trace");
 }
 
 #[test]
-fn an_unknown_word_in_a_trace_is_named_with_its_line() {
+fn an_unknown_token_in_a_trace_is_reported_with_its_line() {
     let file = trace(&["P start", "P dance"]);
     refused(&["replay", path(&file)], "line 8");
     refused(&["replay", path(&file)], "dance");
@@ -106,7 +106,7 @@ fn an_unknown_word_in_a_trace_is_named_with_its_line() {
 }
 
 #[test]
-fn a_step_that_is_not_enabled_is_a_finding_and_says_what_was() {
+fn a_disabled_step_fails_the_replay_and_lists_the_enabled_ones() {
     let file = trace(&["P start", "P start"]);
     let output = fencepost(&["replay", path(&file)]);
     let said = format!(
@@ -119,7 +119,7 @@ fn a_step_that_is_not_enabled_is_a_finding_and_says_what_was() {
 }
 
 #[test]
-fn a_bound_that_is_met_is_never_holds() {
+fn reaching_max_states_gives_an_incomplete_verdict() {
     let output = fencepost(&[
         "check",
         "retry",
@@ -135,7 +135,7 @@ fn a_bound_that_is_met_is_never_holds() {
 }
 
 #[test]
-fn a_broker_that_does_not_answer_has_an_exit_code_of_its_own() {
+fn an_unreachable_broker_exits_with_3() {
     let output = fencepost(&["conform", "--bootstrap", "127.0.0.1:1"]);
     assert_eq!(code(&output), 3, "{}", stderr(&output));
     let output = fencepost(&["conform", "--probe", "127.0.0.1:1"]);

@@ -27,7 +27,7 @@ fn measured(load: &[&str]) -> Option<Value> {
 }
 
 #[test]
-fn records_are_counted_and_a_killed_broker_comes_back() {
+fn record_throughput_and_restart_time_are_measured() {
     let load = [
         "--load",
         "records,restart",
@@ -54,7 +54,7 @@ fn records_are_counted_and_a_killed_broker_comes_back() {
 }
 
 #[test]
-fn what_is_measured_adds_up() {
+fn throughput_latency_and_fsync_counts_are_consistent() {
     let load = ["--producers", "1,4", "--partitions", "3", "--seconds", "1"];
     let load = [&load[..], &["--samples", "1", "--warm-up", "3s"]].concat();
     let Some(report) = measured(&load) else {
@@ -170,7 +170,7 @@ fn the_light_client_commits_over_tls_and_under_acls() {
 }
 
 #[test]
-fn a_flag_that_would_change_nothing_is_refused() {
+fn an_inapplicable_or_invalid_flag_is_rejected() {
     refused(
         &["broker", "--repeats", "2"],
         "--repeats cannot be used with `broker`",

@@ -60,7 +60,7 @@ fn one_thread_and_two_have_the_same_digest() {
 }
 
 #[test]
-fn a_violation_under_a_mutant_is_a_finding() {
+fn a_violation_under_a_mutant_exits_with_1() {
     let output = fencepost(&[
         "check", "smoke", "--rules", "tv2", "--mutant", "M04", "--json",
     ]);
@@ -72,7 +72,7 @@ fn a_violation_under_a_mutant_is_a_finding() {
 }
 
 #[test]
-fn an_expected_violation_is_as_expected() {
+fn an_expected_violation_exits_with_0() {
     let output = fencepost(&["check", "hanging", "--json"]);
     let report = json(&output);
     assert_eq!((code(&output), &report["ok"]), (0, &Value::Bool(true)));
@@ -81,7 +81,7 @@ fn an_expected_violation_is_as_expected() {
 }
 
 #[test]
-fn the_ledger_has_no_survivor() {
+fn no_mutant_survives() {
     let output = fencepost(&["mutants", "--json"]);
     let report = json(&output);
     let rows = report["mutants"].as_array().expect("mutants is a list");
@@ -113,7 +113,7 @@ fn the_ledger_has_no_survivor() {
 }
 
 #[test]
-fn a_lasso_is_told_and_its_trace_replays() {
+fn a_lasso_is_reported_and_its_trace_replays() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     let folder = directory.path().to_str().expect("a UTF-8 path");
     let mutant = ["check", "smoke", "--rules", "tv2", "--mutant", "M04"];
@@ -146,7 +146,7 @@ fn a_lasso_is_told_and_its_trace_replays() {
 }
 
 #[test]
-fn every_property_has_a_sentence_a_source_a_witness_and_mutants() {
+fn every_property_has_a_description_a_source_a_witness_and_mutants() {
     let report = json(&fencepost(&["properties", "--json"]));
     let rows = report["properties"]
         .as_array()

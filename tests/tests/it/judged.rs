@@ -43,7 +43,7 @@ fn stdout(output: &Output) -> String {
 }
 
 #[test]
-fn patterns_choose_and_every_form_of_the_report_is_written() {
+fn patterns_select_cases_and_every_report_format_is_written() {
     let broker = right();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = |form: &str| folder.path().join(form).display().to_string();
@@ -80,7 +80,7 @@ fn patterns_choose_and_every_form_of_the_report_is_written() {
 
 /// A failure's `reproduce` command fails in the same way.
 #[test]
-fn a_failure_is_told_with_a_line_that_fails_again() {
+fn the_reproduce_command_of_a_failure_fails_again() {
     let broker = wrong();
     let output = conform(&broker, &["visible"]);
     let told = stdout(&output);
@@ -103,7 +103,7 @@ fn a_failure_is_told_with_a_line_that_fails_again() {
 }
 
 #[test]
-fn a_known_failure_is_no_finding_until_it_passes() {
+fn a_known_failure_fails_the_run_only_when_it_passes() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let list = folder.path().join("known");
     std::fs::write(&list, format!("# ours\n{FAILS}  # commits everything\n")).expect("a file");
@@ -183,7 +183,7 @@ fn levels_that_were_not_run_are_named() {
 
 /// The README's `replay --bootstrap` example passes as written.
 #[test]
-fn the_readme_names_a_trace_that_can_be_driven() {
+fn the_readmes_trace_replays_against_a_broker() {
     let readme = std::fs::read_to_string(root().join("README.md")).expect("the file exists");
     let traces = readme
         .lines()
@@ -203,7 +203,7 @@ fn the_readme_names_a_trace_that_can_be_driven() {
 
 /// A trace with a step that no client can cause neither passes nor fails, and `--list` marks the replayable ones.
 #[test]
-fn a_trace_that_cannot_be_driven_is_said_to_judge_nothing() {
+fn a_trace_that_no_client_can_replay_is_inconclusive() {
     let listed = json(&fencepost(&["replay", "--list", "--json"]));
     let traces = listed["traces"].as_array().expect("traces");
     let text = stdout(&fencepost(&["replay", "--list"]));
@@ -227,7 +227,7 @@ fn a_trace_that_cannot_be_driven_is_said_to_judge_nothing() {
 
 /// A failed replay prints the command that reproduces it.
 #[test]
-fn a_trace_that_differs_is_told_with_its_own_line() {
+fn a_failed_replay_prints_its_reproduce_command() {
     let trace = root().join("tests/traces/witness/S2_smoke_tv2.trace");
     let trace = trace.display().to_string();
     let bootstrap = wrong();

@@ -40,7 +40,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-fn depth_first_sees_what_breadth_first_sees() {
+fn dfs_and_bfs_find_the_same_states_and_violations() {
     for (scenario, rules) in [("timer", "tv1"), ("late", "tv2"), ("hanging", "tv1")] {
         let broad = check(&[scenario, "--rules", rules]);
         let deep = check(&[scenario, "--rules", rules, "--mode", "dfs"]);
@@ -95,7 +95,7 @@ fn find<'a>(run: &'a Value, property: &Value) -> Option<&'a Value> {
 }
 
 #[test]
-fn walks_are_told_by_their_seed_and_show_nothing_to_hold() {
+fn random_walks_are_determined_by_their_seed_and_always_incomplete() {
     let walk = |seed: &str| {
         check(&[
             "smoke", "--rules", "tv2", "--mode", "simulate", "--seed", seed, "--walks", "50",
@@ -117,7 +117,7 @@ fn walks_are_told_by_their_seed_and_show_nothing_to_hold() {
 }
 
 #[test]
-fn a_walk_through_a_crowd_has_few_faults_and_names_those_it_takes() {
+fn random_walks_sample_few_faults_and_list_them_in_the_trace() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     let walks = ["--mode", "simulate", "--walks", "300"];
     let traces = ["--traces", text(directory.path())];
@@ -146,7 +146,7 @@ fn a_walk_through_a_crowd_has_few_faults_and_names_those_it_takes() {
 }
 
 #[test]
-fn a_bound_is_incomplete_in_every_mode() {
+fn reaching_a_limit_is_incomplete_in_every_mode() {
     for mode in ["bfs", "dfs", "simulate"] {
         let run = check(&[
             "retry",
@@ -176,7 +176,7 @@ fn a_bound_is_incomplete_in_every_mode() {
 }
 
 #[test]
-fn states_that_wait_on_disk_change_nothing() {
+fn spilling_the_frontier_to_disk_does_not_change_the_result() {
     let run = ["retry", "--rules", "tv1"];
     let expected = check(&run);
     let directory = tempfile::tempdir().expect("a temporary folder");
@@ -255,7 +255,7 @@ fn shards_execute_every_run_exactly_once() {
 }
 
 #[test]
-fn a_node_with_a_disk_is_kept_and_resumed_as_others_are() {
+fn the_journal_model_resumes_from_a_checkpoint() {
     let run = ["power-cut", "--rules", "tv2"];
     let expected = check(&run);
     let directory = tempfile::tempdir().expect("a temporary folder");
@@ -275,7 +275,7 @@ fn a_node_with_a_disk_is_kept_and_resumed_as_others_are() {
 }
 
 #[test]
-fn symmetry_changes_no_verdict_and_says_what_it_spared() {
+fn symmetry_reduction_keeps_verdicts_and_reports_its_factor() {
     for (scenario, rules, mutant, spares) in [
         ("failed-fence", "tv2", None, true),
         ("timer", "tv1", None, false),
@@ -309,7 +309,7 @@ fn symmetry_changes_no_verdict_and_says_what_it_spared() {
 }
 
 #[test]
-fn flags_that_do_not_fit_together_are_usage() {
+fn conflicting_flags_are_a_usage_error() {
     refused(&["check", "smoke", "--seed", "1"], "--mode simulate");
     refused(
         &["check", "smoke", "--mode", "dfs", "--seed", "1"],
@@ -340,7 +340,7 @@ fn flags_that_do_not_fit_together_are_usage() {
 }
 
 #[test]
-fn a_checkpoint_that_cannot_be_used_is_refused() {
+fn an_unusable_checkpoint_is_rejected() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     let folder = text(directory.path());
     refused(
@@ -450,7 +450,7 @@ fn kill_9_then_resume_gives_the_identical_report() {
 }
 
 #[test]
-fn violations_are_told_by_their_last_action() {
+fn counterexamples_are_grouped_by_their_last_action() {
     let run = check(&["timer", "--rules", "tv1"]);
     for row in run["violations"].as_array().expect("a list") {
         let ways = row["ways"].as_array().expect("a list");
@@ -468,7 +468,7 @@ fn violations_are_told_by_their_last_action() {
 }
 
 #[test]
-fn a_report_names_what_never_happened() {
+fn a_report_lists_unreached_actions_and_cells() {
     let report = json(&fencepost(&["check", "smoke", "--rules", "tv2", "--json"]));
     let actions = report["never"]["actions"].as_array().expect("a list");
     assert!(

@@ -3,7 +3,7 @@
 use crate::support::{fencepost, json};
 
 #[test]
-fn a_pair_is_searched_in_every_cast_and_shows_how_its_faults_meet() {
+fn a_fault_pair_is_searched_in_every_workload_with_a_trace_of_both_faults() {
     let arguments = ["check", "timer.failed-append", "--rules", "tv2", "--json"];
     let report = json(&fencepost(&arguments));
     let runs = report["runs"].as_array().expect("runs is a list");
@@ -22,7 +22,7 @@ fn a_pair_is_searched_in_every_cast_and_shows_how_its_faults_meet() {
 }
 
 #[test]
-fn the_offsets_of_a_group_have_mutants_of_their_own() {
+fn a_mutant_of_the_offsets_model_is_detected() {
     let output = fencepost(&["check", "group-inputs", "--rules", "tv2", "--mutant", "O01"]);
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");

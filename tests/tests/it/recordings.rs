@@ -87,7 +87,7 @@ fn recorded() -> (tempfile::TempDir, PathBuf) {
 }
 
 #[test]
-fn a_run_in_which_nothing_was_judged_has_no_verdict() {
+fn a_recording_without_a_checked_event_is_inconclusive() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let lost = r#"{"event":"lost","exchange":7}"#;
@@ -109,7 +109,7 @@ fn a_run_in_which_nothing_was_judged_has_no_verdict() {
 }
 
 #[test]
-fn a_recorder_without_input_goes_on_and_one_with_input_ends_with_it() {
+fn the_recorder_exits_when_piped_stdin_closes_but_ignores_null_stdin() {
     let broker = broker();
     let mut without = Recorder::start(broker.address(), Stdio::null());
     sleep(Duration::from_millis(300));
@@ -130,7 +130,7 @@ fn nobody() -> SocketAddr {
 }
 
 #[test]
-fn a_recorder_that_cannot_listen_leaves_the_older_recording() {
+fn a_recorder_that_cannot_listen_keeps_the_existing_file() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let keep = folder.path().join("keep.jsonl");
     fs::write(&keep, "an older run\n").expect("the file is writable");
@@ -155,7 +155,7 @@ fn a_recorder_that_cannot_listen_leaves_the_older_recording() {
 }
 
 #[test]
-fn a_recorder_says_at_once_that_its_broker_does_not_answer() {
+fn the_recorder_warns_at_startup_if_the_broker_is_unreachable() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().join("run.jsonl").display().to_string();
     let said_before = |broker: SocketAddr| {
@@ -185,7 +185,7 @@ const FOUR_PARTITIONS: &str = include_str!("../../recordings/four_partitions.jso
 
 /// The markers and batches of four partitions have many interleavings, and all are searched.
 #[test]
-fn a_wrong_answer_after_transactions_over_four_partitions_is_found() {
+fn a_wrong_response_after_transactions_over_four_partitions_is_detected() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let wrong = FOUR_PARTITIONS.replace(r#""producer":[6,3]"#, r#""producer":[99,42]"#);
@@ -202,7 +202,7 @@ fn a_wrong_answer_after_transactions_over_four_partitions_is_found() {
 
 /// The broker's responses are correct, but the client commits although its batch was rejected.
 #[test]
-fn a_commit_without_a_refused_batch_is_warned_of() {
+fn validate_warns_of_a_commit_after_a_rejected_batch() {
     let version = TransactionVersion::V2;
     let broker = TestBroker::start_at(version).expect("a free port of 127.0.0.1");
     broker.create_topic("orders", 1).expect("a new topic");
@@ -238,7 +238,7 @@ fn a_commit_without_a_refused_batch_is_warned_of() {
 }
 
 #[test]
-fn an_id_that_is_given_up_is_named_with_the_event_and_the_reason() {
+fn an_abandoned_id_is_reported_with_the_event_and_the_reason() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let begun: Vec<_> = FOUR_PARTITIONS.lines().take(6).collect();
@@ -265,7 +265,7 @@ fn an_id_that_is_given_up_is_named_with_the_event_and_the_reason() {
 }
 
 #[test]
-fn a_recording_is_judged_alike_however_it_was_saved() {
+fn a_recording_validates_the_same_in_any_encoding() {
     let (_folder, path) = recorded();
     let text = fs::read_to_string(&path).expect("the file exists");
     let verdict = |bytes: &[u8]| {
@@ -300,7 +300,7 @@ fn a_recording_is_judged_alike_however_it_was_saved() {
 }
 
 #[test]
-fn a_damaged_line_is_named_and_a_trace_is_called_one() {
+fn a_corrupt_line_or_the_wrong_kind_of_file_is_reported() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("run.jsonl");
     let event = r#"{"event":"lost","exchange":7}"#;

@@ -17,14 +17,14 @@ fn traces(folder: &str) -> Vec<PathBuf> {
 }
 
 #[test]
-fn every_counterexample_replays_as_its_header_says() {
+fn every_counterexample_replays_with_its_expected_outcome() {
     let found = traces("counterexample");
     assert!(found.len() > 100, "{} traces", found.len());
     replay_all(found);
 }
 
 #[test]
-fn every_counterexample_of_the_journal_replays_as_its_header_says() {
+fn every_journal_counterexample_replays_with_its_expected_outcome() {
     let found = traces("journal");
     assert!(found.len() >= 20, "{} traces", found.len());
     replay_all(found);
@@ -46,7 +46,7 @@ fn every_property_has_a_witness_that_replays() {
 }
 
 #[test]
-fn every_stop_of_the_tour_replays() {
+fn every_tour_trace_replays() {
     let found = traces("tour");
     assert!(found.len() >= 7, "{} traces", found.len());
     replay_all(found);
@@ -54,7 +54,7 @@ fn every_stop_of_the_tour_replays() {
 
 /// Violations under Kafka's own rules: docs/DEVIATIONS.md names exactly the saved traces.
 #[test]
-fn every_deviation_that_breaks_a_property_has_a_trace() {
+fn every_deviation_that_violates_a_property_has_a_trace() {
     let table = fs::read_to_string(root().join("docs/DEVIATIONS.md")).expect("the page exists");
     let found = traces("kafka");
     let named: BTreeSet<String> = table
@@ -80,7 +80,7 @@ fn replay_all(found: Vec<PathBuf>) {
 
 /// A regression trace records a past divergence of the model and the implementation, and fails until they agree.
 #[test]
-fn every_regression_trace_runs_alike_on_the_model_and_on_the_implementation() {
+fn every_regression_trace_replays_on_the_model_and_the_implementation() {
     let found = traces("regression");
     assert!(!found.is_empty());
     for path in found {
@@ -93,7 +93,7 @@ fn every_regression_trace_runs_alike_on_the_model_and_on_the_implementation() {
 }
 
 #[test]
-fn a_mutants_trace_parts_from_the_implementation_where_its_rule_matters() {
+fn a_mutants_trace_diverges_from_the_implementation() {
     let path = root().join("tests/traces/counterexample/S1_m01a_retry_tv2.trace");
     let path = path.to_str().expect("a UTF-8 path").to_owned();
     let output = fencepost(&["replay", &path, "--on", "impl", "--json"]);
@@ -109,7 +109,7 @@ fn a_mutants_trace_parts_from_the_implementation_where_its_rule_matters() {
 }
 
 #[test]
-fn a_trace_becomes_a_chart() {
+fn a_trace_exports_in_every_format() {
     let path = traces("counterexample").remove(0);
     let path = path.to_str().expect("a UTF-8 path").to_owned();
     for (format, expected) in [
@@ -127,7 +127,7 @@ fn a_trace_becomes_a_chart() {
 }
 
 #[test]
-fn a_chart_draws_each_message_from_its_sender_and_says_what_breaks() {
+fn a_chart_draws_each_message_from_its_sender_and_names_the_violation() {
     let drawn = |trace: &str| {
         let output = fencepost(&["export", trace, "--format", "mermaid"]);
         assert_eq!(code(&output), 0, "{}", stderr(&output));
@@ -164,7 +164,7 @@ fn a_chart_draws_each_message_from_its_sender_and_says_what_breaks() {
 
 /// Editors and shells re-encode files. The trace must replay the same, or the error must name the cause.
 #[test]
-fn a_trace_is_read_however_it_was_saved() {
+fn a_trace_replays_the_same_in_any_encoding() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("saved.trace");
     let replay = |bytes: &[u8]| {

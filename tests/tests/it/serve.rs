@@ -23,7 +23,7 @@ fn json(arguments: &[&str]) -> Value {
 
 /// The operator lists an open transaction and aborts it, and the abort survives `kill -9`.
 #[test]
-fn an_operator_ends_a_transaction() {
+fn txn_abort_aborts_an_open_transaction_durably() {
     let mut serve = Serve::start(program(), &[]).expect("the broker starts");
     let bootstrap = serve.address().to_string();
     let mut client = Connection::open(serve.address(), Duration::from_secs(10)).expect("a port");
@@ -90,7 +90,7 @@ fn lenient() -> (Serve, Connection, TopicPartition) {
 /// Two producers write to one partition, one of them without AddPartitionsToTxn, as older brokers allow. Only that transaction
 /// hangs, and only it is aborted.
 #[test]
-fn a_hanging_transaction_is_found_and_ended() {
+fn txn_hanging_finds_and_aborts_only_the_hanging_transaction() {
     let (serve, mut client, at) = lenient();
     let bootstrap = serve.address().to_string();
     let mut write = |id: &str, is_told: bool| {
@@ -129,7 +129,7 @@ fn a_hanging_transaction_is_found_and_ended() {
 
 /// A producer wrote without AddPartitionsToTxn, so only the marker of its next transaction ends that one.
 #[test]
-fn a_transaction_without_a_marker_shows_in_the_log() {
+fn txn_audit_finds_a_transaction_without_a_marker() {
     let (serve, mut client, at) = lenient();
     let bootstrap = serve.address().to_string();
     let mut write = |is_told: bool| {
@@ -176,7 +176,7 @@ fn a_transaction_without_a_marker_shows_in_the_log() {
 }
 
 #[test]
-fn what_cannot_be_run_is_named() {
+fn an_unusable_data_directory_or_setting_is_rejected() {
     let serve = Serve::start(program(), &[]).expect("the broker starts");
     let data = serve.data().to_string_lossy().into_owned();
     let settings = tempfile::NamedTempFile::new().expect("a file");
@@ -205,7 +205,7 @@ fn what_cannot_be_run_is_named() {
 
 /// A client test in any language can move the coordinator in the middle of a transaction.
 #[test]
-fn a_coordinator_moves_when_it_is_told_to() {
+fn an_order_on_stdin_moves_the_coordinator() {
     let mut serve = Serve::start(program(), &["--orders"]).expect("the broker starts");
     let mut client = Connection::open(serve.address(), Duration::from_secs(10)).expect("a port");
     let shop = InitProducerId::plain("shop");
@@ -232,7 +232,7 @@ fn a_coordinator_moves_when_it_is_told_to() {
 }
 
 #[test]
-fn a_broker_that_takes_orders_ends_with_whoever_gives_them() {
+fn serve_with_orders_exits_when_stdin_closes() {
     let data = tempfile::tempdir().expect("a directory");
     let mut broker = Command::new(program())
         .args(["serve", "--orders", "--listen", "127.0.0.1:0", "--data-dir"])

@@ -11,7 +11,7 @@ fn judged(text: &str) -> std::process::Output {
 }
 
 #[test]
-fn what_a_simulation_writes_down_can_be_judged_again() {
+fn an_exported_history_and_recording_can_be_checked_again() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = |name: &str| folder.path().join(name).display().to_string();
     let (history, events) = (path("history.jsonl"), path("events.jsonl"));
@@ -60,7 +60,7 @@ const OWN: &str = r#"
 "#;
 
 #[test]
-fn a_history_of_ones_own_is_judged_however_it_was_saved() {
+fn an_external_history_is_checked_with_any_line_endings() {
     let verdict = |text: &str| {
         let output = judged(text);
         let report = json(&output);
@@ -76,7 +76,7 @@ fn a_history_of_ones_own_is_judged_however_it_was_saved() {
 }
 
 #[test]
-fn a_history_that_cannot_be_judged_is_no_good_one() {
+fn an_empty_or_malformed_history_exits_with_2() {
     for (text, expected) in [
         ("", "no verdict"),
         (ONE_READER, "no verdict"),

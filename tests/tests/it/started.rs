@@ -17,7 +17,7 @@ const DONE_TO_IT: [&str; 8] = [
 ];
 
 #[test]
-fn crashes_and_held_logs_are_judged() {
+fn cases_that_crash_the_broker_or_block_its_log_pass() {
     for transaction_version in [2, 1] {
         let options = Options {
             globs: DONE_TO_IT.map(str::to_owned).to_vec(),

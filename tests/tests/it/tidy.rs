@@ -133,7 +133,7 @@ fn built(arguments: &[&str]) -> BTreeSet<String> {
 
 /// A feature that only tests enable would make cargo rebuild that package and all its dependants.
 #[test]
-fn tests_build_no_package_of_the_program_again() {
+fn dev_dependencies_enable_no_extra_features() {
     let program = built(&["--package", "fencepost-checker", "--edges", "normal,build"]);
     let tests = built(&["--workspace", "--edges", "normal,build,dev"]);
     assert!(program.len() > 100, "{program:?}");
@@ -168,7 +168,7 @@ fn transactional_decisions_have_no_wildcard() {
 }
 
 #[test]
-fn nothing_is_silenced_or_left_for_later() {
+fn sources_have_no_todo_or_dead_code_allowance() {
     let words = [
         "todo!(",
         "unimplemented!(",

@@ -10,7 +10,7 @@ fn told(arguments: &[&str], expected: i32) -> String {
 }
 
 #[test]
-fn a_whole_set_that_is_as_known_takes_a_dozen_lines() {
+fn a_run_without_unexpected_violations_prints_a_short_summary() {
     let text = told(&["check", "--rules", "upgrade"], 0);
     assert!(text.lines().count() <= 14, "{text}");
     assert!(
@@ -25,7 +25,7 @@ fn a_whole_set_that_is_as_known_takes_a_dozen_lines() {
 }
 
 #[test]
-fn a_finding_says_what_the_mutant_changes_and_the_steps_that_matter() {
+fn a_violation_shows_the_mutation_and_the_relevant_steps() {
     let text = told(&["check", "late", "--mutant", "M41c"], 1);
     let first = text.lines().next().unwrap_or_default();
     assert!(
@@ -42,7 +42,7 @@ fn a_finding_says_what_the_mutant_changes_and_the_steps_that_matter() {
 }
 
 #[test]
-fn a_known_break_is_no_finding_and_is_told() {
+fn a_known_violation_is_reported_and_exits_with_0() {
     let text = told(&["check", "upgrade-retry"], 0);
     assert!(
         text.contains("S7 is violated: accurate responses"),
@@ -52,7 +52,7 @@ fn a_known_break_is_no_finding_and_is_told() {
 }
 
 #[test]
-fn what_a_changed_rule_repairs_is_good_news() {
+fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
     for arguments in [
         ["hanging", "verification=on", "tv1"],
         ["leaderless", "markers.drop_leaderless=off", "tv2"],
@@ -77,7 +77,7 @@ fn what_a_changed_rule_repairs_is_good_news() {
 }
 
 #[test]
-fn the_marker_that_decides_is_among_the_steps_that_matter() {
+fn the_deciding_marker_is_among_the_relevant_steps() {
     let text = told(&["check", "hanging"], 0);
     assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");
     let unfenced = "init.fence_bumps_epoch=off";
@@ -89,7 +89,7 @@ fn the_marker_that_decides_is_among_the_steps_that_matter() {
 }
 
 #[test]
-fn of_several_ways_the_one_counts_on_which_the_least_goes_wrong() {
+fn find_prefers_the_trace_with_the_fewest_faults() {
     // With a deposed coordinator it would take half the steps.
     let text = told(&["find", "P Fatal forever", "--json"], 0);
     for fault in ["elect", "timeout", "fail_append", "give_up"] {
@@ -102,7 +102,7 @@ const NAMES: &str =
     "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer ID 1 at epoch 0.";
 
 #[test]
-fn the_steps_that_make_a_condition_true_are_told() {
+fn find_marks_the_steps_that_make_a_condition_true() {
     let text = told(&["find", "P Fatal forever", "stale-coordinator"], 0);
     assert!(text.contains("from here on: P Fatal"), "{text}");
     assert!(text.contains(NAMES), "{text}");
@@ -120,7 +120,7 @@ fn the_steps_that_make_a_condition_true_are_told() {
 }
 
 #[test]
-fn signs_are_explained_below_what_uses_them() {
+fn output_has_a_legend_for_its_notation() {
     let last = |arguments: &[&str]| {
         told(arguments, 0)
             .trim_end()
@@ -139,7 +139,7 @@ fn signs_are_explained_below_what_uses_them() {
 }
 
 #[test]
-fn what_is_named_is_shown_alone() {
+fn listings_filter_by_name() {
     let scenario = told(&["scenarios", "power-cut"], 0);
     assert!(scenario.starts_with("power-cut (default)\n"), "{scenario}");
     assert!(!scenario.contains("power-cut-reader"), "{scenario}");
@@ -165,7 +165,7 @@ fn what_is_named_is_shown_alone() {
 
 /// No actor in the scenario awaits the response, so no later step shows it.
 #[test]
-fn what_a_stranger_is_answered_is_told() {
+fn replay_shows_the_response_to_an_arbitrary_client() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("stranger.trace");
     let trace = "story: A stranger asks.\nscenario: any-client\nrules: tv2\nmutant: none\nexpect: holds\n\n\
@@ -180,7 +180,7 @@ fn what_a_stranger_is_answered_is_told() {
 
 /// The producer state is empty until it is rebuilt, which is not the same as nothing open.
 #[test]
-fn a_partition_that_restarts_does_not_seem_to_pass_an_open_transaction() {
+fn the_last_stable_offset_is_shown_as_unknown_during_recovery() {
     let text = told(&["replay", "S9_m35a_storage_tv2.trace"], 0);
     assert!(text.contains("last_stable_offset: "), "{text}");
     assert!(

@@ -25,7 +25,7 @@ fn report(runs: &Report) -> String {
 }
 
 #[test]
-fn small_scenarios_agree_to_their_end() {
+fn small_scenarios_agree_in_every_reachable_state() {
     let found = run(MUTATION, Options::default());
     assert!(found.ok, "{}", report(&found));
     assert_eq!(found.runs.len(), MUTATION.len());
@@ -59,7 +59,7 @@ fn small_scenarios_agree_to_their_end() {
 }
 
 #[test]
-fn every_kind_of_write_is_crashed_before_inside_and_after() {
+fn crashes_are_injected_before_during_and_after_every_kind_of_write() {
     let found = run(MUTATION, Options::default());
     assert!(found.ok, "{}", report(&found));
     for kind in WriteKind::ALL {
@@ -74,7 +74,7 @@ fn every_kind_of_write_is_crashed_before_inside_and_after() {
 
 /// An exclusion that never applies is dead, and could hide a later divergence.
 #[test]
-fn every_exclusion_is_met() {
+fn every_exclusion_applies_in_some_scenario() {
     let bounded = Options {
         max_pairs: Some(20_000),
         ..Options::default()
@@ -120,7 +120,7 @@ fn every_exclusion_is_met() {
 /// Once Prepare* is durable the outcome is decided. The coordinator may fail over at any step of a commit or abort, and every
 /// terminal state has the decided outcome with all markers written.
 #[test]
-fn b3_a_crash_anywhere_after_the_decision_ends_in_the_decided_outcome() {
+fn a_coordinator_crash_after_prepare_preserves_the_outcome() {
     let cases = [RuleSet::Tv1, RuleSet::Tv2].map(|rules| case("offsets-election", rules));
     let found = run(&cases, Options::default());
     assert!(found.ok, "{}", report(&found));
@@ -139,7 +139,7 @@ fn b3_a_crash_anywhere_after_the_decision_ends_in_the_decided_outcome() {
 /// A mutant's counterexample diverges from production where the mutated rule applies, unless it mutates a part that both sides
 /// take from the model.
 #[test]
-fn every_saved_counterexample_parts_from_production() {
+fn every_saved_counterexample_diverges_from_production() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/traces/counterexample");
     let (mut diverged, mut left_out, mut unseen) = (0, 0, 0);
     let mut followed = Vec::new();

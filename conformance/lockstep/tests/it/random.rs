@@ -91,7 +91,7 @@ impl Crowd {
 }
 
 #[test]
-fn long_walks_through_crowds_agree() {
+fn long_random_walks_of_large_scenarios_agree() {
     let (seed, walks) = (
         number("FENCEPOST_SEED", SEED),
         number("FENCEPOST_WALKS", 12),
@@ -113,7 +113,7 @@ fn long_walks_through_crowds_agree() {
 }
 
 #[test]
-fn a_walk_that_differs_becomes_a_short_trace_that_replays() {
+fn a_diverging_walk_shrinks_to_a_short_trace_that_replays() {
     // Production returns INVALID_PRODUCER_ID_MAPPING instead of PRODUCER_FENCED.
     let tamper = Tamper {
         sends: |message| {

@@ -65,7 +65,7 @@ mod tests {
     use crate::history::{Sent, Txn};
 
     #[test]
-    fn an_event_is_a_line_as_documented() {
+    fn events_serialize_to_the_documented_json_lines() {
         let txn = Txn {
             sent: vec![Sent {
                 key: "in-0".to_owned(),

@@ -203,14 +203,14 @@ mod tests {
     use crate::{Plan, simulate};
 
     #[test]
-    fn what_was_written_is_read_back() {
+    fn a_history_round_trips_through_json() {
         let history = simulate(&Plan::new(3)).history;
         assert!(history.len() > 50);
         assert_eq!(read(&lines(&history)), Ok(history));
     }
 
     #[test]
-    fn a_record_without_its_offset_needs_no_brackets() {
+    fn a_send_without_an_offset_may_be_a_bare_value() {
         let line = r#"{"process":1,"type":"invoke","f":"txn","value":[["send","in-0",42]]}"#;
         let history = read(line).expect("an event");
         let What::Txn(txn) = &history[0].what else {
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_begins_before_it_ends_and_sends_what_is_new() {
+    fn a_missing_invoke_or_a_reused_value_is_rejected() {
         let line = |process: u8, kind: &str| {
             format!(r#"{{"process":{process},"type":"{kind}","f":"txn","value":[["send",0,7]]}}"#)
                 + "\n"
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_no_event_is_named() {
+    fn a_malformed_line_is_reported_with_its_number() {
         for (line, why) in [
             ("{", "EOF"),
             ("{}", "type is null; expected invoke, ok, fail or info"),

@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_compressed_batch_is_read_by_its_header() {
+    fn a_compressed_batch_is_recorded_from_its_header() {
         let data = PartitionProduceData::default()
             .with_index(2)
             .with_records(Some(packed()));

@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_without_a_refused_batch_is_warned_of_once() {
+    fn a_commit_after_a_rejected_batch_warns_once() {
         let (refusals, warnings) = warned(&[(0, 0), (2, OUT_OF_ORDER)], true);
         assert_eq!((refusals, warnings.len()), (1, 1));
         assert_eq!(warnings[0].event, 9);
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_that_was_sent_again_or_given_up_is_no_warning() {
+    fn a_rejected_batch_that_is_retried_or_aborted_does_not_warn() {
         let again = [(0, 6), (1, OUT_OF_ORDER), (0, 0), (1, 0)];
         assert_eq!(warned(&again, true), (1, Vec::new()));
         assert_eq!(warned(&[(1, OUT_OF_ORDER)], false), (1, Vec::new()));

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_out_is_what_the_sources_have() {
+    fn extracted_launch_files_match_the_source_tree() {
         let folder = env::temp_dir().join(format!("fencepost-kafka-{}", std::process::id()));
         for _ in 0..2 {
             write_out(&folder).expect("a temporary folder can be written");

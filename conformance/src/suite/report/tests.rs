@@ -59,7 +59,7 @@ fn report() -> Report {
 }
 
 #[test]
-fn json_has_the_contract_s_fields() {
+fn json_has_the_stable_fields() {
     let text = report().render(Format::Json);
     let value: serde_json::Value = serde_json::from_str(&text).expect("JSON");
     for field in [
@@ -81,7 +81,7 @@ fn json_has_the_contract_s_fields() {
 }
 
 #[test]
-fn a_failure_is_told_with_what_was_allowed_and_how_to_see_it_again() {
+fn a_failure_shows_the_allowed_responses_and_a_reproduce_command() {
     let text = report().render(Format::Text);
     assert!(
         text.contains("allowed: NONE (P,1) | CONCURRENT_TRANSACTIONS"),
@@ -103,7 +103,7 @@ fn a_failure_is_told_with_what_was_allowed_and_how_to_see_it_again() {
 
 /// A correct exchange is not shown as the failing one.
 #[test]
-fn what_was_allowed_stands_under_a_wrong_answer_alone() {
+fn allowed_responses_are_shown_only_for_a_wrong_response() {
     let mut report = report();
     for exchange in &mut report.cases[1].exchanges {
         exchange.answer = "NONE (P,1)".to_owned();
@@ -114,7 +114,7 @@ fn what_was_allowed_stands_under_a_wrong_answer_alone() {
 }
 
 #[test]
-fn markup_of_a_broker_stays_text() {
+fn markup_in_a_response_is_escaped() {
     for format in [Format::Junit, Format::Html] {
         let text = report().render(format);
         assert!(!text.contains("<b>") && !text.contains('\u{1}'), "{text}");
@@ -123,7 +123,7 @@ fn markup_of_a_broker_stays_text() {
 }
 
 #[test]
-fn junit_has_a_suite_an_area() {
+fn junit_has_one_suite_per_area() {
     let text = report().render(Format::Junit);
     assert_eq!(text.matches("<testsuite ").count(), 2);
     assert_eq!(text.matches("<testcase ").count(), 4);
@@ -132,7 +132,7 @@ fn junit_has_a_suite_an_area() {
 }
 
 #[test]
-fn csv_has_a_line_a_case_and_eight_fields() {
+fn csv_has_one_line_of_eight_fields_per_case() {
     let text = report().render(Format::Csv);
     assert_eq!(text.lines().count(), 5);
     assert!(
@@ -143,7 +143,7 @@ fn csv_has_a_line_a_case_and_eight_fields() {
 }
 
 #[test]
-fn an_unknown_format_is_named() {
+fn an_unknown_format_is_rejected() {
     assert_eq!(
         "pdf".parse::<Format>(),
         Err(UnknownFormat("pdf".to_owned()))

@@ -40,7 +40,7 @@ mod tests {
     use fencepost_spec::error_code::ErrorCode;
 
     #[test]
-    fn an_id_says_request_state_and_answer() {
+    fn a_cell_id_has_the_request_state_and_error_code() {
         let cell = Cell {
             request: CellRequest::EndTxnTv2Commit,
             state: CellState::Pending(TransactionState::Ongoing),

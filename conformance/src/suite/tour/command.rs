@@ -230,7 +230,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_step_reads_back_as_it_is_written() {
+    fn steps_round_trip_and_malformed_ones_are_rejected() {
         let who = Identity::new(ProducerId(200), ProducerEpoch(3));
         let at = Place { who, partition: 1 };
         let tv2 = TransactionVersion::Tv2;

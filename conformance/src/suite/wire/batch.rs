@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_reads_back_as_it_was_written() {
+    fn a_record_batch_round_trips() {
         let views = read_batches(&sample().encode()).expect("a valid batch");
         let [view] = views.as_slice() else {
             panic!("one batch: {views:?}");
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_compressed_batch_has_its_header() {
+    fn the_header_of_a_compressed_batch_is_readable() {
         let mut bytes = sample().encode().to_vec();
         // The LZ4 attribute, on records that cannot be decompressed.
         bytes[22] |= 3;
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cut_and_every_flipped_byte_is_refused_or_left_out() {
+    fn a_truncated_batch_is_ignored_and_a_corrupt_one_is_rejected() {
         let whole = sample().encode();
         for cut in 0..whole.len() {
             let views = read_batches(&whole.slice(..cut)).expect("a truncated batch is ignored");

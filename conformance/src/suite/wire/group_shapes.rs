@@ -118,7 +118,7 @@ mod tests {
     use crate::suite::wire::shapes::tests::fits;
 
     #[test]
-    fn nested_answers_fit_their_shapes() {
+    fn group_responses_match_their_schemas() {
         let topic = consumer::TopicPartitions::default().with_partitions(vec![0, 1]);
         let assignment = consumer::Assignment::default().with_topic_partitions(vec![topic]);
         let member = consumer::Member::default().with_assignment(assignment);

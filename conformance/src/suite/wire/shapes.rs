@@ -439,7 +439,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn nested_answers_fit_their_shapes() {
+    fn nested_responses_match_their_schemas() {
         let batch = produce::PartitionProduceResponse::default()
             .with_record_errors(vec![produce::BatchIndexAndErrorMessage::default()])
             .with_error_message(Some(StrBytes::from_static_str("why")));
@@ -478,7 +478,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn transaction_answers_fit_their_shapes() {
+    fn transaction_responses_match_their_schemas() {
         let topic = add::AddPartitionsToTxnTopicResult::default()
             .with_name(name())
             .with_results_by_partition(vec![add::AddPartitionsToTxnPartitionResult::default()]);

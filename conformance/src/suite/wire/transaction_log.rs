@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn both_versions_read_back_as_written() {
+    fn both_value_versions_round_trip() {
         for version in [0, 1] {
             let written = value(version);
             assert_eq!(
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_value_is_refused() {
+    fn a_truncated_value_is_rejected() {
         let whole = value(1).encode();
         for cut in 0..whole.len() {
             assert!(

@@ -16,7 +16,7 @@ fn explained(bytes: &[u8], more: &[&str]) -> Output {
 }
 
 #[test]
-fn what_is_open_comes_first_and_how_to_end_it() {
+fn the_open_transaction_is_listed_first_with_its_abort_commands() {
     let output = explained(format!("{HANGING}{ROW}").as_bytes(), &[]);
     let text = stdout(&output);
     let first = "orders-0 is held open by producer 3546 (epoch 0) from offset 17, for 84 min, last written 2025-09-18 13:42:00 UTC.";
@@ -60,7 +60,7 @@ fn two_hanging_partitions_are_explained_by_one_and_an_unfinished_search_is_incon
 }
 
 #[test]
-fn skipped_lines_are_named_and_rule_out_an_all_clear() {
+fn unparsed_lines_are_reported_and_prevent_a_clean_result() {
     let text = format!("From the incident:\n{HANGING}\nTimed out\nwaiting for a node\n");
     refused(
         &["explain", path(&saved(text.as_bytes()))],
@@ -88,7 +88,7 @@ fn standard_input_is_read() {
 }
 
 #[test]
-fn good_news_is_no_error() {
+fn input_without_an_open_transaction_exits_with_0() {
     for (text, expected) in [
         (HANGING.to_owned(), "find-hanging has found nothing"),
         (
@@ -103,7 +103,7 @@ fn good_news_is_no_error() {
 }
 
 #[test]
-fn a_file_that_is_none_of_these_is_named() {
+fn an_unsupported_file_is_rejected_with_a_hint() {
     // The beginning of a batch: offset 0, 84 bytes, epoch 0, format 2.
     let mut segment = vec![0; 11];
     segment.extend([84, 0, 0, 0, 0, 2, 0xcf, 0xe4]);
@@ -133,7 +133,7 @@ fn a_file_that_is_none_of_these_is_named() {
 
 /// A producer's write is rejected but its abort succeeds, so the cause is a transaction timeout, not another instance.
 #[test]
-fn a_recording_rules_out_what_it_does_not_show() {
+fn a_recording_rules_out_causes_that_contradict_it() {
     let asked = |exchange: u8, request: &str| {
         format!("{{\"event\":\"asked\",\"exchange\":{exchange},\"request\":{{{request}}}}}\n")
     };

@@ -6,7 +6,7 @@ use std::io::{Read, Write};
 use std::net::TcpListener;
 
 #[test]
-fn a_request_by_another_name_is_refused() {
+fn a_foreign_host_header_or_cross_site_request_is_rejected() {
     let explorer = Explorer::start(&[]);
     let with = |host: &str| {
         explorer.ask(format!("GET / HTTP/1.1\r\n{host}Connection: close\r\n\r\n").as_bytes())
@@ -40,7 +40,7 @@ fn a_request_by_another_name_is_refused() {
 }
 
 #[test]
-fn what_is_no_request_is_answered_or_dropped_and_the_next_is_served() {
+fn malformed_requests_are_rejected_and_the_server_keeps_serving() {
     let explorer = Explorer::start(&[]);
     let host = explorer.address;
     let long = format!(
@@ -71,7 +71,7 @@ fn what_is_no_request_is_answered_or_dropped_and_the_next_is_served() {
 }
 
 #[test]
-fn a_client_that_goes_away_takes_nothing_with_it() {
+fn a_disconnecting_client_does_not_affect_the_server() {
     let explorer = Explorer::start(&[]);
     let host = explorer.address;
     let steps = "/explore/smoke/tv2/none/.states/0";
@@ -94,7 +94,7 @@ fn a_client_that_goes_away_takes_nothing_with_it() {
 }
 
 #[test]
-fn an_address_that_cannot_be_had_is_usage() {
+fn an_unusable_listen_address_is_a_usage_error() {
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = taken.local_addr().expect("an address").to_string();
     for address in [
@@ -116,7 +116,7 @@ fn an_address_that_cannot_be_had_is_usage() {
 }
 
 #[test]
-fn what_cannot_be_opened_is_told_before_anything_is_served() {
+fn invalid_arguments_are_rejected_before_serving() {
     let trace = "tests/traces/counterexample/S1_m08_late_tv1.trace";
     for (arguments, expected) in [
         (["nosuch", "--rules", "tv1"], "no scenario `nosuch`"),

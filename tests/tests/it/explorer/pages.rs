@@ -138,7 +138,7 @@ fn a_saved_trace_opens_at_any_step() {
 }
 
 #[test]
-fn a_page_is_headed_by_the_rule_that_is_changed() {
+fn the_page_heading_shows_a_rule_override() {
     let rule = "init.fence_bumps_epoch=off";
     let explorer = Explorer::start(&["zombie", "--rules", "tv1", "--rule", rule]);
     let url = explorer.opened["url"].as_str().expect("an address");
@@ -162,7 +162,7 @@ fn every_saved_trace_opens() {
 }
 
 #[test]
-fn check_says_the_address_that_opens_a_violation() {
+fn check_reports_the_url_of_a_violation() {
     let output = fencepost(&[
         "check", "smoke", "--rules", "tv2", "--mutant", "M04", "--json",
     ]);
@@ -187,7 +187,7 @@ fn check_says_the_address_that_opens_a_violation() {
 }
 
 #[test]
-fn what_there_is_not_has_a_page_that_says_so() {
+fn an_unknown_path_returns_404_with_the_reason() {
     let explorer = Explorer::start(&["--traces", "tests/traces"]);
     for (path, expected) in [
         ("/nosuch", "There is no such page"),

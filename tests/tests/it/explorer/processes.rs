@@ -45,7 +45,7 @@ fn an_idle_model_is_closed_and_opens_again() {
 }
 
 #[test]
-fn as_many_models_are_open_as_were_allowed() {
+fn the_number_of_open_models_is_limited() {
     let explorer = Explorer::start(&["--models", "2"]);
     for scenario in ["smoke", "retry", "late", "smoke"] {
         open(&explorer, scenario);
@@ -54,7 +54,7 @@ fn as_many_models_are_open_as_were_allowed() {
 }
 
 #[test]
-fn a_model_whose_process_is_lost_opens_again() {
+fn a_model_reopens_after_its_process_is_killed() {
     let explorer = Explorer::start(&[]);
     open(&explorer, "smoke");
     let lost = children(explorer.child.id());

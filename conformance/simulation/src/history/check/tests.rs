@@ -101,7 +101,7 @@ fn good() -> Story {
 }
 
 #[test]
-fn all_is_well() {
+fn a_valid_history_has_no_violation() {
     good().shows(&[]);
     good()
         .assigned(2, 0)
@@ -115,7 +115,7 @@ fn all_is_well() {
 }
 
 #[test]
-fn an_unknown_transaction_is_as_committed_as_it_looks() {
+fn a_transaction_with_an_unknown_outcome_must_still_be_atomic() {
     let unseen = good().sends(2, Kind::Info, &[(5, 13), (6, 14)]);
     unseen.shows(&[]);
     let seen = good().sends(2, Kind::Info, &[(5, 13), (6, 14)]);
@@ -123,7 +123,7 @@ fn an_unknown_transaction_is_as_committed_as_it_looks() {
 }
 
 #[test]
-fn a_committed_record_is_gone() {
+fn a_missing_committed_record_is_a_lost_write() {
     good()
         .sends(2, Kind::Ok, &[(5, 13)])
         .sends(2, Kind::Ok, &[(7, 14)])
@@ -132,31 +132,31 @@ fn a_committed_record_is_gone() {
 }
 
 #[test]
-fn a_reader_passes_over_a_record_that_others_see() {
+fn a_record_that_one_consumer_skips_is_a_lost_write() {
     good().reads(8, IN, &[(0, 10), (3, 12)]).shows(&[LostWrite]);
 }
 
 #[test]
-fn a_committed_record_is_never_seen() {
+fn an_unconsumed_committed_record_is_an_unseen_message() {
     good()
         .sends(2, Kind::Ok, &[(5, 13)])
         .shows(&[UnseenMessage]);
 }
 
 #[test]
-fn an_aborted_record_is_read_or_one_that_nobody_sent() {
+fn consuming_an_aborted_or_unsent_record_is_an_aborted_read() {
     let aborted = good().sends(2, Kind::Fail, &[(5, 13)]);
     aborted.reads(9, IN, &[(5, 13)]).shows(&[AbortedRead]);
     good().reads(9, IN, &[(5, 13)]).shows(&[AbortedRead]);
 }
 
 #[test]
-fn a_record_stands_twice() {
+fn a_record_at_two_offsets_is_a_duplicate() {
     good().reads(9, IN, &[(4, 12)]).shows(&[Duplicate]);
 }
 
 #[test]
-fn records_are_in_another_order() {
+fn records_out_of_send_order_are_reordered() {
     good()
         .sends(2, Kind::Ok, &[(6, 13), (5, 14)])
         .reads(9, IN, &[(5, 14), (6, 13)])
@@ -164,12 +164,12 @@ fn records_are_in_another_order() {
 }
 
 #[test]
-fn a_reader_goes_back() {
+fn a_consumer_position_that_decreases_is_reordered() {
     good().reads(9, IN, &[(1, 11)]).shows(&[Reordered]);
 }
 
 #[test]
-fn an_offset_has_two_records() {
+fn two_records_at_one_offset_are_an_inconsistent_offset() {
     good()
         .sends(2, Kind::Ok, &[(5, 13)])
         .sends(3, Kind::Fail, &[(5, 14)])
@@ -178,7 +178,7 @@ fn an_offset_has_two_records() {
 }
 
 #[test]
-fn a_record_is_processed_twice() {
+fn a_record_processed_twice_is_a_duplicate() {
     good()
         .assigned(2, 0)
         .processes(2, Kind::Ok, &[(0, 10), (1, 11)], (0, 20))
@@ -198,7 +198,7 @@ fn a_record_is_processed_twice() {
 }
 
 #[test]
-fn a_record_is_never_processed() {
+fn an_unprocessed_record_below_the_committed_offset_is_a_lost_write() {
     good()
         .event(
             3,
@@ -214,7 +214,7 @@ fn a_record_is_never_processed() {
 }
 
 #[test]
-fn a_group_goes_back() {
+fn resuming_below_the_committed_offset_is_a_violation() {
     let once = good().assigned(2, 0);
     let once = once.processes(2, Kind::Ok, &[(0, 10), (1, 11), (3, 12)], (0, 20));
     let once = once.reads(9, OUT, &[(0, 20)]);
@@ -222,7 +222,7 @@ fn a_group_goes_back() {
 }
 
 #[test]
-fn a_group_goes_on_at_an_aborted_offset() {
+fn resuming_at_an_aborted_offset_is_an_aborted_read() {
     good()
         .assigned(2, 0)
         .processes(2, Kind::Fail, &[(0, 10), (1, 11)], (0, 20))
@@ -231,7 +231,7 @@ fn a_group_goes_on_at_an_aborted_offset() {
 }
 
 #[test]
-fn somebody_is_told_less_than_others_before() {
+fn a_decreasing_offset_fetch_result_is_a_violation() {
     good()
         .assigned(2, 0)
         .processes(2, Kind::Ok, &[(0, 10), (1, 11), (3, 12)], (0, 20))
@@ -249,7 +249,7 @@ fn somebody_is_told_less_than_others_before() {
 }
 
 #[test]
-fn a_leader_epoch_comes_again() {
+fn a_reused_leader_epoch_is_a_violation() {
     let start = |leader_epoch| What::Start { leader_epoch };
     let once = good().event(0, Kind::Info, start(1));
     let twice = once.event(0, Kind::Info, start(2));
@@ -259,7 +259,7 @@ fn a_leader_epoch_comes_again() {
 }
 
 #[test]
-fn an_identity_is_given_twice() {
+fn a_producer_id_and_epoch_issued_twice_is_a_violation() {
     let given = || What::Init {
         producer_id: 7,
         epoch: 0,
