@@ -150,7 +150,7 @@ pub(super) const CASES: &[Case] = &[
         "v5-generations",
         V5,
         KIP_447,
-        "TxnOffsetCommit v5 also rejects other epochs and producer IDs.",
+        "TxnOffsetCommit v5 also rejects the previous and the next generation.",
         |s| generations(s, 5),
     ),
     core(
