@@ -250,7 +250,7 @@ mod tests {
             if std::env::var_os("FENCEPOST_RECORD").is_some_and(|it| it == "1") {
                 let made = written(level, &generate(&rules));
                 let file = format!(
-                    "{}/src/cases/tour/tv{level}.txt",
+                    "{}/src/suite/tour/tv{level}.txt",
                     env!("CARGO_MANIFEST_DIR")
                 );
                 std::fs::write(file, &made).expect("the tour's file");
