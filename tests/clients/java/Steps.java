@@ -157,7 +157,7 @@ final class Steps {
 
     static void same(List<String> expected, List<String> found) {
         if (!expected.equals(found)) {
-            throw new IllegalStateException("read " + found + " where " + expected + " is right");
+            throw new IllegalStateException("read " + found + ", expected " + expected);
         }
     }
 
