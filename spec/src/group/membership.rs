@@ -31,10 +31,14 @@ impl MemberSet {
 }
 
 impl Group {
-    /// Expires the owner's session: it leaves the group and a rebalance begins.
+    /// Expires the owner's session: it leaves the group and a rebalance begins. Its instance ID is released, so a member
+    /// that it replaced is then unknown instead of fenced.
     pub fn expire_member(&mut self) -> Step {
         if !self.members.contains(self.member) {
             return Step::NotEnabled;
+        }
+        if !self.replaced.contains(self.member) {
+            self.replaced = MemberSet::default();
         }
         self.members = self.members.without(self.member);
         self.state = GroupState::PreparingRebalance;
