@@ -171,7 +171,12 @@ fn walks(args: &Conform) -> Option<Walks> {
         ConformProfile::Default => lockstep::sample(runs, lockstep::SAMPLED_STEPS),
         ConformProfile::Nightly => lockstep::sample(runs, 4 * lockstep::SAMPLED_STEPS),
         ConformProfile::Mutation => lockstep::walk_crowds(times, seed, true),
-        ConformProfile::Pairs => return None,
+        ConformProfile::Pairs => {
+            let unsearched = pairs::all()
+                .iter()
+                .filter(|it| !it.strike().is_some_and(of_one_producer));
+            lockstep::sample_runs(unsearched.flat_map(runs), lockstep::SAMPLED_STEPS)
+        }
     };
     let (steps, divergence) = match result {
         Ok(steps) => (steps, None),
@@ -273,8 +278,7 @@ fn names_cases(name: &str) -> bool {
     !cases::list(&[name.to_owned()]).cases.is_empty()
 }
 
-/// An arbitrary client's requests produce too many states to compare exhaustively. After a topic deletion, the model's client
-/// fails its batch at once, while the production client, like Kafka's, retries until the batch expires.
+/// Whether a fault pair is compared exhaustively. The others are sampled: most have too many states.
 fn of_one_producer(strike: Strike) -> bool {
     let alone = matches!(strike.cast, Cast::Alone | Cast::Gone);
     let left_out = [Fault::Stranger, Fault::TopicDeletion];

@@ -7,6 +7,7 @@ use crate::actors::{Difference, Frame, Moment, Production, RecoveredPartition, W
 use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::TransactionLogKey;
+use fencepost_search::Fingerprint;
 use fencepost_spec::coordinator::Coordinator;
 use fencepost_spec::group::Group;
 use fencepost_spec::message::{AppendTxnRecord, Message};
@@ -14,7 +15,8 @@ use fencepost_spec::partition::Partition;
 use fencepost_spec::step::{Context, Out, Step};
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The kind of a durable write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -91,53 +93,112 @@ pub(super) struct Taken<'a> {
     pub(super) writes: &'a [Write],
 }
 
+/// The writes whose crash points have passed, by [`Taken::fingerprint`]. Interleavings repeat each of them many times.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Passed(Arc<Mutex<HashSet<u128>>>);
+
+impl Passed {
+    fn lock(&self) -> MutexGuard<'_, HashSet<u128>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Taken<'_> {
+    /// The model's counterpart of a record for the transaction-state log, if the log accepts it.
+    fn accepted(
+        &self,
+        broker: BrokerId,
+        record: &LogRecord,
+    ) -> Result<Option<AppendTxnRecord>, Difference> {
+        let id = record_id(record)?;
+        let sent = self.sent.iter().find_map(|it| appended(it, (broker, id)));
+        Ok(sent.filter(|it| is_leaders(it, self.model.0)))
+    }
+
+    /// Covers everything that recovery from this write depends on, on both sides.
+    fn fingerprint(&self, write: &Write, sent: Option<AppendTxnRecord>) -> u128 {
+        let (model, production) = (self.model, self.production);
+        let common = (write, sent, model.0.version);
+        match write {
+            Write::TransactionState { broker, .. } => {
+                let broker = &production.0.brokers()[usize::from(broker.0)];
+                Fingerprint::of(&(common, &model.0.log, broker))
+            }
+            Write::Batch { partition, .. } | Write::Snapshot { partition } => {
+                let at = usize::from(partition.0);
+                let models = [model.0, model.1].map(|it| (&it.partitions[at], &it.group));
+                let replicas = [production.0, production.1]
+                    .map(|it| it.replicas().get(at).ok_or(it.offsets()));
+                Fingerprint::of(&(common, models, replicas))
+            }
+        }
+        .bits()
+    }
+}
+
 impl Lockstep {
     /// Crashes at each write of the step.
     pub(super) fn crash(&self, taken: Taken<'_>, points: &mut CrashPoints) -> Result<(), Mismatch> {
         let frame = self.frame(taken.model.0);
         for write in taken.writes {
+            let sent = match write {
+                Write::TransactionState { broker, record } => {
+                    match taken.accepted(*broker, record).map_err(refused)? {
+                        None => continue,
+                        sent => sent,
+                    }
+                }
+                Write::Batch { .. } | Write::Snapshot { .. } => None,
+            };
             let kind = WriteKind::of(write, frame.scenario.partitions);
+            let fingerprint = taken.fingerprint(write, sent);
+            let has_passed = self.passed.lock().contains(&fingerprint);
             for moment in Moment::ALL {
-                let took = match write {
-                    Write::TransactionState { broker, record } => {
-                        let id = record_id(record).map_err(refused)?;
-                        let mut sent = taken.sent.iter();
-                        let sent = sent.find_map(|it| appended(it, (*broker, id)));
-                        let Some(sent) = sent.filter(|it| is_leaders(it, frame.before)) else {
-                            continue;
-                        };
-                        let epoch = CoordinatorEpoch(frame.before.log.epoch.0 + 1);
-                        let before = taken.production.0;
-                        let record = (*broker, record);
-                        let found = before.brokers_after_crash(&frame, record, epoch, moment);
-                        let written = (moment == Moment::After).then_some(&sent);
-                        let expected = recovered_coordinator(&frame, *broker, epoch, written);
-                        found.and_then(|found| same_coordinators(&expected, &found))
-                    }
-                    Write::Batch { partition, .. } | Write::Snapshot { partition } => {
-                        let state = match moment {
-                            Moment::Before | Moment::Torn => taken.model.0,
-                            Moment::After => taken.model.1,
-                        };
-                        let expected = recovered_partition(&frame, state, *partition);
-                        let lags = frame.scenario.pace.apply_lag;
-                        let applied = lags.then_some(expected.partition.applied);
-                        let (before, after) = taken.production;
-                        let found = before.partitions_after_crash(after, write, moment, applied);
-                        found.and_then(|found| same_partitions(&frame, &expected, found))
-                    }
-                };
                 points.take(kind, moment);
-                if let Some(mismatch) = took.map_err(refused)? {
+                if !has_passed
+                    && let Some((model, production)) =
+                        crash_at(&frame, taken, (write, sent), moment).map_err(refused)?
+                {
                     return Err(Mismatch::Value {
                         what: format!("after a crash, {} {}", moment.name(), kind.name()),
-                        model: mismatch.0,
-                        production: mismatch.1,
+                        model,
+                        production,
                     });
                 }
             }
+            self.passed.lock().insert(fingerprint);
         }
         Ok(())
+    }
+}
+
+/// Recovers both sides from a crash at one moment of a write.
+fn crash_at(
+    frame: &Frame<'_>,
+    taken: Taken<'_>,
+    (write, sent): (&Write, Option<AppendTxnRecord>),
+    moment: Moment,
+) -> Result<Differing, Difference> {
+    let (before, after) = taken.production;
+    match write {
+        Write::TransactionState { broker, record } => {
+            let epoch = CoordinatorEpoch(frame.before.log.epoch.0 + 1);
+            let found = before.brokers_after_crash(frame, (*broker, record), epoch, moment)?;
+            let written = sent.as_ref().filter(|_| moment == Moment::After);
+            let expected = recovered_coordinator(frame, *broker, epoch, written);
+            same_coordinators(&expected, &found)
+        }
+        Write::Batch { partition, .. } | Write::Snapshot { partition } => {
+            let state = match moment {
+                Moment::Before | Moment::Torn => taken.model.0,
+                Moment::After => taken.model.1,
+            };
+            let expected = recovered_partition(frame, state, *partition);
+            let lags = frame.scenario.pace.apply_lag;
+            let applied = lags.then_some(expected.partition.applied);
+            let found = before.partitions_after_crash(after, write, moment, applied)?;
+            same_partitions(frame, &expected, found)
+        }
     }
 }
 

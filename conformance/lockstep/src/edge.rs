@@ -1,7 +1,7 @@
 //! One step, on both sides.
 
 use super::compare::{abstracted, compare, normal, refused};
-use super::crash::Taken;
+use super::crash::{Passed, Taken};
 use super::fail_over;
 use super::known::known_difference;
 use super::{Exclusion, Mismatch, Tally, Tamper};
@@ -25,6 +25,7 @@ pub struct Lockstep {
     tamper: Option<Tamper>,
     /// Whether the two sides' messages and states are compared.
     pub(super) compares: bool,
+    pub(super) passed: Passed,
 }
 
 /// The result of a step.
@@ -63,6 +64,7 @@ impl Lockstep {
             world,
             tamper: None,
             compares: true,
+            passed: Passed::default(),
         }
     }
 

@@ -15,6 +15,8 @@ pub(super) fn reasons(
     mut pairs: Vec<(u32, u32)>,
     path: impl Fn(u32) -> Vec<Action>,
 ) -> Vec<HiddenRow> {
+    // The search has already compared these steps.
+    let lockstep = &lockstep.clone().only_properties();
     pairs.sort_unstable();
     let mut found: BTreeMap<String, u64> = BTreeMap::new();
     // Sample evenly across the run, to include what only happens late.
@@ -90,7 +92,7 @@ fn replay(lockstep: &Lockstep, path: Vec<Action>) -> Option<Production> {
 
 /// The names of the fields, or of the types, in which two states differ, by their debug texts.
 fn differing_fields(first: &Production, second: &Production) -> BTreeSet<String> {
-    let (first, second) = (format!("{first:#?}"), format!("{second:#?}"));
+    let (first, second) = first.differing_parts(second);
     let mut fields = BTreeSet::new();
     let mut context: Vec<String> = Vec::new();
     for (a, b) in first.lines().zip(second.lines()) {

@@ -7,13 +7,13 @@ use super::judge::{self, Disagree, Judged};
 use super::report::{Properties, crash_rows, rows};
 use super::{After, Case, Divergence, Edge, Lockstep, Mismatch, Report, Run, Tally, Tamper};
 use crate::actors::Production;
+use crate::parallel;
 use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::trace::Line;
 use fencepost_spec::world::{Action, State, World};
 use stateright::Model;
 use std::collections::{HashMap, HashSet};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 /// Bounds and faults of a run.
@@ -42,30 +42,11 @@ pub fn run_all(
     options: Options,
     done: &(dyn Fn(&Run) + Sync),
 ) -> Report {
-    let next = AtomicUsize::new(0);
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let mut runs: Vec<(usize, Run)> = std::thread::scope(|scope| {
-        let work = || {
-            let mut ended = Vec::new();
-            loop {
-                let at = next.fetch_add(1, Ordering::Relaxed);
-                let Some((entry, rules)) = found.get(at) else {
-                    return ended;
-                };
-                let run = run_case(entry, *rules, options);
-                done(&run);
-                ended.push((at, run));
-            }
-        };
-        let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
-        let joined = workers.into_iter().map(|worker| match worker.join() {
-            Ok(ended) => ended,
-            Err(panic) => std::panic::resume_unwind(panic),
-        });
-        joined.flatten().collect()
-    });
-    runs.sort_by_key(|(at, _)| *at);
-    Report::of(runs.into_iter().map(|(_, run)| run).collect())
+    Report::of(parallel::map(found, |(entry, rules)| {
+        let run = run_case(entry, *rules, options);
+        done(&run);
+        run
+    }))
 }
 
 /// Runs one scenario under one rule set.

@@ -2,7 +2,7 @@
 
 use crate::catalogue::DEFAULT;
 use crate::walk::{choices, without_strangers};
-use crate::{Divergence, Lockstep, Tally, Walk};
+use crate::{Divergence, Lockstep, Tally, Walk, parallel};
 use fencepost_spec::coordinator::Coordinator;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named};
 use fencepost_spec::world::{Action, State, World};
@@ -42,23 +42,37 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
-    let mut total = 0;
-    for (entry, rules) in CATALOGUE
+    let unsearched = CATALOGUE
         .iter()
         .chain(EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
-    {
-        if !DEFAULT
-            .iter()
-            .any(|it| (it.scenario, it.rules) == (entry.name, rules))
-        {
-            total += Sampler::new(entry, rules).random_walks(steps)?;
-        }
-    }
-    for (entry, rules) in DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of) {
-        total += Sampler::new(entry, rules).decision_tables()?;
-    }
-    Ok(total as u64)
+        .filter(|(entry, rules)| {
+            !DEFAULT
+                .iter()
+                .any(|it| (it.scenario, it.rules) == (entry.name, *rules))
+        });
+    let tables = DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of);
+    Ok(sample_runs(unsearched, steps)? + on_each(tables, |it| it.decision_tables())?)
+}
+
+/// Takes about `steps` random steps in each of these runs. Returns the number of steps compared.
+///
+/// # Errors
+/// The first divergence, minimized.
+pub fn sample_runs(
+    runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
+    steps: usize,
+) -> Result<u64, Box<Divergence>> {
+    on_each(runs, |it| it.random_walks(steps))
+}
+
+/// Adds up the steps that `sample` compares in each run.
+fn on_each(
+    runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
+    sample: impl Fn(Sampler) -> Result<usize, Box<Divergence>> + Sync,
+) -> Result<u64, Box<Divergence>> {
+    let work = |&(entry, rules): &_| Ok(sample(Sampler::new(entry, rules))? as u64);
+    parallel::map(&Vec::from_iter(runs), work).into_iter().sum()
 }
 
 struct Sampler {

@@ -1,7 +1,9 @@
 //! Model steps that the harness cannot map to a single production step.
 
-use super::{Excluded, Frame};
+use super::{Excluded, Frame, Offsets};
 use fencepost_spec::coordinator::{Slot, TransactionMetadata, TransactionState};
+use fencepost_spec::group::GroupState;
+use fencepost_spec::message::Message;
 use fencepost_spec::types::*;
 use fencepost_spec::world::Action;
 
@@ -33,11 +35,54 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
             let alone = producers.all(|it| it.producer_id == id || it.open.is_some());
             (asked || !alone).then_some(SWEEP)
         }
+        Action::Restart(partition)
+        | Action::FailOver(partition)
+        | Action::TakeSnapshot(partition)
+            if frame.before.partitions[usize::from(partition.0)].deleted =>
+        {
+            Some(DELETED_PARTITION)
+        }
+        Action::ExpireOffsets => {
+            let group = frame.before.group.as_ref()?;
+            (group.state != GroupState::Stable).then_some(EXPIRY_IN_REBALANCE)
+        }
         // The model drops the response immediately, but production holds it until the marker is replicated.
         Action::LoseMarkerAnswer(_) if frame.scenario.pace.replica_behind => Some(WAITING_ANSWER),
         _ => None,
     }
 }
+
+/// The model's group does not wait for the replication of its log, which it never loses. Production's does.
+pub(super) fn offsets_lag(offsets: &Offsets, action: &Action) -> Option<Excluded> {
+    let waits = match action {
+        Action::Materialise => offsets.awaits_marker(),
+        Action::Deliver { message, .. } | Action::Stranger { message, .. } => {
+            matches!(message, Message::OffsetFetch(_)) && offsets.is_behind()
+        }
+        Action::PrepareRebalance
+        | Action::CompleteRebalance(_)
+        | Action::ExpireMember
+        | Action::ReplaceStaticMember(_)
+        | Action::ExpireOffsets => offsets.is_behind(),
+        _ => false,
+    };
+    waits.then_some(UNREPLICATED_OFFSETS)
+}
+
+const UNREPLICATED_OFFSETS: Excluded = Excluded {
+    what: "group step before the offsets partition is replicated",
+    reason: "production responds once the high watermark has passed the group's earlier records; the model does not wait",
+};
+
+const DELETED_PARTITION: Excluded = Excluded {
+    what: "restart of a deleted partition",
+    reason: "production has no replica left to restart",
+};
+
+const EXPIRY_IN_REBALANCE: Excluded = Excluded {
+    what: "offset expiry during a rebalance",
+    reason: "production, like Kafka, keeps the offsets of a rebalancing group (KIP-211); the model may expire them",
+};
 
 const WAITING_ANSWER: Excluded = Excluded {
     what: "lost response to an unreplicated marker",

@@ -6,7 +6,7 @@ use fencepost_spec::message::Message;
 use fencepost_spec::types::{BrokerId, PartitionIndex};
 
 /// A write that must be durable before anything relies on it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Write {
     /// A record of the transaction-state log.
     TransactionState {

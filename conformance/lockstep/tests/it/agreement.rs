@@ -3,11 +3,11 @@
 use fencepost_lockstep::actors::Moment;
 use fencepost_lockstep::{
     Case, Exclusion, Lockstep, MUTATION, Options, ReplayError, Report, Tamper, WriteKind,
-    out_of_sight, replay, run, run_all,
+    out_of_sight, replay, run, run_all, sample_runs,
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AddPartitionsToTxn, EndTxn, Message, WriteTxnMarkers};
-use fencepost_spec::scenario::{RuleSet, find, named};
+use fencepost_spec::scenario::{RuleSet, find, named, pairs};
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Action, World};
@@ -22,6 +22,25 @@ fn report(runs: &Report) -> String {
             Some(format!("{} {}\n{divergence}", run.scenario, run.rules))
         })
         .collect()
+}
+
+/// No catalogue scenario has a lagging offsets partition, offset expiry beside members, or two membership faults.
+#[test]
+fn fault_pairs_of_a_group_agree_on_random_walks() {
+    let names = [
+        "group.partition-fail-over.offset-expiry",
+        "group.broker-restart.partition-fail-over",
+        "group.broker-restart.member-expiry",
+        "group.member-expiry.static-replacement",
+    ];
+    let entries = names.map(|name| pairs::named(name)[0]);
+    let runs = entries
+        .into_iter()
+        .flat_map(|entry| entry.runs.iter().map(move |(rules, _)| (entry, *rules)));
+    match sample_runs(runs, 3_000) {
+        Ok(steps) => assert_eq!(steps, 24_000),
+        Err(divergence) => panic!("{divergence}"),
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Abstracts the offsets partition to the model's partition and group.
 
-use super::{Offsets, key};
+use super::{Offsets, is_marker, key};
 use crate::actors::Difference;
 use crate::actors::offsets::membership::spec_member;
 use crate::actors::replica::{abstract_batch, abstract_leading, abstract_leading_without_log};
@@ -84,9 +84,10 @@ impl Offsets {
             .map(|(request, parked)| self.abstract_parked(request, parked))
             .collect::<Result<_, _>>()?;
         partition.parked.sort_unstable();
-        for (reached, request, answer) in self.core.waiting() {
+        // The model's group keeps the markers that await their acknowledgement.
+        for (reached, request, answer) in self.core.waiting().filter(|it| !is_marker(it.1)) {
             partition.waiting.push(s::Waiting {
-                offset: map::spec_offset(ImplOffset::new(reached.get() - 1))?,
+                offset: self.model_offset(ImplOffset::new(reached.get() - 1))?,
                 answer: self.answer(request, answer)?,
             });
         }
@@ -189,19 +190,22 @@ impl Offsets {
                 .holds(commit.producer.producer_id, Some(parked.guard)),
         })
     }
+
     /// The last stable offset, not counting tombstones.
     pub(in crate::actors) fn last_stable_offset(&self) -> Result<Option<Offset>, Difference> {
         if self.is_stopped() {
             return Ok(None);
         }
-        let core = self.core.partition();
-        let stable = core.last_stable_offset();
-        let log = core.log();
+        self.model_offset(self.partition().last_stable_offset())
+            .map(Some)
+    }
+
+    fn model_offset(&self, offset: ImplOffset) -> Result<Offset, Difference> {
+        let log = self.partition().log();
         let tombstones = log
             .batches_from(log.start_offset())
-            .filter(|batch| batch.producer().is_none() && batch.base_offset() < stable)
+            .filter(|batch| batch.producer().is_none() && batch.base_offset() < offset)
             .count();
-        let stable = map::spec_offset(stable)?;
-        Ok(Some(Offset(stable.0 - tombstones as u8)))
+        Ok(Offset(map::spec_offset(offset)?.0 - tombstones as u8))
     }
 }

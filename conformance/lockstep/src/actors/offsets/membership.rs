@@ -22,6 +22,9 @@ const STRANGER: ProducerIndex = ProducerIndex(7);
 /// The assignment of the input partition's owner.
 const INPUT: &[u8] = b"input";
 
+/// A subscription to no topics, in version 0. Offsets of subscribed topics never expire (KIP-496), and the model's may.
+const NO_TOPICS: &[u8] = b"\0\0\0\0\0\0\xff\xff\xff\xff";
+
 /// The ID of the harness's own requests. No packed token is this large.
 pub(in crate::actors) const REQUEST: RequestId = RequestId(u64::MAX);
 
@@ -48,6 +51,8 @@ const LONG_SESSION_MS: i32 = 1_800_000;
 
 /// Each producer's `group.instance.id` under static membership, as the index of the producer that first held it.
 pub(in crate::actors) type Instances = [Option<u8>; 2];
+
+const OWN_INSTANCES: Instances = [Some(0), Some(1)];
 
 /// The group's members and the input partition's owner, as the model represents them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -77,6 +82,11 @@ impl Membership {
             members,
             replaced,
         }
+    }
+
+    /// Whether the input partition's last owner is still a member.
+    pub(super) fn has_owner(self) -> bool {
+        self.members.contains(self.owner)
     }
 
     /// Applies this membership to `group`.
@@ -139,7 +149,7 @@ impl Offsets {
     /// each producer has its own instance ID.
     pub(in crate::actors) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
         if are_static {
-            self.instances = [Some(0), Some(1)];
+            self.instances = OWN_INSTANCES;
         }
         let first = PRODUCERS[0];
         self.join_helper(LEADER, false)?;
@@ -202,29 +212,44 @@ impl Offsets {
 
     /// Expires the owner's session while all other members keep heartbeating.
     pub(in crate::actors) fn expire_member(&mut self) -> Result<(), Difference> {
-        let missing = || Difference::Missing("generation".to_owned());
-        let group = self.group().ok_or_else(missing)?;
-        let generation = group.generation().ok_or_else(missing)?;
-        let owner = member_id(self.owner);
-        let others = group.members().iter().filter(|(id, _)| **id != owner);
-        let others: Vec<_> = others
-            .map(|(id, member)| (id.clone(), member.instance_id.clone()))
-            .collect();
         let later = SESSION_MS.into();
-        for (member_id, instance_id) in others {
-            let beat = Event::Heartbeat(Heartbeat {
-                request: REQUEST,
-                group: GroupId::new(GROUP),
-                member_id,
-                instance_id,
-                generation,
-            });
-            self.member_step(beat, later)?;
+        self.heartbeats(Some(self.owner), later)?;
+        // The model's members share no instance ID once its holder has left.
+        if matches!(self.instances, [Some(a), Some(b)] if a == b) {
+            self.instances = OWN_INSTANCES;
         }
         self.tick_after(later)
     }
 
-    /// A new process joins with the owner's instance ID. Excluded if it is already a member, whose instance ID cannot change.
+    /// Sends a heartbeat from every member except `silent`.
+    pub(super) fn heartbeats(
+        &mut self,
+        silent: Option<ProducerIndex>,
+        later_ms: i64,
+    ) -> Result<(), Difference> {
+        let Some((group, generation)) = self.group().and_then(|it| Some((it, it.generation()?)))
+        else {
+            return Ok(());
+        };
+        let silent = silent.map(member_id);
+        let members = group.members().iter();
+        let heartbeats: Vec<_> = members
+            .filter(|(id, _)| Some(*id) != silent.as_ref())
+            .map(|(id, member)| Heartbeat {
+                request: REQUEST,
+                group: GroupId::new(GROUP),
+                member_id: id.clone(),
+                instance_id: member.instance_id.clone(),
+                generation,
+            })
+            .collect();
+        heartbeats
+            .into_iter()
+            .try_for_each(|it| self.member_step(Event::Heartbeat(it), later_ms))
+    }
+
+    /// A new process joins with the owner's instance ID. Excluded if it is a member or has a commit in progress, because its
+    /// instance ID cannot change.
     pub(in crate::actors) fn replace_static_member(
         &mut self,
         member: ProducerIndex,
@@ -232,7 +257,11 @@ impl Offsets {
         let is_member = self
             .group()
             .is_some_and(|group| group.members().contains_key(&member_id(member)));
-        if is_member {
+        let is_committing = self
+            .core
+            .parked()
+            .any(|(_, it)| it.commit.member.member_id == member_id(member));
+        if is_member || is_committing {
             return Ok(Some(Excluded {
                 what: "member that takes over another member's group.instance.id",
                 reason: "a consumer has one group.instance.id, fixed before it joins",
@@ -275,7 +304,7 @@ impl Offsets {
             session_timeout_ms,
             rebalance_timeout_ms: LONG_SESSION_MS,
             protocol_type: "consumer".to_owned(),
-            protocols: vec![("range".to_owned(), Bytes::new())],
+            protocols: vec![("range".to_owned(), Bytes::from_static(NO_TOPICS))],
         });
         self.member_step(join, 0)
     }

@@ -14,7 +14,7 @@ use fencepost::group::{
 };
 use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::records::offset_commit::OffsetCommitKey;
-use fencepost::types::{GroupId, LeaderEpoch, RequestId, TopicPartition};
+use fencepost::types::{GroupId, LeaderEpoch, Offset, RequestId, TopicPartition};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::group::GroupState;
 use fencepost_spec::message::*;
@@ -27,6 +27,8 @@ pub struct Offsets {
     index: PartitionIndex,
     config: PartitionConfig,
     core: GroupCoordinator,
+    /// Whether the model replicates each offset commit and marker in a step of its own.
+    lags: bool,
     /// Marker acknowledgements that are held back until the model applies the marker.
     held: Vec<Message>,
     /// Each producer's instance ID.
@@ -51,11 +53,16 @@ impl Offsets {
             index,
             config,
             core: serving(Partition::new(config)),
+            lags: false,
             held: Vec::new(),
             instances: [None; 2],
             owner: ProducerIndex(0),
             stopped: None,
         }
+    }
+
+    pub(super) fn lagging(self, lags: bool) -> Self {
+        Self { lags, ..self }
     }
 
     pub(super) fn enable_protocol_fixes(&mut self) {
@@ -74,6 +81,7 @@ impl Offsets {
             index: self.index,
             config: self.config,
             core: serving(partition),
+            lags: self.lags,
             held: Vec::new(),
             instances: self.instances,
             owner: self.owner,
@@ -94,13 +102,14 @@ impl Offsets {
         Ok(())
     }
 
-    /// Recovers from the bytes on disk. In the model a rebalance survives the restart, so the disconnected members start it
-    /// again.
+    /// Recovers from the bytes on disk. In the model a rebalance survives the restart. The log has the last completed
+    /// generation, so the harness repeats the event that started the rebalance.
     pub(super) fn recover(&mut self) -> Result<(), Difference> {
         let stopped = self.stopped.ok_or_else(|| missing_stop(self.index))?;
         let end = self.core.partition().log().end_offset();
         *self = self.recovered(&Disk::below(end, self.core.partition(), None))?;
         match stopped.state {
+            GroupState::PreparingRebalance if !stopped.has_owner() => self.expire_member(),
             GroupState::PreparingRebalance => self.prepare_rebalance(),
             GroupState::Stable => Ok(()),
         }
@@ -152,17 +161,24 @@ impl Offsets {
         let token = PartitionToken::unpack(map::write_txn_marker(marker, 0)?.request);
         let copy = self.free_copy(token)?;
         let marker = map::write_txn_marker(marker, copy)?;
-        let mut answers = Outbox::default();
-        self.step(Event::WriteTxnMarker(marker), &mut answers)?;
-        out.writes.append(&mut answers.writes);
-        for answer in answers.messages {
-            if is_acknowledgement(&answer) {
-                self.held.push(answer);
-            } else {
-                out.push(answer);
-            }
-        }
-        Ok(())
+        self.step(Event::WriteTxnMarker(marker), out)
+    }
+
+    /// Advances the high watermark by one record.
+    pub(super) fn replicate_one(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        let up_to = Offset::new(self.partition().high_watermark().get() + 1);
+        let effects = self.step_core(Event::Replicated { up_to }, now());
+        self.effects(effects, out)
+    }
+
+    /// Whether the log has records above the high watermark.
+    pub(super) fn is_behind(&self) -> bool {
+        self.partition().high_watermark() < self.partition().log().end_offset()
+    }
+
+    /// Whether the oldest marker that the model has not applied is still unreplicated.
+    pub(super) fn awaits_marker(&self) -> bool {
+        self.held.is_empty() && self.is_ahead()
     }
 
     /// Releases the oldest held acknowledgement, when the model applies that marker.
@@ -197,18 +213,23 @@ impl Offsets {
         self.step(Event::CoordinatorAnswered { request, answer }, out)
     }
 
-    /// Expires the committed offsets by advancing past their retention.
+    /// Expires the committed offsets by advancing past their retention, while the members keep their sessions.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        self.heartbeats(None, Clock::OFFSETS_RETENTION_MS)?;
         let later = now().plus_millis(Clock::OFFSETS_RETENTION_MS);
         let effects = self.core.handle(Event::Tick, later);
         self.effects(effects, out)?;
-        self.replicate(out)
+        self.replicate(out)?;
+        self.heartbeats(None, 0)
     }
 
     fn step(&mut self, input: Event, out: &mut Outbox) -> Result<(), Difference> {
         let effects = self.core.handle(input, now());
         self.effects(effects, out)?;
-        self.replicate(out)
+        match self.lags {
+            true => Ok(()),
+            false => self.replicate(out),
+        }
     }
 
     /// Steps the state machine and returns its effects.
@@ -236,7 +257,7 @@ impl Offsets {
         self.effects(effects, out)
     }
 
-    fn effects(&self, effects: Vec<Output>, out: &mut Outbox) -> Result<(), Difference> {
+    fn effects(&mut self, effects: Vec<Output>, out: &mut Outbox) -> Result<(), Difference> {
         for effect in effects {
             match effect {
                 Output::Append(batch) => out.write(Write::Batch {
@@ -270,7 +291,10 @@ impl Offsets {
                 Output::Reply {
                     request,
                     response: Response::Classic(answer),
-                } => out.push(self.answer(request, &answer)?),
+                } => match self.answer(request, &answer)? {
+                    answer if is_acknowledgement(&answer) => self.held.push(answer),
+                    answer => out.push(answer),
+                },
                 other => return Err(Difference::effect("group", other)),
             }
         }
@@ -303,7 +327,7 @@ impl Offsets {
 
     /// Whether production has applied a marker that the model has not applied yet.
     pub(super) fn is_ahead(&self) -> bool {
-        !self.held.is_empty()
+        !self.held.is_empty() || self.core.waiting().any(|(_, it, _)| is_marker(it))
     }
 }
 
@@ -331,6 +355,13 @@ fn key() -> OffsetCommitKey {
 
 pub(super) fn now() -> fencepost::types::Timestamp {
     Clock::default().late()
+}
+
+fn is_marker(request: RequestId) -> bool {
+    matches!(
+        PartitionToken::unpack(request),
+        PartitionToken::Marker { .. }
+    )
 }
 
 fn missing_stop(index: PartitionIndex) -> Difference {

@@ -14,6 +14,7 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
+use std::fmt::Debug;
 use std::sync::Arc;
 
 /// The context of a step: the scenario, its rules, and the model's state before the step.
@@ -95,7 +96,8 @@ impl Production {
         });
         let offsets = if scenario.offsets {
             let index = PartitionIndex(scenario.partitions);
-            let offsets = Offsets::new(index, scenario.verification);
+            let offsets =
+                Offsets::new(index, scenario.verification).lagging(scenario.pace.replica_behind);
             Some(Arc::new(if names_generations(scenario) {
                 let are_static = scenario.budgets.left(Fault::StaticReplacement) > 0;
                 offsets.with_members(are_static)?
@@ -151,6 +153,23 @@ impl Production {
     /// The offsets partition.
     pub fn offsets(&self) -> Option<&Arc<Offsets>> {
         self.offsets.as_ref()
+    }
+
+    /// The debug texts of the state machines in which the two differ.
+    pub(crate) fn differing_parts(&self, other: &Self) -> (String, String) {
+        fn differing<T: Debug + PartialEq>(a: &[T], b: &[T]) -> Vec<(String, String)> {
+            let pairs = a.iter().zip(b).filter(|(a, b)| a != b);
+            pairs
+                .map(|(a, b)| (format!("{a:#?}\n"), format!("{b:#?}\n")))
+                .collect()
+        }
+        let parts = [
+            differing(&self.brokers, &other.brokers),
+            differing(&self.replicas, &other.replicas),
+            differing(self.offsets.as_slice(), other.offsets.as_slice()),
+            differing(&self.clients, &other.clients),
+        ];
+        parts.into_iter().flatten().unzip()
     }
 
     /// The last stable offset of a partition, while it has a leader.

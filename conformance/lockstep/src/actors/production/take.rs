@@ -16,7 +16,8 @@ impl Production {
     /// # Errors
     /// [`Difference`] if production cannot take it.
     pub fn take(&mut self, frame: &Frame<'_>, action: &Action) -> Result<Took, Difference> {
-        if let Some(excluded) = limits::beyond(frame, action) {
+        let lag = || limits::offsets_lag(self.offsets.as_deref()?, action);
+        if let Some(excluded) = limits::beyond(frame, action).or_else(lag) {
             return Ok(Took::Excluded(excluded));
         }
         let mut out = Outbox::default();
@@ -76,6 +77,9 @@ impl Production {
                 for (client, workload) in clients {
                     Arc::make_mut(client).upgraded(workload, TransactionVersion::Tv2)?;
                 }
+            }
+            Action::Replicate(p) if is_offsets(frame, p) => {
+                self.offsets_mut()?.replicate_one(&mut out)?;
             }
             Action::Replicate(p) => self.replica(p)?.replicate(&mut out)?,
             Action::FailOver(p) => {
