@@ -13,6 +13,9 @@ use super::convert::{member_identity, text};
 use crate::state::pending::Outcome;
 use crate::state::replicas::Groups;
 
+/// From this version, a request must name the protocol (KIP-559).
+const PROTOCOL_VERSION: i16 = 5;
+
 pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let request: SyncGroupRequest = cx.decode()?;
     let member = member_identity(
@@ -27,7 +30,12 @@ pub(super) fn handle(mut cx: RequestContext<'_>, groups: &Groups) -> Handled {
     let differs = |sent: &Option<StrBytes>, actual: &Option<StrBytes>| {
         sent.is_some() && actual.is_some() && sent != actual
     };
-    match classic_member::generation(&cx.access, groups, &request.group_id, &member) {
+    let lacks_protocol = request.protocol_type.is_none() || request.protocol_name.is_none();
+    let generation = match cx.version() >= PROTOCOL_VERSION && lacks_protocol {
+        true => Err(ResponseError::InconsistentGroupProtocol),
+        false => classic_member::generation(&cx.access, groups, &request.group_id, &member),
+    };
+    match generation {
         Err(error) => cx.reject(error),
         // KIP-559.
         Ok(_)

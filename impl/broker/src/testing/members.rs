@@ -43,21 +43,20 @@ fn a_restarted_static_leader_skips_the_assignment() -> Result<(), Error> {
     );
     assert!(!first.skip_assignment);
     let mut other = Connection::open(broker.address())?;
-    let mut sync = |member: &StrBytes, kind: &'static str| {
+    let mut sync = |member: &StrBytes, kind: Option<&'static str>| {
         let request = SyncGroupRequest::default()
             .with_group_id(GroupId(StrBytes::from_static_str("g")))
             .with_generation_id(1)
             .with_member_id(member.clone())
-            .with_protocol_type(Some(StrBytes::from_static_str(kind)))
+            .with_protocol_type(kind.map(StrBytes::from_static_str))
             .with_protocol_name(Some(StrBytes::from_static_str("range")));
         other.call(5, &request)
     };
-    assert_eq!(
-        sync(&first.member_id, "connect")?.error_code,
-        23,
-        "INCONSISTENT_GROUP_PROTOCOL"
-    );
-    let synced = sync(&first.member_id, "consumer")?;
+    for kind in [Some("connect"), None] {
+        let code = sync(&first.member_id, kind)?.error_code;
+        assert_eq!(code, 23, "INCONSISTENT_GROUP_PROTOCOL");
+    }
+    let synced = sync(&first.member_id, Some("consumer"))?;
     assert_eq!(
         (synced.error_code, synced.protocol_name.as_deref()),
         (0, Some("range"))

@@ -46,6 +46,8 @@ fn a_static_member_that_has_restarted_keeps_its_new_id() {
         .with_generation_id(first.generation_id)
         .with_member_id(first.member_id.clone())
         .with_group_instance_id(Some(INSTANCE))
+        .with_protocol_type(first.protocol_type.clone())
+        .with_protocol_name(first.protocol_name.clone())
         .with_assignments(vec![share]);
     assert_eq!(broker.ask(5, &sync).error_code, 0);
     let restarted = join(&mut broker);
