@@ -6,7 +6,9 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_quorum_response::{
     Listener, Node, PartitionData, ReplicaState, TopicData,
 };
-use kafka_protocol::messages::{DescribeQuorumRequest, DescribeQuorumResponse};
+use kafka_protocol::messages::{
+    DescribeQuorumRequest, DescribeQuorumResponse, describe_quorum_request,
+};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
@@ -26,18 +28,17 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
         .ok_or(RequestError::Unsupported)?
         .status;
     let mut response = DescribeQuorumResponse::default();
+    if let Err(error) = cx.access.require(Resource::Cluster) {
+        return cx.respond(&response.with_error_code(error.code()));
+    }
     let requested = request.topics.iter().flat_map(|topic| {
         topic
             .partitions
             .iter()
             .map(|it| (topic.topic_name.as_str(), it.partition_index))
     });
-    let exists = requested
-        .eq([(METADATA_TOPIC, 0)])
-        .then_some(())
-        .ok_or(ResponseError::UnknownTopicOrPartition);
-    if let Err(error) = cx.access.require(Resource::Cluster).and(exists) {
-        return cx.respond(&response.with_error_code(error.code()));
+    if !requested.eq([(METADATA_TOPIC, 0)]) || request.topics.len() > 1 {
+        return cx.respond(&response.with_topics(request.topics.iter().map(unknown).collect()));
     }
     let replicas = |are_voters| {
         status
@@ -73,6 +74,17 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
         );
     }
     cx.respond(&response)
+}
+
+fn unknown(topic: &describe_quorum_request::TopicData) -> TopicData {
+    let partitions = topic.partitions.iter().map(|it| {
+        PartitionData::default()
+            .with_partition_index(it.partition_index)
+            .with_error_code(ResponseError::UnknownTopicOrPartition.code())
+    });
+    TopicData::default()
+        .with_topic_name(topic.topic_name.clone())
+        .with_partitions(partitions.collect())
 }
 
 fn replica(cx: &RequestContext<'_>, status: &Status, replica: &ReplicaStatus) -> ReplicaState {
