@@ -41,12 +41,12 @@ pub const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: newest versions",
-        kafka: "ListOffsets 11, OffsetCommit 10, OffsetFetch 10, ApiVersions 5, TxnOffsetCommit 6, DescribeLogDirs 5, DeleteGroups 3",
+        kafka: "ListOffsets 11, OffsetCommit 10, OffsetFetch 10, ApiVersions 5, TxnOffsetCommit 6, DescribeLogDirs 5, DeleteGroups 3, AddRaftVoter 1",
         fencepost: "one version less",
         reason: "Clients negotiate the version. Offsets are then committed by topic name instead of topic ID.",
         covers: |it| {
             it.is("ApiVersions", "ApiKeys.MaxVersion")
-                && it.has_key(&["2", "8", "9", "18", "28", "35", "42"])
+                && it.has_key(&["2", "8", "9", "18", "28", "35", "42", "80"])
                 && int(&it.kafka) == int(&it.fencepost) + 1
         },
     },
@@ -373,6 +373,66 @@ pub const ALLOWED: &[Allowed] = &[
             it.is("DescribeLogDirs", "Bytes") && int(&it.kafka) > 0 && int(&it.fencepost) > 0
         },
     },
+    Allowed {
+        case: "ConsumerGroupHeartbeat with a regex: the member epoch",
+        kafka: "one epoch for joining, and another once it has resolved the regex in the background",
+        fencepost: "one epoch, because it resolves the regex in the request",
+        reason: "Clients adopt any epoch, and the assignments are equal.",
+        covers: |it| {
+            it.is("ConsumerGroupHeartbeat", "MemberEpoch")
+                && it.request.body["SubscribedTopicRegex"].is_string()
+                && int(&it.kafka) == int(&it.fencepost) + 1
+        },
+    },
+    Allowed {
+        case: "DescribeQuorum: offsets and the voter's port",
+        kafka: "those of the metadata log and the controller",
+        fencepost: "those of the replicated journal and the peer listener",
+        reason: "The two quorums replicate different logs.",
+        covers: |it| {
+            let fields = ["HighWatermark", "LogEndOffset", "Port"];
+            fields.iter().any(|field| it.is("DescribeQuorum", field)) && int(&it.fencepost) > 0
+        },
+    },
+    Allowed {
+        case: "AddRaftVoter or RemoveRaftVoter with a directory ID of zero, or AddRaftVoter with a voter's node ID",
+        kafka: "INVALID_REQUEST, or DUPLICATE_VOTER",
+        fencepost: "zero matches any directory, and a new directory replaces an unreachable voter",
+        reason: "An operator can replace a lost disk in one step, without knowing directory IDs.",
+        covers: |it| {
+            let is_zero = it.changed(&["VoterDirectoryId=null"]);
+            is_zero && it.errors("AddRaftVoter", &[42], &[7])
+                || is_zero && it.errors("RemoveRaftVoter", &[42], &[127])
+                || it.errors("AddRaftVoter", &[126], &[7])
+        },
+    },
+    Allowed {
+        case: "AddRaftVoter whose listener is not named like the controller's",
+        kafka: "INVALID_REQUEST",
+        fencepost: "uses the first listener",
+        reason: "A member has only one peer address.",
+        covers: |it| it.changed(&["Name"]) && it.errors("AddRaftVoter", &[42], &[7]),
+    },
+    Allowed {
+        case: "RemoveRaftVoter of the only voter, or of a negative node ID",
+        kafka: "VOTER_NOT_FOUND for the first, INVALID_REQUEST for the second",
+        fencepost: "the reverse",
+        reason: "Both reject it.",
+        covers: |it| match int(&it.request.body["VoterId"]) {
+            1 => it.errors("RemoveRaftVoter", &[127], &[42]),
+            id => id < 0 && it.errors("RemoveRaftVoter", &[42], &[127]),
+        },
+    },
+    Allowed {
+        case: "EndQuorumEpoch",
+        kafka: "closes the connection, because only controllers serve it",
+        fencepost: "a cluster member lists it and transfers leadership, with Alter on the cluster",
+        reason: "Kafka has no request that moves a quorum's leader.",
+        covers: |it| {
+            it.request.api == "EndQuorumEpoch" && it.kafka == CLOSED
+                || it.is("ApiVersions", "ApiKeys") && it.fencepost["ApiKey"] == 54
+        },
+    },
 ];
 
 /// Known differences that the workloads avoid, because the brokers' states or designs diverge.
@@ -436,12 +496,6 @@ const AVOIDED: &[[&str; 4]] = &[
         "its own balanced assignment",
         "may choose another",
         "Each partition has one owner, and clients accept any assignment.",
-    ],
-    [
-        "DescribeQuorum, AddRaftVoter, RemoveRaftVoter and EndQuorumEpoch on a cluster member",
-        "concern the KRaft metadata log; EndQuorumEpoch is sent between controllers",
-        "concern the replicated journal; EndQuorumEpoch transfers leadership, and needs Alter on the cluster",
-        "The two quorums replicate different logs. A single node does not advertise these APIs.",
     ],
 ];
 

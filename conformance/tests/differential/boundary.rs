@@ -54,6 +54,12 @@ pub fn is_avoided(api: &str, change: &str, body: &Value) -> bool {
             .get("Transactions")
             .is_some_and(|it| crate::value::items(it).len() != 1),
         "AlterConfigs" | "IncrementalAlterConfigs" | "WriteTxnMarkers" => has_repeated_entry(body),
+        "AddRaftVoter" => {
+            // The brokers would connect to an address that is not the test's.
+            let has_moved = change.starts_with("Host") || change.starts_with("Port");
+            let is_unnamed = |it: &Value| it.as_str().is_none_or(str::is_empty);
+            has_moved || find(body, "Name").iter().any(is_unnamed)
+        }
         "ConsumerGroupHeartbeat" => body["MemberEpoch"] == 0 && change.starts_with("InstanceId"),
         _ => false,
     }
@@ -72,7 +78,9 @@ fn boundaries(field: &str, value: &Value) -> Vec<Value> {
                 .map(Value::from)
                 .into()
         }
-        Value::String(_) if field == "TopicId" => vec![Value::Null, json!(UNKNOWN_TOPIC_ID)],
+        Value::String(_) if ["TopicId", "VoterDirectoryId"].contains(&field) => {
+            vec![Value::Null, json!(UNKNOWN_TOPIC_ID)]
+        }
         Value::String(it) if it.is_empty() => vec![Value::Null, json!("?")],
         Value::String(it) => vec![
             Value::Null,

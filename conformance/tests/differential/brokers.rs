@@ -1,9 +1,12 @@
 //! The two brokers under comparison, and the barriers that make Apache Kafka's background work synchronous.
 
+use std::net::TcpListener;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError, classpath};
+use fencepost_storage::{Disk, RealDisk};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -188,12 +191,21 @@ pub struct Fencepost {
 }
 
 impl Fencepost {
-    pub fn start(like: &Kafka) -> Self {
+    pub fn start(like: &Kafka, is_member: bool) -> Self {
         let schemas = &like.schemas;
         let directory = tempfile::tempdir().expect("a temporary directory");
+        if is_member {
+            init_cluster(&directory);
+        }
         let broker = serve(&directory, like.user.is_some());
+        let mut client = Client::new(broker.address(), schemas);
+        let find = request("FindCoordinator", 3, json!({"Key": NAMESPACE}));
+        assert!(
+            !is_member || client.poll(&find, |it| it["ErrorCode"] == 0),
+            "Fencepost elected no leader"
+        );
         Self {
-            client: Client::new(broker.address(), schemas),
+            client,
             user: broker.listener(SASL).map(|it| Client::user(it, schemas)),
             broker: Some(broker),
             directory,
@@ -205,6 +217,14 @@ impl Fencepost {
         let broker = self.broker.insert(serve(&self.directory, false));
         self.client = Client::new(broker.address(), schemas);
     }
+}
+
+/// A cluster of node 1 alone, like Kafka's.
+fn init_cluster(directory: &TempDir) {
+    let disk: Arc<dyn Disk> = Arc::new(RealDisk::new(directory.path()).expect("a directory"));
+    let address = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
+    let voters = [(1, address.expect("a free port").to_string())].into();
+    fencepost_cluster::init(&disk, "differential", 1, &voters, false).expect("an empty directory");
 }
 
 fn serve(directory: &TempDir, is_secured: bool) -> Broker {

@@ -53,6 +53,7 @@ pub fn id_kind(field: &str) -> Option<&'static str> {
         "SessionId" => "fetch session",
         "ClusterId" => "cluster",
         "LogDir" => "directory",
+        "ReplicaDirectoryId" | "VoterDirectoryId" => "directory ID",
         "LeaderEpoch" | "CurrentLeaderEpoch" | "LastFetchedEpoch" | "Epoch" => "leader epoch",
         "CoordinatorEpoch" => "coordinator epoch",
         "NodeId" | "BrokerId" | "BrokerIds" | "ControllerId" | "LeaderId" | "ReplicaNodes"

@@ -72,7 +72,7 @@ fn compare(workloads: &[Workload], running_at: &str, is_secured: bool) {
         total.unexpected.len()
     );
     if only.is_none() && !is_secured {
-        for (api, versions) in advertised(&kafka, &mut Fencepost::start(&kafka)) {
+        for (api, versions) in advertised(&kafka, &mut Fencepost::start(&kafka, true)) {
             for version in versions {
                 assert!(
                     total.compared.contains_key(&(api.clone(), version)),
@@ -110,7 +110,7 @@ fn seeds(workload: &Workload, only: Option<&str>) -> Range<u64> {
 fn run(kafka: &mut Kafka, workload: &Workload, seed: u64, total: &mut Outcome) {
     let sequence = format!("{}:{seed}", workload.name);
     let mut attempt = || {
-        let mut session = Session::new(kafka, seed);
+        let mut session = Session::new(kafka, seed, workload.is_member);
         if (workload.run)(&mut session, seed).is_err() {
             println!("{sequence} ended early, because the brokers' states may have diverged");
         }

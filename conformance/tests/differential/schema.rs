@@ -193,6 +193,7 @@ impl<'a> Codec<'a> {
         let text = value.as_str().unwrap_or_default();
         match kind {
             "bool" => out.put_u8((value == true).into()),
+            "uint16" => out.put_u16(int(value) as u16),
             "float64" => out.put_f64(value.as_f64().expect("a number")),
             "uuid" => out.put_u128(Uuid::parse_str(text).expect("a UUID").as_u128()),
             "string" | "bytes" | "records" => {
@@ -241,6 +242,7 @@ impl<'a> Codec<'a> {
         }
         match kind {
             "bool" => (bytes.get_u8() != 0).into(),
+            "uint16" => bytes.get_u16().into(),
             "float64" => bytes.get_f64().into(),
             "uuid" => Uuid::from_u128(bytes.get_u128()).to_string().into(),
             "string" | "bytes" | "records" => match get_length(bytes).map(|it| take(bytes, it)) {

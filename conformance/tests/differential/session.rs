@@ -116,8 +116,8 @@ pub fn advertised(
 
 impl<'a> Session<'a> {
     /// Starts a fresh Fencepost. Kafka is shared between sequences, which a random name prefix keeps apart.
-    pub fn new(kafka: &'a mut Kafka, seed: u64) -> Self {
-        let mut fencepost = Fencepost::start(kafka);
+    pub fn new(kafka: &'a mut Kafka, seed: u64, is_member: bool) -> Self {
+        let mut fencepost = Fencepost::start(kafka, is_member);
         Self {
             rng: Rng::with_seed(seed),
             boundary_percent: 0,

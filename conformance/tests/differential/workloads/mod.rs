@@ -10,6 +10,8 @@ mod groups;
 mod log;
 mod offsets;
 mod permissions;
+mod quorum;
+mod regex;
 mod topics;
 mod transactions;
 
@@ -22,7 +24,18 @@ pub struct Workload {
     pub name: &'static str,
     /// How many seeds the short run uses.
     pub sequences: u64,
+    /// Whether Fencepost runs as the only voter of a cluster instead of as a single node.
+    pub is_member: bool,
     pub run: fn(&mut Session, u64) -> Step,
+}
+
+impl Workload {
+    const fn on_a_member(self) -> Self {
+        Self {
+            is_member: true,
+            ..self
+        }
+    }
 }
 
 const fn workload(
@@ -33,6 +46,7 @@ const fn workload(
     Workload {
         name,
         sequences,
+        is_member: false,
         run,
     }
 }
@@ -52,6 +66,19 @@ pub const WORKLOADS: &[Workload] = &[
     workload("consumers", 5, |s, _| {
         random(s, 100, &[consumer_groups::ACTIONS, offsets::ACTIONS])
     }),
+    workload("regex", 1, regex::run),
+    workload("quorum", 1, quorum::run).on_a_member(),
+    workload("member", 2, |s, _| {
+        let actions = [
+            cluster::ACTIONS,
+            log::ACTIONS,
+            transactions::ACTIONS,
+            groups::ACTIONS,
+            offsets::ACTIONS,
+        ];
+        random(s, 200, &actions)
+    })
+    .on_a_member(),
     workload("compaction", 1, |s, _| cleanup::compaction(s)),
     workload("retention", 2, cleanup::retention),
     workload("restart", 1, |s, _| restart(s)),
@@ -60,6 +87,7 @@ pub const WORKLOADS: &[Workload] = &[
 /// For brokers with an authorizer.
 pub const SECURED: &[Workload] = &[
     workload("permissions", permissions::ROWS, permissions::run),
+    workload("voters", 1, quorum::permissions).on_a_member(),
     workload("acls", 6, |s, _| {
         acls::clear(s);
         random(s, 80, &[acls::ACTIONS])
