@@ -166,6 +166,19 @@ fn faults_reach_a_correct_application_and_it_passes() {
 }
 
 #[test]
+fn faults_beyond_the_budget_are_untested() {
+    let Some(go) = Go.command() else { return };
+    // Its 42 faults then take over 42 s.
+    let command = script(r#"sleep 1; exec "$@""#, &go);
+    let (report, stderr) = Fixture::new().run("--progress --hold 1s --budget 30s", &command, 0);
+    assert!(!runs(&report, "passed").is_empty(), "{report:#}");
+    let last = report["runs"].as_array().unwrap().last().unwrap();
+    assert_eq!(last["status"], "untested");
+    assert_eq!(last["reason"], "the time budget is used up");
+    assert!(stderr.contains("] 1/42 "), "{stderr}");
+}
+
+#[test]
 fn the_printed_command_replays_a_failure() {
     let Some(go) = Go.command() else { return };
     let fixture = Fixture::new();
