@@ -208,6 +208,8 @@ pub const ALLOWED: &[Allowed] = &[
                     && int(&batch["BaseOffset"]) >= int(&it.kafka["FirstOffset"])
                     && int(&batch["Attributes"]) & CONTROL == 0
                     && batch["RecordCount"] != 0
+                    && find(&it.fencepost_parent["Records"], "BaseOffset")
+                        .contains(&batch["BaseOffset"])
             };
             it.is("Fetch", "AbortedTransactions")
                 && it.kafka.is_object()

@@ -43,6 +43,8 @@ pub struct Difference {
     pub error_code: i64,
     /// The structure of Kafka's response that has the field.
     pub parent: Value,
+    /// The same structure of Fencepost's response.
+    pub fencepost_parent: Value,
 }
 
 /// The kind of broker-chosen identifier that a field holds.
@@ -117,15 +119,15 @@ impl Ids {
 
 struct Comparison<'a> {
     ids: &'a mut Ids,
-    /// The enclosing fields, each with the structure that has it in Kafka's response.
-    path: Vec<(&'a str, &'a Value)>,
+    /// The enclosing fields, each with the structure that has it in Kafka's and in Fencepost's response.
+    path: Vec<(&'a str, [&'a Value; 2])>,
     keys: Vec<String>,
     found: Vec<Difference>,
 }
 
 impl<'a> Comparison<'a> {
     fn values(&mut self, kafka: &'a Value, fencepost: &'a Value, error_code: i64) {
-        let (field, parent) = self.path.last().copied().unwrap_or(("", kafka));
+        let (field, parents) = *self.path.last().unwrap_or(&("", [kafka, fencepost]));
         match (kafka, fencepost) {
             (Value::Object(left), Value::Object(right)) => {
                 let mut names: BTreeSet<_> = left.keys().chain(right.keys()).collect();
@@ -135,7 +137,7 @@ impl<'a> Comparison<'a> {
                 }
                 let error_code = kafka["ErrorCode"].as_i64().unwrap_or(error_code);
                 for name in names {
-                    self.path.push((name, kafka));
+                    self.path.push((name, [kafka, fencepost]));
                     self.values(&kafka[name], &fencepost[name], error_code);
                     self.path.pop();
                 }
@@ -161,7 +163,8 @@ impl<'a> Comparison<'a> {
                     .map(|it| it.0)
                     .collect::<Vec<_>>()
                     .join("."),
-                parent: parent.clone(),
+                parent: parents[0].clone(),
+                fencepost_parent: parents[1].clone(),
                 keys: self.keys.clone(),
                 kafka: kafka.clone(),
                 fencepost: fencepost.clone(),
