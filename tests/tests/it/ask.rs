@@ -109,12 +109,12 @@ fn rule_overrides_combine_and_contradictory_ones_are_rejected() {
 #[test]
 fn a_scenario_file_as_a_positional_argument_suggests_the_option() {
     let file = saved(b"scenario: mine\nP: id 0, send p0\n");
-    for command in ["check", "explain", "replay", "explore", "coverage"] {
-        refused(
-            &[command, path(&file)],
-            "is a scenario: run `fencepost check --scenario ",
-        );
+    let hint = "is a scenario: run `fencepost check --scenario ";
+    for command in ["check", "explain", "replay", "coverage"] {
+        refused(&[command, path(&file)], hint);
     }
+    // Another process may be using the default port.
+    refused(&["explore", path(&file), "--address", "127.0.0.1:0"], hint);
 }
 
 #[test]
