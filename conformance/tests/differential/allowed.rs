@@ -403,9 +403,9 @@ pub const ALLOWED: &[Allowed] = &[
         reason: "An operator can replace a lost disk in one step, without knowing directory IDs.",
         covers: |it| {
             let is_zero = it.changed(&["VoterDirectoryId=null"]);
-            is_zero && it.errors("AddRaftVoter", &[42], &[7])
-                || is_zero && it.errors("RemoveRaftVoter", &[42], &[127])
-                || it.errors("AddRaftVoter", &[126], &[7])
+            let is_invalid = it.errors("AddRaftVoter", &[42], &[7])
+                || it.errors("RemoveRaftVoter", &[42], &[127]);
+            is_zero && is_invalid || it.errors("AddRaftVoter", &[126], &[7])
         },
     },
     Allowed {
