@@ -46,7 +46,10 @@ export class Cluster {
   async topic(name, numPartitions = 1) {
     const admin = await this.connected(this.kafka.admin());
     const topics = [{ topic: this.own(name), numPartitions }];
-    await admin.createTopics({ topics, waitForLeaders: true });
+    // A KRaft broker learns of the topic after the controller responds. `waitForLeaders` does not retry the
+    // UNKNOWN_TOPIC_OR_PARTITION that it may get in between.
+    await admin.createTopics({ topics, waitForLeaders: false });
+    while (!(await admin.listTopics()).includes(this.own(name))) await sleep(10);
     return this.own(name);
   }
 
