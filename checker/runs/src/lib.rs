@@ -35,11 +35,12 @@ fn property_checks<M: SearchModel<State = State>>(
     world: impl Fn(&M) -> &World + Copy + Send + Sync + 'static,
     ignored: u32,
 ) -> Result<Checks<M>, TooManyProperties> {
-    Checks::new(
+    let checks = Checks::new(
         properties::NAMES.iter().copied(),
         move |it, state| u64::from(properties::violated(world(it), state) & !ignored),
         move |it, state| u64::from(properties::violated_terminally(world(it), state) & !ignored),
-    )
+    )?;
+    Ok(checks.packing(State::encode_all, State::decode_all))
 }
 
 /// Every property, in every state and in terminal ones.

@@ -5,6 +5,7 @@ use thiserror::Error;
 
 use crate::fingerprint::Fingerprint;
 use crate::model::SearchModel;
+use crate::storage::{Codec, Pack, Spill, Unpack};
 
 /// Properties, and witnesses, a run can check: one bit each.
 pub(crate) const MAX_NAMES: usize = 64;
@@ -17,6 +18,7 @@ type Step<M> = Box<
         + Sync,
 >;
 type Canonical<M> = Box<dyn Fn(&M, &<M as Model>::State) -> <M as Model>::State + Send + Sync>;
+type Packing<S> = (Pack<S>, Unpack<S>);
 
 /// More names were given than the 64 that one run can check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -41,6 +43,7 @@ pub struct Checks<M: Model> {
     ways: Option<Ways<M>>,
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
+    packing: Option<Packing<M::State>>,
 }
 
 impl<M: Model> Checks<M> {
@@ -55,6 +58,7 @@ impl<M: Model> Checks<M> {
             ways: None,
             step: None,
             canonical: None,
+            packing: None,
         }
     }
 
@@ -109,6 +113,14 @@ impl<M: Model> Checks<M> {
         self
     }
 
+    /// Replaces the functions of [`Spill`] with ones for consecutive states, which can encode what they share once. `unpack`
+    /// writes over the start of a list of reusable states, extends it if necessary, and returns the number of states.
+    #[must_use]
+    pub fn packing(mut self, pack: Pack<M::State>, unpack: Unpack<M::State>) -> Self {
+        self.packing = Some((pack, unpack));
+        self
+    }
+
     /// Enables symmetry reduction. `canonical` must return the same representative for all states of an orbit. Traces still
     /// contain the model's own states.
     #[must_use]
@@ -118,6 +130,14 @@ impl<M: Model> Checks<M> {
     ) -> Self {
         self.canonical = Some(Box::new(canonical));
         self
+    }
+
+    /// How a spilled frontier is encoded.
+    pub(crate) fn codec(&self, spill: Spill<M::State>) -> Codec<M::State> {
+        match self.packing {
+            Some((pack, unpack)) => Codec::Together(pack, unpack),
+            None => Codec::Each(spill),
+        }
     }
 
     /// Writes the state after `action` over `to`; false when there is none.

@@ -50,11 +50,33 @@ fn every_state_round_trips_through_its_encoding() {
 }
 
 #[test]
+fn neighbours_round_trip_together_in_less_space() {
+    for (name, rules) in WORLDS {
+        let world = world(name, rules);
+        let (mut level, mut slots) = (vec![world.initial()], Vec::new());
+        let (mut together, mut apart) = (0, Vec::new());
+        while !level.is_empty() {
+            let mut bytes = Vec::new();
+            State::encode_all(&level.iter().collect::<Vec<_>>(), &mut bytes);
+            let count = State::decode_all(&bytes, &mut slots).expect("the states decode");
+            assert_eq!(slots[..count], level, "{name}");
+            let truncated = &bytes[..bytes.len() - 1];
+            assert_eq!(State::decode_all(truncated, &mut slots), None, "{name}");
+            together += bytes.len();
+            level.iter().for_each(|it| it.encode(&mut apart));
+            let next = level.iter().flat_map(|it| world.enabled(it));
+            level = next.map(|(_, state)| state).take(64).collect();
+        }
+        assert!(together < apart.len() / 2, "{name}: {together} bytes");
+    }
+}
+
+#[test]
 fn spilling_the_frontier_does_not_change_the_result() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     for (name, rules) in WORLDS {
         let world = world(name, rules);
-        let told = |threads, keep: Option<usize>| {
+        let result = |threads, keep: Option<usize>, is_packed| {
             let options = Options {
                 threads,
                 share: 1,
@@ -73,7 +95,11 @@ fn spilling_the_frontier_does_not_change_the_result() {
                             decode: State::decode,
                         }),
                     };
-                    run_bfs_stored(&world, &checks(), &options, &storage)
+                    let checks = match is_packed {
+                        true => checks().packing(State::encode_all, State::decode_all),
+                        false => checks(),
+                    };
+                    run_bfs_stored(&world, &checks, &options, &storage)
                         .expect("the search can write its files")
                 }
             };
@@ -86,13 +112,12 @@ fn spilling_the_frontier_does_not_change_the_result() {
                 (found.terminal, found.deadlocks, traces),
             )
         };
-        let plain = told(1, None);
+        let plain = result(1, None, false);
         for (threads, keep) in [(1, 0), (1, 70), (2, 0), (2, 500)] {
-            assert_eq!(
-                told(threads, Some(keep)),
-                plain,
-                "{name}: {threads}, {keep}"
-            );
+            for is_packed in [false, true] {
+                let spilled = result(threads, Some(keep), is_packed);
+                assert_eq!(spilled, plain, "{name}: {threads}, {keep}, {is_packed}");
+            }
         }
     }
 }

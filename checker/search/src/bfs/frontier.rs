@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::room::Room;
-use crate::storage::{Place, Spool, StorageError};
+use crate::storage::{Codec, Packed, Place, Spool, StorageError};
 
 /// Consecutive states of one level: segments, as workers found them, so that no state is moved to join them. With a
 /// spool, segments beyond its limit wait on disk.
@@ -64,40 +64,69 @@ impl<S> Frontier<S> {
         self.len == 0
     }
 
+    /// The codec for `count` more states, if they do not fit in memory.
+    pub(super) fn spills(&self, count: usize) -> Option<&Codec<S>> {
+        let is_full = |spool: &&Spool<S>| self.resident + count > spool.keep();
+        self.spool.as_ref().filter(is_full).map(Spool::codec)
+    }
+
     pub(super) fn push(&mut self, segment: Room<S>) -> Result<(), StorageError> {
         if segment.len() == 0 {
             return Ok(());
         }
+        if let Some(codec) = self.spills(segment.len()) {
+            return self.push_packed(&codec.encode(segment.iter()));
+        }
         self.len += segment.len();
-        let segment = match &mut self.spool {
-            Some(spool) if self.resident + segment.len() > spool.keep() => {
-                Segment::Spooled(spool.append(segment.iter())?)
-            }
-            _ => {
-                self.resident += segment.len();
-                Segment::Resident(segment)
-            }
-        };
-        self.segments.push_back(segment);
+        self.resident += segment.len();
+        self.segments.push_back(Segment::Resident(segment));
+        Ok(())
+    }
+
+    /// Adds a segment that was encoded with the codec of [`Self::spills`].
+    pub(super) fn push_packed(&mut self, packed: &Packed) -> Result<(), StorageError> {
+        let spool = self.spool.as_mut().expect("only a spool has a codec");
+        self.segments
+            .push_back(Segment::Spooled(spool.append(packed)?));
+        self.len += packed.states;
         Ok(())
     }
 
     /// Loads the first `count` waiting states into memory.
     pub(super) fn load(&mut self, count: usize) -> Result<(), StorageError> {
+        self.load_with(count, |codec, segments| {
+            let unpack = |packed| Room::default().unpack(codec, packed);
+            segments.iter().map(unpack).collect()
+        })
+    }
+
+    /// As [`Self::load`], with a function that decodes the segments, in order.
+    pub(super) fn load_with(
+        &mut self,
+        count: usize,
+        unpack: impl FnOnce(&Codec<S>, &[Packed]) -> Result<Vec<Room<S>>, StorageError>,
+    ) -> Result<(), StorageError> {
         let Some(spool) = &mut self.spool else {
             return Ok(());
         };
+        let (mut spooled, mut packed) = (Vec::new(), Vec::new());
         let mut seen = 0;
         for segment in &mut self.segments {
             if seen >= self.skipped + count {
                 break;
             }
-            if let Segment::Spooled(place) = segment {
-                let states = spool.read(*place)?;
-                self.resident += states.len();
-                *segment = Segment::Resident(states.into());
-            }
             seen += segment.len();
+            if let Segment::Spooled(place) = segment {
+                packed.push(spool.read(*place)?);
+                spooled.push(segment);
+            }
+        }
+        if packed.is_empty() {
+            return Ok(());
+        }
+        for (segment, room) in spooled.into_iter().zip(unpack(spool.codec(), &packed)?) {
+            self.resident += room.len();
+            *segment = Segment::Resident(room);
         }
         Ok(())
     }
@@ -192,7 +221,7 @@ mod tests {
                 encode: |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
                 decode: |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
             };
-            let spool = Spool::create(directory.path(), "spool", spill).unwrap();
+            let spool = Spool::create(directory.path(), "spool", keep, Codec::Each(spill)).unwrap();
             numbers_follow_the_states(Some(spool));
         }
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0);

@@ -1,5 +1,7 @@
 //! Reusable state buffers, which avoid allocation by overwriting old states.
 
+use crate::storage::{Codec, Packed, StorageError};
+
 /// Live states followed by reusable slots. The live range may have gaps.
 #[derive(Debug)]
 pub(super) struct Room<S> {
@@ -57,6 +59,18 @@ impl<S> Room<S> {
         }
         self.used = kept;
         self.left_out = 0;
+    }
+
+    /// Replaces the states with those of a spilled segment.
+    pub(super) fn unpack(
+        mut self,
+        codec: &Codec<S>,
+        packed: &Packed,
+    ) -> Result<Self, StorageError> {
+        codec.decode(packed, &mut self.slots)?;
+        self.used = packed.states;
+        self.left_out = 0;
+        Ok(self)
     }
 
     /// Marks all slots as reusable.

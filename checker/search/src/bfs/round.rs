@@ -34,13 +34,16 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         }
         let shares = self.shares(most);
         let parents = shares.last().map_or(0, |share| share.end);
-        self.frontier.load(parents)?;
+        self.load(parents)?;
         self.expand(&shares);
         let marks = self.claim(shares.len());
         for admitted in self.admit(&shares, &marks) {
             self.links.extend(&admitted.links);
             for states in admitted.states {
                 self.next.push(states)?;
+            }
+            for packed in &admitted.packed {
+                self.next.push_packed(packed)?;
             }
         }
         self.limit_memory()?;
@@ -78,6 +81,15 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         (0..shares)
             .map(|share| parents * share / shares..parents * (share + 1) / shares)
             .collect()
+    }
+
+    /// Decodes those of the round's parents that are on disk.
+    fn load(&mut self, parents: usize) -> Result<(), StorageError> {
+        self.frontier.load_with(parents, |codec, segments| {
+            let job = |packed| move |worker: &mut Worker<M, O>| worker.unpack(codec, packed);
+            let jobs = segments.iter().map(job).collect();
+            self.crew.run(&mut self.workers, jobs).into_iter().collect()
+        })
     }
 
     fn expand(&mut self, shares: &[Range<usize>]) {
@@ -145,7 +157,11 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     }
 
     fn admit(&mut self, shares: &[Range<usize>], marks: &[Marks]) -> Vec<Admitted<M::State>> {
-        let threads = self.threads_for_findings();
+        let codec = self.next.spills(marks.iter().map(count).sum());
+        let threads = match codec {
+            Some(_) => self.workers.len(),
+            None => self.threads_for_findings(),
+        };
         let (task, frontier) = (&self.task, &self.frontier);
         let mut first = self.links.len();
         let mut jobs = Vec::new();
@@ -155,7 +171,11 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             first += count(marks) as u64;
             let skip = share.start;
             jobs.push(move |worker: &mut Worker<M, O>| {
-                worker.admit(task, frontier, skip, found, marks, number)
+                let mut admitted = worker.admit(task, frontier, skip, found, marks, number);
+                if let Some(codec) = codec {
+                    worker.pack(codec, &mut admitted);
+                }
+                admitted
             });
         }
         self.crew.run(&mut self.workers[..threads], jobs)

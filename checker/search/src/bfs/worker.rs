@@ -15,6 +15,7 @@ use crate::links::Link;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::HitPlace;
+use crate::storage::{Codec, Packed, StorageError};
 use crate::visited::{Shard, Visited};
 use crate::ways::Ways;
 
@@ -59,6 +60,8 @@ pub(super) struct Worker<M: Model, O> {
 /// The new states of a share, in search order.
 pub(super) struct Admitted<S> {
     pub(super) states: Rooms<S>,
+    /// The states instead, if they spill.
+    pub(super) packed: Vec<Packed>,
     pub(super) links: Vec<Link>,
 }
 
@@ -238,6 +241,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     ) -> Admitted<M::State> {
         let mut admitted = Admitted {
             states: Rooms::new(),
+            packed: Vec::new(),
             links: Vec::new(),
         };
         let mut parents = frontier.iter_from(skip);
@@ -284,6 +288,24 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         admitted.states = states;
         found.clear();
         admitted
+    }
+
+    /// Encodes admitted states while they are in this thread's cache, and recycles their buffers.
+    pub(super) fn pack(&mut self, codec: &Codec<M::State>, admitted: &mut Admitted<M::State>) {
+        for room in admitted.states.iter_mut() {
+            admitted.packed.push(codec.encode(room.iter()));
+            room.clear();
+        }
+        admitted.states.give_empty(&mut self.spare);
+    }
+
+    /// Decodes a spilled segment into a recycled buffer.
+    pub(super) fn unpack(
+        &mut self,
+        codec: &Codec<M::State>,
+        packed: &Packed,
+    ) -> Result<Room<M::State>, StorageError> {
+        self.spare.pop().unwrap_or_default().unpack(codec, packed)
     }
 
     /// The action at `position` of `from` led to state number `number`, which violates these bits.

@@ -1,9 +1,11 @@
 //! Checkpoints, and frontiers that spill to disk.
 
+mod codec;
 mod journal;
 mod record;
 mod spool;
 
+pub(crate) use codec::{Codec, Pack, Packed, Unpack};
 pub(crate) use journal::Journal;
 pub(crate) use record::LevelRecord;
 pub(crate) use spool::{Place, Spool};

@@ -4,13 +4,14 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-use super::{Spill, StorageError};
+use super::{Codec, Packed, StorageError};
 
 /// A file to which segments of states are appended, and from which each is read back once.
 pub(crate) struct Spool<S> {
     path: PathBuf,
     file: File,
-    spill: Spill<S>,
+    keep: usize,
+    codec: Codec<S>,
     end: u64,
 }
 
@@ -27,7 +28,8 @@ impl<S> Spool<S> {
     pub(crate) fn create(
         directory: &Path,
         name: &str,
-        spill: Spill<S>,
+        keep: usize,
+        codec: Codec<S>,
     ) -> Result<Self, StorageError> {
         let path = directory.join(name);
         let open = || {
@@ -42,7 +44,8 @@ impl<S> Spool<S> {
             Ok(file) => Ok(Self {
                 path,
                 file,
-                spill,
+                keep,
+                codec,
                 end: 0,
             }),
             Err(source) => Err(StorageError::Io { path, source }),
@@ -51,7 +54,11 @@ impl<S> Spool<S> {
 
     /// States that may stay in memory.
     pub(crate) fn keep(&self) -> usize {
-        self.spill.keep
+        self.keep
+    }
+
+    pub(crate) fn codec(&self) -> &Codec<S> {
+        &self.codec
     }
 
     /// Discards all segments.
@@ -62,56 +69,27 @@ impl<S> Spool<S> {
     }
 
     /// Appends a segment.
-    pub(crate) fn append<'s>(
-        &mut self,
-        states: impl Iterator<Item = &'s S>,
-    ) -> Result<Place, StorageError>
-    where
-        S: 's,
-    {
-        let mut bytes = Vec::new();
-        let mut count = 0;
-        for state in states {
-            count += 1;
-            let start = bytes.len();
-            bytes.extend_from_slice(&[0; 4]);
-            (self.spill.encode)(state, &mut bytes);
-            let length = (bytes.len() - start - 4) as u32;
-            bytes[start..start + 4].copy_from_slice(&length.to_le_bytes());
-        }
+    pub(crate) fn append(&mut self, packed: &Packed) -> Result<Place, StorageError> {
         let place = Place {
             at: self.end,
-            bytes: bytes.len(),
-            states: count,
+            bytes: packed.bytes.len(),
+            states: packed.states,
         };
         self.at(place)
-            .and_then(|file| file.write_all(&bytes))
+            .and_then(|file| file.write_all(&packed.bytes))
             .map_err(|source| self.failed(source))?;
-        self.end += bytes.len() as u64;
+        self.end += place.bytes as u64;
         Ok(place)
     }
 
     /// Reads a segment back.
-    pub(crate) fn read(&mut self, place: Place) -> Result<Vec<S>, StorageError> {
+    pub(crate) fn read(&mut self, place: Place) -> Result<Packed, StorageError> {
         let mut bytes = vec![0; place.bytes];
         self.at(place)
             .and_then(|file| file.read_exact(&mut bytes))
             .map_err(|source| self.failed(source))?;
-        let mut rest = &bytes[..];
-        let mut states = Vec::with_capacity(place.states);
-        while let Some((length, tail)) = rest.split_first_chunk::<4>() {
-            let length = u32::from_le_bytes(*length) as usize;
-            let (state, tail) = tail
-                .split_at_checked(length)
-                .ok_or(StorageError::Undecodable)?;
-            states.push((self.spill.decode)(state).ok_or(StorageError::Undecodable)?);
-            rest = tail;
-        }
-        if states.len() == place.states {
-            Ok(states)
-        } else {
-            Err(StorageError::Undecodable)
-        }
+        let states = place.states;
+        Ok(Packed { bytes, states })
     }
 
     fn at(&mut self, place: Place) -> io::Result<&mut File> {

@@ -1,0 +1,68 @@
+//! Converts segments of frontier states to bytes and back.
+
+use super::{Spill, StorageError};
+
+/// Appends the encoding of consecutive states.
+pub(crate) type Pack<S> = fn(&[&S], &mut Vec<u8>);
+/// Decodes states over the start of a list, extending it if necessary, and returns their number.
+pub(crate) type Unpack<S> = fn(&[u8], &mut Vec<S>) -> Option<usize>;
+
+/// An encoded segment.
+pub(crate) struct Packed {
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) states: usize,
+}
+
+pub(crate) enum Codec<S> {
+    /// Each state on its own, after its length.
+    Each(Spill<S>),
+    /// The model encodes whole segments.
+    Together(Pack<S>, Unpack<S>),
+}
+
+impl<S> Codec<S> {
+    pub(crate) fn encode<'s>(&self, states: impl Iterator<Item = &'s S>) -> Packed
+    where
+        S: 's,
+    {
+        let states: Vec<_> = states.collect();
+        let mut bytes = Vec::new();
+        match self {
+            Self::Together(pack, _) => pack(&states, &mut bytes),
+            Self::Each(spill) => {
+                for state in &states {
+                    let start = bytes.len();
+                    bytes.extend_from_slice(&[0; 4]);
+                    (spill.encode)(state, &mut bytes);
+                    let length = (bytes.len() - start - 4) as u32;
+                    bytes[start..start + 4].copy_from_slice(&length.to_le_bytes());
+                }
+            }
+        }
+        let states = states.len();
+        Packed { bytes, states }
+    }
+
+    /// Writes the segment's states over the start of `slots`.
+    pub(crate) fn decode(&self, packed: &Packed, slots: &mut Vec<S>) -> Result<(), StorageError> {
+        let count = match self {
+            Self::Together(_, unpack) => unpack(&packed.bytes, slots),
+            Self::Each(spill) => decode_each(spill, &packed.bytes, slots),
+        };
+        if count == Some(packed.states) && slots.len() >= packed.states {
+            Ok(())
+        } else {
+            Err(StorageError::Undecodable)
+        }
+    }
+}
+
+fn decode_each<S>(spill: &Spill<S>, mut bytes: &[u8], slots: &mut Vec<S>) -> Option<usize> {
+    slots.clear();
+    while let Some((length, rest)) = bytes.split_first_chunk() {
+        let (state, rest) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+        slots.push((spill.decode)(state)?);
+        bytes = rest;
+    }
+    Some(slots.len())
+}
