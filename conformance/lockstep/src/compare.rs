@@ -7,6 +7,8 @@ use fencepost_spec::fault::Fault;
 use fencepost_spec::partition::Partition;
 use fencepost_spec::step::Context;
 use fencepost_spec::world::State;
+use std::ops::DerefMut;
+use std::sync::Arc;
 
 /// The model's state with every actor in normal form.
 pub(super) fn normal(frame: &Frame<'_>, state: &State) -> State {
@@ -46,36 +48,92 @@ pub(super) fn applied(frame: &Frame<'_>, state: &State) -> State {
     }
 }
 
-/// The same state with the model's actors replaced by the abstractions of production's.
-pub(super) fn abstracted(
+/// A step whose starting states were equal. An actor that it changed on neither side needs no second comparison.
+#[derive(Clone, Copy)]
+pub(super) struct Since<'a> {
+    pub(super) model: (&'a State, &'a State),
+    pub(super) production: (&'a Production, &'a Production),
+}
+
+impl Since<'_> {
+    fn kept_coordinator(self, at: usize) -> bool {
+        let (model, production) = (self.model, self.production);
+        Arc::ptr_eq(&production.0.brokers()[at], &production.1.brokers()[at])
+            && model.0.coordinators[at] == model.1.coordinators[at]
+    }
+
+    fn kept_partition(self, at: usize) -> bool {
+        let (model, production) = (self.model, self.production);
+        Arc::ptr_eq(&production.0.replicas()[at], &production.1.replicas()[at])
+            && model.0.partitions[at] == model.1.partitions[at]
+    }
+
+    fn kept_offsets(self) -> bool {
+        let (model, production) = (self.model, self.production);
+        let offsets = production.0.offsets().zip(production.1.offsets());
+        offsets.is_some_and(|(before, after)| Arc::ptr_eq(before, after))
+            && model.0.offsets_partition() == model.1.offsets_partition()
+            && (&model.0.group, model.0.version) == (&model.1.group, model.1.version)
+    }
+}
+
+/// Replaces the model's actors in a normal state by the abstractions of production's. Returns whether any of them differed.
+fn abstract_into(
+    state: &mut State,
     frame: &Frame<'_>,
-    normal: &State,
     production: &Production,
-) -> Result<State, Difference> {
-    let mut state = normal.clone();
+    since: Option<Since<'_>>,
+) -> Result<bool, Difference> {
+    let mut differs = false;
     for (at, broker) in production.brokers().iter().enumerate() {
-        *state.coordinators[at] = broker.abstract_state(frame.scenario.ids, frame.blocking)?;
+        if !since.is_some_and(|it| it.kept_coordinator(at)) {
+            let found = broker.abstract_state(frame.scenario.ids, frame.blocking)?;
+            differs |= replace(&mut state.coordinators[at], found);
+        }
     }
     for (at, replica) in production.replicas().iter().enumerate() {
-        let lags = frame.scenario.pace.apply_lag;
-        let applied = lags.then_some(normal.partitions[at].applied);
-        *state.partitions[at] = replica.abstract_state(applied)?;
-        if takes_snapshots(frame) {
-            forget_batches(&mut state.partitions[at]);
+        if !since.is_some_and(|it| it.kept_partition(at)) {
+            let lags = frame.scenario.pace.apply_lag;
+            let mut found = replica.abstract_state(lags.then_some(state.partitions[at].applied))?;
+            if takes_snapshots(frame) {
+                forget_batches(&mut found);
+            }
+            differs |= replace(&mut state.partitions[at], found);
         }
     }
-    let clients = production.clients().iter();
-    for (client, producer) in clients.zip(&mut state.producers) {
+    for (client, producer) in production.clients().iter().zip(&mut state.producers) {
         let found = client.abstract_producer(frame, state.version, producer)?;
-        if found != **producer {
-            **producer = found;
-        }
+        differs |= replace(producer, found);
     }
-    if let Some(offsets) = production.offsets() {
+    if let Some(offsets) = production.offsets()
+        && !since.is_some_and(Since::kept_offsets)
+    {
         let at = usize::from(frame.scenario.partitions);
-        *state.partitions[at] = offsets.abstract_partition()?;
-        state.group = Some(offsets.abstract_group()?.into());
+        differs |= replace(&mut state.partitions[at], offsets.abstract_partition()?);
+        let group = Some(offsets.abstract_group()?.into());
+        differs |= state.group != group;
+        state.group = group;
     }
+    Ok(differs)
+}
+
+/// Returns whether the value changed.
+fn replace<T: PartialEq>(part: &mut impl DerefMut<Target = T>, found: T) -> bool {
+    let differs = **part != found;
+    if differs {
+        **part = found;
+    }
+    differs
+}
+
+/// Production's state in the model's terms, given the model's state after the same step.
+pub(super) fn abstracted(
+    frame: &Frame<'_>,
+    model: &State,
+    production: &Production,
+) -> Result<State, Difference> {
+    let mut state = normal(frame, model);
+    abstract_into(&mut state, frame, production, None)?;
     Ok(state)
 }
 
@@ -96,13 +154,13 @@ pub(super) fn compare(
     frame: &Frame<'_>,
     after: &State,
     production: &Production,
+    since: Option<Since<'_>>,
     tally: &mut Tally,
 ) -> Result<State, Mismatch> {
     count(frame, after, &mut tally.exclusions);
-    let model = normal(frame, after);
-    let found = abstracted(frame, &model, production).map_err(refused)?;
-    if found != model {
-        return Err(Mismatch::States(Box::new((model, found))));
+    let mut found = normal(frame, after);
+    if abstract_into(&mut found, frame, production, since).map_err(refused)? {
+        return Err(Mismatch::States(Box::new((normal(frame, after), found))));
     }
     for partition in &after.partitions {
         let stable = production

@@ -1,6 +1,6 @@
 //! One step, on both sides.
 
-use super::compare::{abstracted, compare, normal, refused};
+use super::compare::{Since, abstracted, compare, normal, refused};
 use super::crash::{Passed, Taken};
 use super::fail_over;
 use super::known::known_difference;
@@ -94,11 +94,12 @@ impl Lockstep {
         let initial = self.world.initial();
         let production =
             Production::new(&self.world.scenario, &self.world.rules, &initial).map_err(refused)?;
-        let found = compare(&self.frame(&initial), &initial, &production, tally)?;
+        let found = compare(&self.frame(&initial), &initial, &production, None, tally)?;
         Ok((initial, After { production, found }))
     }
 
     /// Applies to production the action that took the model from `before` to `after`, and compares the results.
+    /// `production` must be the result of [`Self::start`] or of the step that led to `before`.
     ///
     /// # Errors
     /// [`Mismatch`] if the sides differ.
@@ -135,11 +136,14 @@ impl Lockstep {
             Single::Core(then) => self.settle(*then, &mut production, &mut crashed, tally)?,
         }
         if !self.compares {
-            let model = normal(&frame, after);
-            let found = abstracted(&frame, &model, &production).map_err(refused)?;
+            let found = abstracted(&frame, after, &production).map_err(refused)?;
             return Ok(Edge::Taken(Box::new(After { production, found })));
         }
-        let found = compare(&frame, after, &production, tally)?;
+        let since = Since {
+            model: (before, after),
+            production: (began, &production),
+        };
+        let found = compare(&frame, after, &production, Some(since), tally)?;
         crashed?;
         production.probe(began, &frame, after).map_err(refused)?;
         if let Action::FailOver(partition) = *action {
@@ -212,9 +216,8 @@ impl Lockstep {
             Took::Core(_) | Took::Own | Took::Excluded(_) => self.single.take(before, action)?,
         };
         let frame = self.frame(before);
-        let model = normal(&frame, &after);
-        let found = abstracted(&frame, &model, &production).ok()?;
-        Some((model, found))
+        let found = abstracted(&frame, &after, &production).ok()?;
+        Some((normal(&frame, &after), found))
     }
 
     /// Takes the step on production, or a different one if a fault is injected.

@@ -117,6 +117,8 @@ struct Pair {
     index: u32,
     state: State,
     production: Production,
+    /// The fingerprints of production's state machines.
+    fingerprints: Vec<u128>,
     /// Both sides' states in the form that the properties are checked on.
     judged: Box<(State, State)>,
 }
@@ -177,7 +179,8 @@ impl<'a> Product<'a> {
             parent: 0,
             candidate: 0,
         };
-        let first = self.meet(state, production, judged, root);
+        let fingerprints = production.fingerprints(&production, &[]);
+        let first = self.meet(state, (production, fingerprints), judged, root);
         let first = first.map_err(|disagree| nowhere(disagree.into()))?;
         let mut level: Vec<Pair> = first.into_iter().collect();
         while !level.is_empty() {
@@ -222,8 +225,9 @@ impl<'a> Product<'a> {
                 parent: pair.index,
                 candidate,
             };
-            let met = self.take(pair, action, after.clone(), link);
+            let met = self.take(pair, action, after, link);
             next.extend(met.map_err(|mismatch| {
+                let after = world.take(state, action).expect("the action is enabled");
                 Box::new(Found {
                     at: pair.index,
                     action: Some(*action),
@@ -266,7 +270,8 @@ impl<'a> Product<'a> {
             action,
             (&judged.0, &judged.1),
         )?;
-        Ok(self.meet(after, production, judged, link)?)
+        let fingerprints = production.fingerprints(&pair.production, &pair.fingerprints);
+        Ok(self.meet(after, (production, fingerprints), judged, link)?)
     }
 
     /// The model's state once every marker in its log is applied, and production's.
@@ -281,12 +286,12 @@ impl<'a> Product<'a> {
     fn meet(
         &mut self,
         state: State,
-        production: Production,
+        (production, fingerprints): (Production, Vec<u128>),
         judged: Box<(State, State)>,
         link: Link,
     ) -> Result<Option<Pair>, Disagree> {
         let of_model = Fingerprint::of(&state).bits();
-        let of_production = Fingerprint::of(&production).bits();
+        let of_production = Fingerprint::of(&fingerprints).bits();
         let met = self.seen.entry(of_model).or_default();
         if met.iter().any(|it| it.production == of_production) {
             return Ok(None);
@@ -304,6 +309,7 @@ impl<'a> Product<'a> {
             index,
             state,
             production,
+            fingerprints,
             judged,
         }))
     }

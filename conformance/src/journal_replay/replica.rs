@@ -23,8 +23,13 @@ pub(super) struct Replica {
 impl Replica {
     pub fn new() -> io::Result<Self> {
         let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
-        let store = convert(&disk, "replay", |_| Ok("unused".into()))
-            .and_then(|()| Directory::open(disk, Options::default())?.store(0, Config::new()));
+        // Every path creates replicas, and each preallocates journal files.
+        let options = Options {
+            journal_file_bytes: 32 << 10,
+            ..Options::default()
+        };
+        let store = convert(&disk, options, "replay", |_| Ok("unused".into()))
+            .and_then(|()| Directory::open(disk, options)?.store(0, Config::new()));
         Self::following(store.map_err(io::Error::other)?)
     }
 

@@ -71,7 +71,8 @@ pub fn init(
         },
     };
     let first_record = |inherited| Ok(Record::State(first_state(&identity, inherited)?).to_bytes());
-    replica::convert(disk, &identity.text(), first_record).map_err(io::Error::other)?;
+    replica::convert(disk, Options::default(), &identity.text(), first_record)
+        .map_err(io::Error::other)?;
     Ok(identity)
 }
 

@@ -53,10 +53,10 @@ pub struct Inherited {
 /// step is a rename; after an interruption the directory is still a single node's.
 pub fn convert(
     disk: &Arc<dyn Disk>,
+    options: Options,
     identity: &str,
     first_record: impl FnOnce(Inherited) -> io::Result<Bytes>,
 ) -> Result<(), OpenError> {
-    let options = Options::default();
     let (mut storage, recovered) = Storage::open(disk.clone(), options)?;
     let failed = |error| OpenError::io(disk.as_ref(), "", error);
     let position = storage.journal.last();

@@ -8,6 +8,7 @@ mod take;
 use super::replica::seed_batch;
 use super::{Broker, Client, Difference, Offsets, Outbox, Replica, Said};
 use crate::map::Topics;
+use fencepost_search::Fingerprint;
 use fencepost_spec::client::Item;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::rules::Rules;
@@ -15,6 +16,7 @@ use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 use std::fmt::Debug;
+use std::hash::Hash;
 use std::sync::Arc;
 
 /// The context of a step: the scenario, its rules, and the model's state before the step.
@@ -153,6 +155,27 @@ impl Production {
     /// The offsets partition.
     pub fn offsets(&self) -> Option<&Arc<Offsets>> {
         self.offsets.as_ref()
+    }
+
+    /// The fingerprint of each state machine. `known` has those of `parent`, or is empty; shared ones are not hashed again.
+    pub(crate) fn fingerprints(&self, parent: &Self, known: &[u128]) -> Vec<u128> {
+        fn add<T: Hash>(all: &mut Vec<u128>, own: &[Arc<T>], parent: &[Arc<T>], known: &[u128]) {
+            for (own, parent) in own.iter().zip(parent) {
+                let known = known.get(all.len()).filter(|_| Arc::ptr_eq(own, parent));
+                all.push(known.map_or_else(|| Fingerprint::of(own).bits(), |it| *it));
+            }
+        }
+        let mut all = Vec::with_capacity(known.len());
+        add(&mut all, &self.brokers, &parent.brokers, known);
+        add(&mut all, &self.replicas, &parent.replicas, known);
+        add(
+            &mut all,
+            self.offsets.as_slice(),
+            parent.offsets.as_slice(),
+            known,
+        );
+        add(&mut all, &self.clients, &parent.clients, known);
+        all
     }
 
     /// The debug texts of the state machines in which the two differ.
