@@ -19,6 +19,9 @@ use serde::Serialize;
 pub struct Report {
     /// The condition, as it was understood.
     pub condition: String,
+    /// The same in Kafka's terms, for text output.
+    #[serde(skip)]
+    pub heading: String,
     /// The scenario in which the shortest path was found.
     pub scenario: Option<&'static str>,
     pub rules: Option<&'static str>,
@@ -40,6 +43,7 @@ impl Report {
     pub fn empty(condition: &Condition) -> Self {
         Self {
             condition: condition.to_string(),
+            heading: format!("{condition:#}"),
             scenario: None,
             rules: None,
             changed_rules: Vec::new(),
@@ -155,7 +159,7 @@ fn shortest<M: Model>(
         return Ok((None, answer.distinct, answer.incomplete));
     };
     let mut trace = Trace::new::<M>(target, Expect::Holds, &path.actions);
-    trace.description = format!("A run in which {condition}.");
+    trace.description = format!("A run in which {condition:#}.");
     let mut replay = replay(&trace)?;
     if !replay.execution.violated.is_empty() {
         trace.expect = Expect::Violates(replay.execution.violated.clone());
@@ -163,7 +167,7 @@ fn shortest<M: Model>(
     for turn in turns_in(query.world(), condition, &path.actions) {
         replay.execution.steps[turn.step]
             .satisfies
-            .push(turn.part.to_string());
+            .push(format!("{:#}", turn.part));
     }
     Ok((Some(Match { trace, replay }), answer.distinct, None))
 }

@@ -61,7 +61,7 @@ fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
     targets.retain(|target| applies(condition, *target));
     let Some(kind) = targets.first().map(|it| it.scenario.kind) else {
         return Err(Failure::Usage(format!(
-            "no selected scenario has everything that `{condition}` refers to; see `fencepost scenarios` and `fencepost find --list`"
+            "no selected scenario has everything that `{condition:#}` refers to; see `fencepost scenarios` and `fencepost find --list`"
         )));
     };
     targets.retain(|it| !is_default || it.scenario.kind == kind);
@@ -101,7 +101,7 @@ pub fn told(report: &Report, found: Option<&Found>, verbose: bool) -> String {
 }
 
 fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
-    let mut text = format!("{}\n", bold(&report.condition));
+    let mut text = format!("{}\n", bold(&report.heading));
     let within = format!(
         "{} and {} states",
         several(report.searched, "run"),
@@ -144,7 +144,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         false => format!(
             "{}\nAll steps:  fencepost find \"{}\" {} --verbose\n",
             text::brief(run, None),
-            report.condition,
+            report.heading,
             target.arguments()
         ),
     };
@@ -206,6 +206,7 @@ Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P e
 Faults     election happened, timer happened: any that `fencepost scenarios` and `fencepost explain` name
 Names      P to S are producers, P0 to P2 the transactions of P, p0, p1, ... the partitions, id 0, id 1, ... the
            transactional IDs; `it` stands for any one transaction, the same throughout the condition
+Outcomes   P0's commit is requested, P0's abort is acknowledged, P0 has a definite error, its outcome is unknown
 Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED
 Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
            cluster scenarios likewise add stale-request, rejected-proposal and absent-replica;

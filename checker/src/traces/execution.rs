@@ -129,7 +129,12 @@ pub(super) fn is_setback(change: &Change) -> bool {
 }
 
 /// JSON and ITF exports keep the names and values of facts stable, so only text for people uses these replacements.
-const TERMS: [(&str, &str); 10] = [
+const TERMS: [(&str, &str); 15] = [
+    ("CommitAsked", "commit requested"),
+    ("AbortAsked", "abort requested"),
+    ("CommitTold", "commit acknowledged"),
+    ("AbortTold", "abort acknowledged"),
+    ("ErrorTold", "definite error"),
     ("waits for the coordinator:", "awaiting verification:"),
     ("guard stands", "verification guard valid"),
     ("guard is gone", "verification guard cleared"),

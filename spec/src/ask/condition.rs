@@ -19,6 +19,8 @@ pub(super) const OTHER_FAULTS: [&str; 7] = [
 ];
 
 /// A predicate on a state and the path to it.
+///
+/// `{}` formats it in the stable wording of JSON reports, and `{:#}` in Kafka's terms. Both parse back to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
     /// Each of them holds.
@@ -267,8 +269,53 @@ impl fmt::Display for Number {
     }
 }
 
+impl Fact {
+    /// Its text in Kafka's terms, where that differs from the stable wording.
+    fn in_standard_terms(&self) -> Option<String> {
+        let consumer =
+            |who: Option<u8>| who.map_or("a consumer".to_owned(), |n| format!("reader/{n}"));
+        Some(match *self {
+            Self::Told(txn, fate) => {
+                let whose = match txn {
+                    Txn::It => "its".to_owned(),
+                    Txn::Of(..) => format!("{txn}'s"),
+                };
+                match fate {
+                    Fate::CommitAsked => format!("{whose} commit is requested"),
+                    Fate::AbortAsked => format!("{whose} abort is requested"),
+                    Fate::Committed => format!("{whose} commit is acknowledged"),
+                    Fate::Aborted => format!("{whose} abort is acknowledged"),
+                    Fate::Refused => format!("{txn} has a definite error"),
+                    Fate::Unknown => format!("{whose} outcome is unknown"),
+                }
+            }
+            Self::PassedBy(who, txn) => format!("{} skipped {txn}", consumer(who)),
+            Self::Returned(who, txn) => format!("{} received {txn}", consumer(who)),
+            Self::Broken(id) => format!("{} is violated", id.name()),
+            Self::Answered(who, request, error) => match (who, request, error.name()) {
+                (None, None, error) => format!("a producer receives {error}"),
+                (Some(who), None, error) => format!("{who} receives {error}"),
+                (None, Some(request), error) => format!("{request} returns {error}"),
+                (Some(who), Some(request), error) => format!("{who}'s {request} returns {error}"),
+            },
+            Self::Compare(..)
+            | Self::Id(..)
+            | Self::Believes(..)
+            | Self::Stands(..)
+            | Self::Holds(..)
+            | Self::Open(_)
+            | Self::Happened(_) => return None,
+        })
+    }
+}
+
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if f.alternate()
+            && let Some(text) = self.in_standard_terms()
+        {
+            return f.write_str(&text);
+        }
         let reader = |reader: &Option<u8>| match reader {
             Some(n) => format!("reader/{n}"),
             None => "a reader".to_owned(),
@@ -316,18 +363,22 @@ impl fmt::Display for Fact {
 /// Parenthesizes compound conditions.
 impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Calling `fmt` directly passes `{:#}` on to the parts.
+        let operand = |f: &mut fmt::Formatter<'_>, part: &Self, is_compound: bool| {
+            let (open, close) = if is_compound { ("(", ")") } else { ("", "") };
+            f.write_str(open)?;
+            part.fmt(f)?;
+            f.write_str(close)
+        };
         let list = |f: &mut fmt::Formatter<'_>, parts: &[Self], between: &str| {
             parts.iter().enumerate().try_for_each(|(i, part)| {
-                let between = if i == 0 { "" } else { between };
-                match part {
-                    Self::All(_) | Self::Any(_) => write!(f, "{between}({part})"),
-                    _ => write!(f, "{between}{part}"),
-                }
+                f.write_str(if i == 0 { "" } else { between })?;
+                operand(f, part, matches!(part, Self::All(_) | Self::Any(_)))
             })
         };
-        let of = |f: &mut fmt::Formatter<'_>, word: &str, part: &Self| match part {
-            Self::Is(fact) => write!(f, "{word} {fact}"),
-            part => write!(f, "{word} ({part})"),
+        let of = |f: &mut fmt::Formatter<'_>, word: &str, part: &Self| {
+            write!(f, "{word} ")?;
+            operand(f, part, !matches!(part, Self::Is(_)))
         };
         match self {
             Self::All(parts) => list(f, parts, " and "),
@@ -336,7 +387,7 @@ impl fmt::Display for Condition {
             Self::Ever(part) => of(f, "ever", part),
             Self::Always(part) => of(f, "always", part),
             Self::End(part) => of(f, "in the end", part),
-            Self::Is(fact) => write!(f, "{fact}"),
+            Self::Is(fact) => fact.fmt(f),
         }
     }
 }

@@ -37,12 +37,12 @@ pub const EXAMPLES: &[Example] = &[
         "leaderless",
     ),
     yes(
-        "the application was told committed, and a consumer skipped it",
+        "its commit is acknowledged, and a consumer skipped it",
         "a commit is lost",
         "leaderless",
     ),
     never(
-        "P0 was told aborted and a consumer received P0",
+        "P0's abort is acknowledged and a consumer received P0",
         "an aborted record is read",
         "timer-once",
     ),
@@ -67,7 +67,7 @@ pub const EXAMPLES: &[Example] = &[
         "zombie",
     ),
     yes(
-        "timeout happened and P0 told committed",
+        "timeout happened and P0's commit is acknowledged",
         "a transaction commits despite a timeout",
         "timer",
     ),

@@ -65,7 +65,7 @@ impl FromStr for Condition {
                 None => Ok(condition),
                 Some(what) => Err(NotUnderstood {
                     what,
-                    expected: format!("a condition as in `{condition}`"),
+                    expected: format!("a condition as in `{condition:#}`"),
                 }),
             },
             Some(word) => Err(NotUnderstood {
@@ -230,7 +230,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
             error_code(error)?,
         ),
         ["application", told] => Fact::Told(Txn::It, fate(told)?),
-        // `P transaction P0: CommitTold`, as in printed traces.
+        // `P transaction P0: commit acknowledged`, as in printed traces.
         [who, which, told] if producer(who).is_some() => Fact::Told(txn(which)?, fate(told)?),
         [who, "open_transaction"] => Fact::Open(partition(who)?),
         [who, "passed", which] => Fact::PassedBy(reader(who)?, txn(which)?),

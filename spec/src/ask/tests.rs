@@ -127,7 +127,7 @@ fn parse_errors_suggest_corrections() {
         ("id 0 CompletCommit", "CompleteCommit"),
         ("P end_txn answered INVALID_TXN_STAT", "INVALID_TXN_STATE"),
         ("p0 high watermark", "as in `"),
-        ("P0 is lost", "a reader passed P0 by"),
+        ("P0 is lost", "a consumer skipped P0"),
         ("id 0 CompleteCommit and", "a condition is missing"),
         ("(id 0 Ongoing", "not closed"),
         ("id 0 Ongoing)", "has no matching"),
@@ -259,8 +259,9 @@ fn conditions_round_trip_through_text() {
     let mut runner =
         TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
     let reads_back = |condition: Condition| {
-        let text = condition.to_string();
-        prop_assert_eq!(read(&text), Ok(condition), "{}", text);
+        for text in [format!("{condition}"), format!("{condition:#}")] {
+            prop_assert_eq!(read(&text), Ok(condition.clone()), "{}", text);
+        }
         Ok(())
     };
     if let Err(error) = runner.run(&conditions(), reads_back) {
@@ -283,6 +284,8 @@ fn standard_terms_parse_as_synonyms() {
         ("a consumer receives P0", "a reader returned P0"),
         ("the transaction timed out", "timer happened"),
         ("S1 is violated", "S1 broken"),
+        ("P0's commit was acknowledged", "P0 told it is committed"),
+        ("P transaction P0: abort requested", "P0 asked to abort"),
         (
             "P0 is never told committed",
             "in the end not ever P0 told committed",

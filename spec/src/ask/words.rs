@@ -20,12 +20,19 @@ const PHRASES: &[(&[&str], &str)] = &[
     (&["open", "transaction"], "open_transaction"),
     (&["in", "the", "end"], "in_the_end"),
     (&["for", "ever"], "forever"),
+    (&["commit", "requested"], "commitasked"),
+    (&["abort", "requested"], "abortasked"),
+    (&["commit", "acknowledged"], "committold"),
+    (&["abort", "acknowledged"], "aborttold"),
+    (&["definite", "error"], "errortold"),
+    (&["outcome", "unknown"], "unknown"),
+    (&["its"], "it"),
     (&["asked", "to", "commit"], "commitasked"),
     (&["asked", "to", "abort"], "abortasked"),
     (&["told", "committed"], "committold"),
-    (&["told", "it", "is", "committed"], "committold"),
+    (&["told", "it", "committed"], "committold"),
     (&["told", "aborted"], "aborttold"),
-    (&["told", "it", "is", "aborted"], "aborttold"),
+    (&["told", "it", "aborted"], "aborttold"),
     (&["told", "an", "error"], "errortold"),
     (&["told", "nothing", "certain"], "unknown"),
     (&["passed", "by"], "passed"),
@@ -110,7 +117,7 @@ const OTHERS: &[&str] = &[
 const MEANT: &[(&[&str], &str)] = &[
     (
         &["lost", "lose"],
-        "P0 told committed and a reader passed P0 by",
+        "P0's commit is acknowledged and a consumer skipped P0",
     ),
     (
         &["hangs", "hanging", "stuck", "blocked"],
@@ -127,7 +134,7 @@ const MEANT: &[(&[&str], &str)] = &[
         "S6 violated",
     ),
     (&["timed_out"], "timer happened"),
-    (&["fenced"], "P answered PRODUCER_FENCED"),
+    (&["fenced"], "P receives PRODUCER_FENCED"),
 ];
 
 /// The query to suggest for a word that is not a keyword.
@@ -164,7 +171,7 @@ pub(super) fn known() -> Vec<String> {
     known
 }
 
-/// A token as a user writes it: `committold` is `told committed`.
+/// A token as a user writes it: `committold` is `commit acknowledged`.
 pub(super) fn spelled(token: &str) -> String {
     let phrase = PHRASES
         .iter()
@@ -186,7 +193,12 @@ pub(super) fn words(text: &str) -> Vec<String> {
         spaced.push(letter);
         before = letter;
     }
-    let all: Vec<_> = spaced.split_whitespace().collect();
+    // A copula may stand within a phrase: `commit is acknowledged`.
+    let is_copula = |word: &str| ["is", "was"].iter().any(|it| word.eq_ignore_ascii_case(it));
+    let all: Vec<_> = spaced
+        .split_whitespace()
+        .filter(|it| !is_copula(it))
+        .collect();
     let (mut words, mut at) = (Vec::new(), 0);
     while let Some(word) = all.get(at) {
         let begins = |(phrase, _): &&(&[&str], &str)| {
@@ -209,7 +221,7 @@ pub(super) fn words(text: &str) -> Vec<String> {
     words
 }
 
-/// Parses a transaction outcome, also as printed traces spell it: `CommitTold`.
+/// Parses a transaction outcome, also as JSON traces spell it: `CommitTold`.
 pub(super) fn fate(word: &str) -> Option<Fate> {
     Some(match word.to_ascii_lowercase().as_str() {
         "commitasked" => Fate::CommitAsked,

@@ -78,7 +78,11 @@ impl Line {
             .fields
             .iter()
             .filter(|(key, _)| tells(key))
-            .map(|(key, value)| format!("{key} {value}"))
+            .map(|(key, value)| match key.as_str() {
+                "identity" => format!("ID/epoch {value}"),
+                "stranger" => "external client".to_owned(),
+                _ => format!("{key} {value}"),
+            })
             .collect();
         if values.is_empty() {
             format!("{}: {says}", self.actor)

@@ -362,7 +362,7 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     let told = stdout(&output);
     assert_eq!(code(&output), 0, "{told}{}", stderr(&output));
     for expected in [
-        "tv2: end_txn answered PRODUCER_FENCED",
+        "tv2: end_txn returns PRODUCER_FENCED",
         "Faults:  none",
         "--max-states N raises the limit",
     ] {

@@ -112,10 +112,13 @@ fn find_marks_the_steps_that_make_a_condition_true() {
         let arguments: Vec<_> = arguments.into_iter().chain(form).collect();
         let text = told(&arguments, 0);
         assert!(
-            text.contains("from here on: a reader returned P1"),
+            text.contains("from here on: a consumer received P1"),
             "{text}"
         );
-        assert!(text.contains("from here on: P1 told aborted"), "{text}");
+        assert!(
+            text.contains("from here on: P1's abort is acknowledged"),
+            "{text}"
+        );
     }
 }
 

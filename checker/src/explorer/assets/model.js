@@ -140,10 +140,10 @@ window.Fencepost = (() => {
         return facts;
     }
 
-    // `p0 produce from=P identity=1/0` as `→ p0: produce (from P, identity 1/0)`.
+    // `p0 produce from=P identity=1/0` as `→ p0: produce (from P, ID/epoch 1/0)`.
     function message(line, arrived) {
         const [to, verb, ...values] = line.split(' ');
-        const words = values.map((value) => value.replace('=', ' ')).join(', ');
+        const words = values.map((value) => value.replace(/^identity=/, 'ID/epoch=').replace('=', ' ')).join(', ');
         return `${arrived ? 'arrived ' : ''}→ ${to}: ${verb.replaceAll('_', ' ')}${words && ` (${words})`}`;
     }
 
