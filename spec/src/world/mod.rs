@@ -83,7 +83,8 @@ impl World {
         next.clone_from(state);
         let mut out = Out::default();
         let ctx = self.context(state.version);
-        let is_enabled = self.apply(&ctx, next, action, &mut out) == Step::Handled;
+        let is_enabled = self.apply(&ctx, next, action, &mut out) == Step::Handled
+            && !self.wastes_producer_id(state, next);
         if is_enabled {
             self.finish_step(state, action, next, &mut out);
         }

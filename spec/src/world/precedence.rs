@@ -24,7 +24,9 @@ impl World {
         next.clone_from(state);
         let ctx = RequestContext::new(*self.context(state.version), order);
         let mut out = Out::default();
-        if self.apply(&ctx, next, action, &mut out) != Step::Handled {
+        if self.apply(&ctx, next, action, &mut out) != Step::Handled
+            || self.wastes_producer_id(state, next)
+        {
             return false;
         }
         let first = |order| self.first_refusal(state, action, order);

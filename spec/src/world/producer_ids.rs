@@ -1,8 +1,9 @@
-//! The order in which producer IDs were issued.
+//! The order in which producer IDs were issued, and the bound on their allocation.
 //!
 //! Each broker allocates from its own block, so a larger producer ID is not necessarily a newer one.
 
 use super::{State, World};
+use crate::scenario::seed::RESERVED;
 use crate::types::{Identity, ProducerId, TransactionalId};
 
 /// Where a producer ID came from.
@@ -12,7 +13,27 @@ enum Origin {
     Block { broker: usize, position: u8 },
 }
 
+/// A deposed coordinator allocates only among the first IDs of its block. The rest remain for its re-election.
+const DEPOSED_MAY_ALLOCATE: u8 = RESERVED / 2;
+
 impl World {
+    /// Whether a step exceeds [`DEPOSED_MAY_ALLOCATE`].
+    ///
+    /// Until it resigns, a deposed coordinator allocates an ID for each retry of a rotation, and the log rejects every one.
+    /// Further retries differ only in numbering, and would wrap the counter around to IDs that are in use.
+    #[inline]
+    pub(super) fn wastes_producer_id(&self, before: &State, after: &State) -> bool {
+        let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
+        coordinators.any(|(old, new)| {
+            old.next_producer_id != new.next_producer_id
+                && (new.broker, new.epoch) != (after.log.leader, after.log.epoch)
+                && matches!(
+                    self.origin(old.next_producer_id),
+                    Origin::Block { position, .. } if position >= DEPOSED_MAY_ALLOCATE
+                )
+        })
+    }
+
     /// Whether `one` was issued to an instance of `id` after `other`.
     pub(crate) fn issued_after(
         &self,

@@ -1,12 +1,14 @@
 //! Verdicts do not depend on how producer IDs, transactional IDs, partitions or producers are numbered.
 
 use crate::search::{broken, search};
+use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::{RuleSet, named};
 use fencepost_spec::world::World;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use std::cell::Cell;
+use std::collections::HashSet;
 
 /// A scenario with two producers, up to numbering.
 #[derive(Clone, Copy, Debug)]
@@ -132,4 +134,26 @@ fn rotation_after_an_election_is_not_a_fencing_violation() {
         };
         assert_eq!(violations(shape, numbering), expected, "{numbering:?}");
     }
+}
+
+/// Each retry of a rotation at a deposed coordinator allocates a producer ID, which the log rejects.
+#[test]
+fn a_deposed_coordinator_stays_within_its_block_of_producer_ids() {
+    let text = "P: id 0, 2 transactions, send p0;brokers: 2;start: id 0 at 42/32764, next producer id 73;\
+                faults: election 2;answers: at once";
+    let entry = named(text).expect("a valid scenario");
+    let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
+    let mut waiting = vec![world.initial()];
+    let mut seen = HashSet::new();
+    let mut most = 0;
+    while let Some(state) = waiting.pop() {
+        most = most.max(state.coordinators[0].next_producer_id.0 - 73);
+        assert!(most <= 8, "the next IDs are not reserved for this broker");
+        let successors = world.enabled(&state).into_iter().map(|(_, next)| next);
+        waiting.extend(successors.filter(|next| seen.insert(Fingerprint::of(next))));
+    }
+    assert_eq!(
+        most, 5,
+        "four rejected rotations, and one after re-election"
+    );
 }
