@@ -119,8 +119,7 @@ impl Bench<'_> {
             brokers.retain(|it| it.name() != KAFKA_TUNED);
         }
         if loads.contains(&LoadArg::Records) {
-            for figure in records::measure(&brokers, &self.program, args.seconds(), args.samples())?
-            {
+            for figure in records::measure(&brokers, &self.program, args)? {
                 self.add_figure(figure)?;
             }
         }

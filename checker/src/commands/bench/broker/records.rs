@@ -1,13 +1,20 @@
 //! Produce and fetch throughput without transactions, with one Java producer and one Java consumer.
 
+use std::time::{Duration, Instant};
+
 use serde::Deserialize;
 
 use super::admin;
 use super::client::{Client, Program};
 use super::figure::Figure;
 use super::measured::Broker;
+use super::sampling::WARM_UP_ROUNDS;
+use super::statistics::is_stable;
+use crate::args::BrokerLoad;
 use crate::exit::Failure;
+use crate::progress;
 
+const RATE: &str = "records/s";
 const SIZES: [u32; 2] = [100, 10_000];
 const COMPRESSIONS: [&str; 2] = ["none", "lz4"];
 
@@ -25,27 +32,31 @@ impl Moved {
     }
 }
 
-/// Takes interleaved samples of each record size and codec, after one round of warm-up.
+/// Each record size with each codec.
+fn workloads() -> impl Iterator<Item = (u32, &'static str)> {
+    SIZES
+        .into_iter()
+        .flat_map(|size| COMPRESSIONS.map(|it| (size, it)))
+}
+
+/// Warms up each broker with its client, then takes interleaved samples of each workload.
 pub fn measure(
     brokers: &[Broker],
     program: &Program,
-    seconds: u16,
-    samples: u16,
+    args: &BrokerLoad,
 ) -> Result<Vec<Figure>, Failure> {
-    let clients = brokers
-        .iter()
-        .map(|it| program.start("Records", &[it.address().to_string()]));
-    let mut clients = clients.collect::<Result<Vec<_>, _>>()?;
-    let milliseconds = u32::from(seconds) * 1_000 / u32::from(samples);
+    let mut clients = Vec::new();
+    for broker in brokers {
+        let mut client = program.start("Records", &[broker.address().to_string()])?;
+        warm_up(broker, &mut client, args.warm_up())?;
+        clients.push(client);
+    }
+    let milliseconds = u32::from(args.seconds()) * 1_000 / u32::from(args.samples());
     let mut figures: Vec<Figure> = Vec::new();
-    for round in 0..=samples {
-        for (size, compression) in SIZES
-            .into_iter()
-            .flat_map(|size| COMPRESSIONS.map(|it| (size, it)))
-        {
+    for round in 0..args.samples() {
+        for workload in workloads() {
             for (broker, client) in brokers.iter().zip(&mut clients) {
-                let sampled = sample(broker, client, round, (size, compression), milliseconds)?;
-                for new in sampled.into_iter().filter(|_| round > 0) {
+                for new in sample(broker, client, &round.to_string(), workload, milliseconds)? {
                     match figures
                         .iter_mut()
                         .find(|it| it.broker == new.broker && it.name == new.name)
@@ -60,11 +71,37 @@ pub fn measure(
     Ok(figures)
 }
 
+/// Cycles through the workloads until the geometric mean of their throughputs is stable, or until `limit`.
+fn warm_up(broker: &Broker, client: &mut Client, limit: Duration) -> Result<(), Failure> {
+    // Each workload produces and then consumes.
+    let phases = 2 * workloads().count() as u32;
+    let milliseconds = (limit / WARM_UP_ROUNDS / phases).as_millis() as u32;
+    let (started, mut rounds) = (Instant::now(), Vec::new());
+    while !is_stable(&rounds) {
+        if started.elapsed() >= limit {
+            let name = broker.name();
+            progress::note(&format!(
+                "{name}: throughput was not yet stable when --warm-up expired"
+            ));
+            break;
+        }
+        let (round, mut mean) = (format!("warm-up-{}", rounds.len()), 1.0);
+        for workload in workloads() {
+            let figures = sample(broker, client, &round, workload, milliseconds)?;
+            for rate in figures.iter().filter(|it| it.unit == RATE) {
+                mean *= rate.value.powf(1.0 / f64::from(phases));
+            }
+        }
+        rounds.push(mean);
+    }
+    Ok(())
+}
+
 /// Produces to a new topic, consumes it, and deletes it to bound the disk space.
 fn sample(
     broker: &Broker,
     client: &mut Client,
-    round: u16,
+    round: &str,
     (size, compression): (u32, &str),
     milliseconds: u32,
 ) -> Result<Vec<Figure>, Failure> {
@@ -80,7 +117,7 @@ fn sample(
                 broker.used().cpu_ms
             })?;
         let name = format!("{verb}_{kind}");
-        figures.push(Figure::of(broker, &name, moved.rate(), "records/s"));
+        figures.push(Figure::of(broker, &name, moved.rate(), RATE));
         if let (Some(before), Some(after), 1..) = (before, after, moved.records) {
             let each = (after - before) as f64 * 1e6 / moved.records as f64;
             figures.push(Figure::of(broker, format!("{name}_cpu"), each, "ns/record"));

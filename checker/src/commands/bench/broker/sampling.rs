@@ -12,7 +12,7 @@ use crate::args::{BrokerLoad, ClientArg};
 use crate::exit::Failure;
 
 /// The warm-up limit allows for this many rounds.
-const WARM_UP_ROUNDS: u32 = 12;
+pub const WARM_UP_ROUNDS: u32 = 12;
 
 /// Runs workloads with either client.
 pub struct Sampler<'a> {
