@@ -231,7 +231,9 @@ fn fact(words: &[&str]) -> Option<Fact> {
         ),
         ["application", told] => Fact::Told(Txn::It, fate(told)?),
         // `P transaction P0: commit acknowledged`, as in printed traces.
-        [who, which, told] if producer(who).is_some() => Fact::Told(txn(which)?, fate(told)?),
+        [who, which, told] if producer(who).is_some() => {
+            Fact::Told(txn(which.trim_end_matches(':'))?, fate(told)?)
+        }
         [who, "open_transaction"] => Fact::Open(partition(who)?),
         [who, "passed", which] => Fact::PassedBy(reader(who)?, txn(which)?),
         [who, "returned", which] => Fact::Returned(reader(who)?, txn(which)?),
