@@ -7,7 +7,7 @@ use fencepost_spec::world::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of model states sampled.
-const LOOKED_AT: usize = 40;
+const LOOKED_AT: usize = 100;
 
 /// The reasons, each with the number of model states that it was found in.
 pub(super) fn reasons(
