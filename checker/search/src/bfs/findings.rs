@@ -14,13 +14,22 @@ pub(super) struct Findings<M: Model> {
     pub(super) states: Rooms<M::State>,
     /// Empty unless there is an observer.
     pub(super) actions: Vec<M::Action>,
-    /// The positions of those that violate something, with the bits.
-    pub(super) violating: Vec<(usize, u64)>,
+    /// Those that violate a property or are a witness.
+    pub(super) notable: Vec<Notable>,
     /// The new candidates, if deduplicated during expansion.
     marks: Marks,
     /// Otherwise, their fingerprints by shard.
     lists: Vec<ShardList>,
     sharing: Sharing,
+}
+
+/// What the checks say about a candidate. It counts only if the candidate is new.
+pub(super) struct Notable {
+    pub(super) position: usize,
+    pub(super) violated: u64,
+    pub(super) reached: u64,
+    /// The violated bits that the parent does not violate, and the kind of the action.
+    pub(super) way: Option<(u64, u16)>,
 }
 
 /// Candidates whose fingerprints belong to one shard of the visited set, in the order of the search. Aligned for the
@@ -42,7 +51,7 @@ impl<M: Model> Findings<M> {
             links: Vec::new(),
             states: Rooms::new(),
             actions: Vec::new(),
-            violating: Vec::new(),
+            notable: Vec::new(),
             marks: Marks::new(),
             lists: (0..sharing.count()).map(|_| ShardList::default()).collect(),
             sharing,
@@ -83,17 +92,23 @@ impl<M: Model> Findings<M> {
         list.positions.push(self.links.len() as u32);
     }
 
-    /// The next candidate, which is not yet in the lists, violates these bits.
+    /// Records the results of checking the next candidate, before it is pushed.
     #[inline]
-    pub(super) fn violates(&mut self, bits: u64) {
-        if bits != 0 {
-            self.violating.push((self.links.len(), bits));
+    pub(super) fn checked(&mut self, violated: u64, reached: u64) {
+        if violated | reached != 0 {
+            self.notable.push(Notable {
+                position: self.links.len(),
+                violated,
+                reached,
+                way: None,
+            });
         }
     }
 
     /// Removes all candidates.
     pub(super) fn clear(&mut self) {
         self.links.clear();
+        self.notable.clear();
         for list in &mut self.lists {
             list.fingerprints.clear();
             list.positions.clear();

@@ -1,9 +1,10 @@
 //! The states that wait to be expanded, in order.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
-use super::room::Room;
-use crate::storage::{Codec, Packed, Place, Spool, StorageError};
+use super::room::{Room, Rooms};
+use crate::storage::{Place, Spool, StorageError};
 
 /// Consecutive states of one level: segments, as workers found them, so that no state is moved to join them. With a
 /// spool, segments beyond its limit wait on disk.
@@ -28,8 +29,32 @@ impl<S> Segment<S> {
     fn len(&self) -> usize {
         match self {
             Segment::Resident(states) => states.len(),
-            Segment::Spooled(place) => place.states,
+            Segment::Spooled(place) => place.len(),
         }
+    }
+
+    fn resident(&self) -> Option<&Room<S>> {
+        match self {
+            Segment::Resident(states) => Some(states),
+            Segment::Spooled(_) => None,
+        }
+    }
+}
+
+/// Consecutive waiting states that are in memory.
+pub(super) struct Parents<'a, S> {
+    numbers: Range<u64>,
+    rooms: Vec<&'a Room<S>>,
+    /// States of the first buffer that come before these.
+    skip: usize,
+}
+
+impl<S> Parents<'_, S> {
+    /// The states with their numbers.
+    #[inline]
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u64, &S)> {
+        let states = self.rooms.iter().flat_map(|room| room.iter());
+        self.numbers.clone().zip(states.skip(self.skip))
     }
 }
 
@@ -64,69 +89,97 @@ impl<S> Frontier<S> {
         self.len == 0
     }
 
-    /// The codec for `count` more states, if they do not fit in memory.
-    pub(super) fn spills(&self, count: usize) -> Option<&Codec<S>> {
+    /// The number of the first waiting state.
+    pub(super) fn first(&self) -> u64 {
+        self.first
+    }
+
+    /// The spool for `count` more states, if they do not fit in memory.
+    pub(super) fn spills(&self, count: usize) -> Option<&Spool<S>> {
         let is_full = |spool: &&Spool<S>| self.resident + count > spool.keep();
-        self.spool.as_ref().filter(is_full).map(Spool::codec)
+        self.spool.as_ref().filter(is_full)
     }
 
     pub(super) fn push(&mut self, segment: Room<S>) -> Result<(), StorageError> {
         if segment.len() == 0 {
             return Ok(());
         }
-        if let Some(codec) = self.spills(segment.len()) {
-            return self.push_packed(&codec.encode(segment.iter()));
+        if let Some(spool) = self.spills(segment.len()) {
+            self.push_spooled(segment.write(spool)?);
+        } else {
+            self.len += segment.len();
+            self.resident += segment.len();
+            self.segments.push_back(Segment::Resident(segment));
         }
-        self.len += segment.len();
-        self.resident += segment.len();
-        self.segments.push_back(Segment::Resident(segment));
         Ok(())
     }
 
-    /// Adds a segment that was encoded with the codec of [`Self::spills`].
-    pub(super) fn push_packed(&mut self, packed: &Packed) -> Result<(), StorageError> {
-        let spool = self.spool.as_mut().expect("only a spool has a codec");
-        self.segments
-            .push_back(Segment::Spooled(spool.append(packed)?));
-        self.len += packed.states;
-        Ok(())
+    /// Adds states, of which any spilled ones are in the spool of [`Self::spills`].
+    pub(super) fn extend(&mut self, mut states: Rooms<S>) -> Result<(), StorageError> {
+        for place in states.spooled.drain(..) {
+            self.push_spooled(place);
+        }
+        states.into_iter().try_for_each(|room| self.push(room))
     }
 
-    /// Loads the first `count` waiting states into memory.
-    pub(super) fn load(&mut self, count: usize) -> Result<(), StorageError> {
-        self.load_with(count, |codec, segments| {
-            let unpack = |packed| Room::default().unpack(codec, packed);
-            segments.iter().map(unpack).collect()
-        })
+    fn push_spooled(&mut self, place: Place) {
+        self.len += place.len();
+        self.segments.push_back(Segment::Spooled(place));
     }
 
-    /// As [`Self::load`], with a function that decodes the segments, in order.
-    pub(super) fn load_with(
-        &mut self,
-        count: usize,
-        unpack: impl FnOnce(&Codec<S>, &[Packed]) -> Result<Vec<Room<S>>, StorageError>,
+    /// The index of the segment with the waiting state at `position`, and the number of its states before that one.
+    fn locate(&self, position: usize) -> (usize, usize) {
+        let (mut index, mut skip) = (0, self.skipped + position);
+        while let Some(segment) = self.segments.get(index)
+            && segment.len() <= skip
+        {
+            skip -= segment.len();
+            index += 1;
+        }
+        (index, skip)
+    }
+
+    /// The first position from `position` on that does not split a spilled segment, which would be decoded twice.
+    pub(super) fn boundary(&self, position: usize) -> usize {
+        let (index, skip) = self.locate(position);
+        match self.segments.get(index) {
+            Some(Segment::Spooled(place)) if skip > 0 => position + place.len() - skip,
+            Some(_) | None => position,
+        }
+    }
+
+    /// Passes the waiting states at these positions to `each`, in order. Spilled segments are decoded into `buffer`, one at a time.
+    pub(super) fn visit(
+        &self,
+        mut positions: Range<usize>,
+        buffer: &mut Room<S>,
+        mut each: impl FnMut(&Parents<'_, S>) -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
-        let Some(spool) = &mut self.spool else {
-            return Ok(());
-        };
-        let (mut spooled, mut packed) = (Vec::new(), Vec::new());
-        let mut seen = 0;
-        for segment in &mut self.segments {
-            if seen >= self.skipped + count {
-                break;
+        while !positions.is_empty() {
+            let (index, skip) = self.locate(positions.start);
+            let wanted = skip + positions.len();
+            let (mut rooms, mut held) = (Vec::new(), 0);
+            if let (Segment::Spooled(place), Some(spool)) = (&self.segments[index], &self.spool) {
+                buffer.read(spool, *place)?;
+                held = buffer.len();
+                rooms.push(&*buffer);
+            } else {
+                let mut resident = self.segments.range(index..).map_while(Segment::resident);
+                while held < wanted
+                    && let Some(room) = resident.next()
+                {
+                    held += room.len();
+                    rooms.push(room);
+                }
             }
-            seen += segment.len();
-            if let Segment::Spooled(place) = segment {
-                packed.push(spool.read(*place)?);
-                spooled.push(segment);
-            }
-        }
-        if packed.is_empty() {
-            return Ok(());
-        }
-        for (segment, room) in spooled.into_iter().zip(unpack(spool.codec(), &packed)?) {
-            self.resident += room.len();
-            *segment = Segment::Resident(room);
+            let count = held.min(wanted) - skip;
+            let first = self.first + positions.start as u64;
+            each(&Parents {
+                numbers: first..first + count as u64,
+                rooms,
+                skip,
+            })?;
+            positions.start += count;
         }
         Ok(())
     }
@@ -135,29 +188,12 @@ impl<S> Frontier<S> {
     pub(super) fn iter_from(&self, skip: usize) -> impl Iterator<Item = (u64, &S)> {
         // Numbers fit: the search stops before it runs out of them.
         let numbers = self.first + skip as u64..;
-        let mut skip = self.skipped + skip;
-        let mut segments = self.segments.iter();
-        while let Some(segment) = segments.clone().next()
-            && segment.len() <= skip
-        {
-            skip -= segment.len();
-            segments.next();
-        }
-        let resident = segments.map_while(|segment| match segment {
-            Segment::Resident(room) => Some(room.iter()),
-            Segment::Spooled(_) => None,
-        });
-        numbers.zip(resident.flatten().skip(skip))
+        let (index, skip) = self.locate(skip);
+        let resident = self.segments.range(index..).map_while(Segment::resident);
+        numbers.zip(resident.flat_map(Room::iter).skip(skip))
     }
 
-    /// Skips `count` states and loads the next.
-    pub(super) fn skip_to(&mut self, count: usize) -> Result<(), StorageError> {
-        self.load(count + 1)?;
-        drop(self.consume(count));
-        Ok(())
-    }
-
-    /// Removes the first `count` states, which are in memory, and returns their buffers.
+    /// Removes the first `count` states, and returns the buffers of those in memory.
     pub(super) fn consume(&mut self, count: usize) -> Vec<Room<S>> {
         self.first += count as u64;
         self.len -= count;
@@ -167,8 +203,8 @@ impl<S> Frontier<S> {
             && segment.len() <= self.skipped
         {
             self.skipped -= segment.len();
-            self.resident -= segment.len();
             if let Some(Segment::Resident(mut room)) = self.segments.pop_front() {
+                self.resident -= room.len();
                 room.clear();
                 rooms.push(room);
             }
@@ -180,7 +216,47 @@ impl<S> Frontier<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::Spill;
+    use crate::storage::{Codec, Spill};
+
+    fn visited(frontier: &Frontier<u64>, positions: Range<usize>) -> Vec<(u64, u64)> {
+        let mut seen = Vec::new();
+        let each = |parents: &Parents<'_, u64>| {
+            seen.extend(parents.iter().map(|(number, state)| (number, *state)));
+            Ok(())
+        };
+        frontier
+            .visit(positions, &mut Room::default(), each)
+            .unwrap();
+        seen
+    }
+
+    fn spool(directory: &std::path::Path, keep: usize) -> Spool<u64> {
+        let spill = Spill {
+            keep,
+            encode: |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
+            decode: |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
+        };
+        Spool::create(directory, "spool", keep, Codec::Each(spill)).unwrap()
+    }
+
+    #[test]
+    fn duplicates_in_spilled_segments_are_skipped() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut frontier = Frontier::new(Some(spool(directory.path(), 0)));
+        for (states, left_out) in [([9, 0, 1], 0b001), ([9, 9, 9], 0b111), ([2, 9, 3], 0b010)] {
+            let spool = frontier.spills(1).unwrap();
+            let mut place = Room::from(states.to_vec()).write(spool).unwrap();
+            place.left_out = left_out;
+            frontier.push_spooled(place);
+        }
+        assert_eq!(visited(&frontier, 0..4), [(0, 0), (1, 1), (2, 2), (3, 3)]);
+        assert_eq!(
+            [0, 1, 2, 3, 4].map(|at| frontier.boundary(at)),
+            [0, 2, 2, 4, 4]
+        );
+        drop(frontier.consume(3));
+        assert_eq!(visited(&frontier, 0..1), [(3, 3)]);
+    }
 
     fn numbers_follow_the_states(spool: Option<Spool<u64>>) {
         let mut frontier = Frontier::new(spool);
@@ -193,10 +269,11 @@ mod tests {
             for consumed in 0..=6 {
                 assert_eq!(frontier.len(), 6 - consumed);
                 for skip in 0..=frontier.len() {
-                    frontier.load(frontier.len()).unwrap();
-                    let seen: Vec<_> = frontier.iter_from(skip).collect();
-                    assert_eq!(seen.len(), frontier.len() - skip);
-                    assert!(seen.iter().all(|(number, state)| number == *state));
+                    for end in skip..=frontier.len() {
+                        let first = round + (consumed + skip) as u64;
+                        let expected: Vec<_> = (first..).take(end - skip).map(|n| (n, n)).collect();
+                        assert_eq!(visited(&frontier, skip..end), expected);
+                    }
                 }
                 if consumed < 6 {
                     drop(frontier.consume(1));
@@ -216,13 +293,7 @@ mod tests {
     fn a_spilled_frontier_numbers_states_in_order_and_leaves_no_files() {
         let directory = tempfile::tempdir().unwrap();
         for keep in [0, 2, 3, 4, 100] {
-            let spill = Spill {
-                keep,
-                encode: |state: &u64, bytes| bytes.extend_from_slice(&state.to_le_bytes()),
-                decode: |bytes| Some(u64::from_le_bytes(bytes.try_into().ok()?)),
-            };
-            let spool = Spool::create(directory.path(), "spool", keep, Codec::Each(spill)).unwrap();
-            numbers_follow_the_states(Some(spool));
+            numbers_follow_the_states(Some(spool(directory.path(), keep)));
         }
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0);
     }

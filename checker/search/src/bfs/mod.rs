@@ -7,6 +7,9 @@
 //!
 //! States overwrite recycled ones, because allocating, cloning and dropping them would dominate the run time.
 //!
+//! A spilled frontier is decoded, expanded and encoded by the same thread, a segment at a time, so that its states stay in that
+//! thread's cache. Candidates are therefore on disk before they are claimed, and admitting them only masks the duplicates.
+//!
 //! States are numbered in the order in which a sequential search finds them, whatever the number of threads and the
 //! size of a round: shares are consecutive, and the first of equal candidates in search order is the one marked.
 
@@ -91,7 +94,7 @@ pub fn run_bfs_stored<M: SearchModel>(
 /// excludes the frontier and the parent links, which take under three bytes per state.
 ///
 /// # Errors
-/// As [`run_bfs_stored`]. Spilling the visited set needs a Unix system.
+/// As [`run_bfs_stored`].
 pub fn run_bfs_within<M: SearchModel>(
     model: &M,
     checks: &Checks<M>,

@@ -2,14 +2,12 @@
 
 use super::Search;
 use super::hits::FirstHits;
+use super::worker::Worker;
 use crate::links::PackedLinks;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::HitPlace;
 use crate::storage::{LevelRecord, StorageError};
-
-/// The number of reconstructed states that are added to the frontier at a time.
-const SEGMENT: usize = 4096;
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     /// The level that is about to be expanded, and the totals up to now.
@@ -56,46 +54,40 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
 
     /// Derives the next level from the frontier; `None` if the model does not reproduce it.
     fn derive(&mut self, links: &PackedLinks) -> Result<Option<()>, StorageError> {
-        let model = self.task.model;
-        let mut states = Vec::new();
-        let mut parent_position = 0;
-        let mut enabled = Vec::new();
-        let first = self.links.len() - self.frontier.len() as u64;
         let mut links = links.iter().peekable();
-        while let Some(number) = links.peek().map(|link| link.parent()) {
-            let Some(position) = number.checked_sub(first).map(|it| it as usize) else {
-                return Ok(None);
-            };
-            if position < parent_position || position - parent_position >= self.frontier.len() {
+        while links.peek().is_some() {
+            if self.frontier.is_empty() {
                 return Ok(None);
             }
-            self.frontier.skip_to(position - parent_position)?;
-            parent_position = position;
-            let Some((_, parent)) = self.frontier.iter_from(0).next() else {
-                return Ok(None);
-            };
-            enabled.clear();
-            model.actions(parent, &mut enabled);
-            let mut actions = (0..=u16::MAX).zip(enabled.drain(..));
-            while let Some(link) = links.next_if(|link| link.parent() == number) {
-                let action = actions.find(|(position, _)| *position == link.action());
-                let Some(state) = action.and_then(|(_, action)| model.next_state(parent, action))
-                else {
-                    return Ok(None);
-                };
-                if !self.visited.insert(self.task.fingerprint(&state)) {
+            let shares = self.shares(usize::MAX);
+            let parents = shares.last().map_or(0, |share| share.end);
+            let (task, frontier) = (&self.task, &self.frontier);
+            let steps = shares.iter().map(|share| {
+                let end = frontier.first() + share.end as u64;
+                std::iter::from_fn(|| links.next_if(|link| link.parent() < end)).collect()
+            });
+            let steps: Vec<Vec<_>> = steps.collect();
+            let spool = self.next.spills(steps.iter().map(Vec::len).sum());
+            let jobs = shares.into_iter().zip(&steps).map(|(share, steps)| {
+                move |worker: &mut Worker<M, O>| {
+                    worker.derive(task, (frontier, share), spool, steps)
+                }
+            });
+            let derived = self.crew.run(&mut self.workers, jobs.collect());
+            for (derived, steps) in derived.into_iter().zip(&steps) {
+                let derived = derived?;
+                let prints = &derived.fingerprints;
+                prints.iter().for_each(|print| self.visited.expect(*print));
+                if prints.len() != steps.len() || !prints.iter().all(|it| self.visited.insert(*it))
+                {
                     return Ok(None);
                 }
-                self.links.extend(&[link]);
-                states.push(state);
+                self.links.extend(steps);
+                self.next.extend(derived.states)?;
             }
-            if states.len() >= SEGMENT {
-                self.limit_memory()?;
-                self.next.push(std::mem::take(&mut states).into())?;
-            }
+            self.limit_memory()?;
+            self.consume(parents);
         }
-        self.next.push(states.into())?;
-        self.limit_memory()?;
         Ok(Some(()))
     }
 

@@ -1,6 +1,6 @@
 //! Reusable state buffers, which avoid allocation by overwriting old states.
 
-use crate::storage::{Codec, Packed, StorageError};
+use crate::storage::{Place, Spool, StorageError};
 
 /// Live states followed by reusable slots. The live range may have gaps.
 #[derive(Debug)]
@@ -37,12 +37,10 @@ impl<S> Room<S> {
         &mut self.slots[..self.used]
     }
 
-    /// Keeps the states that satisfy `keep`, called in order. Requires at most 64 states and no gaps.
+    /// Keeps the states whose bit is set. Requires at most 64 states and no gaps.
     #[inline]
-    pub(super) fn retain(&mut self, mut keep: impl FnMut(&S) -> bool) {
-        for (slot, state) in self.slots[..self.used].iter().enumerate() {
-            self.left_out |= u64::from(!keep(state)) << slot;
-        }
+    fn retain(&mut self, kept: u64) {
+        self.left_out = unmarked(kept, self.used);
         // Moving large states is worthwhile only when half the slots are gaps.
         if self.len() <= self.used / 2 {
             self.close_up();
@@ -62,15 +60,17 @@ impl<S> Room<S> {
     }
 
     /// Replaces the states with those of a spilled segment.
-    pub(super) fn unpack(
-        mut self,
-        codec: &Codec<S>,
-        packed: &Packed,
-    ) -> Result<Self, StorageError> {
-        codec.decode(packed, &mut self.slots)?;
-        self.used = packed.states;
-        self.left_out = 0;
-        Ok(self)
+    pub(super) fn read(&mut self, spool: &Spool<S>, place: Place) -> Result<(), StorageError> {
+        self.clear();
+        spool.read(place, &mut self.slots)?;
+        self.used = place.states;
+        self.left_out = place.left_out;
+        Ok(())
+    }
+
+    /// Appends the states to a spool, as one segment.
+    pub(super) fn write(&self, spool: &Spool<S>) -> Result<Place, StorageError> {
+        spool.append(&self.iter().collect::<Vec<_>>())
     }
 
     /// Marks all slots as reusable.
@@ -126,39 +126,72 @@ impl<S> Default for Room<S> {
 /// States per buffer, so that a bit mask fits one word.
 pub(super) const ROOM: usize = u64::BITS as usize;
 
-/// A sequence of states in buffers.
+/// The bits among the lowest `count` that `marks` lacks.
+#[inline]
+fn unmarked(marks: u64, count: usize) -> u64 {
+    !marks & u64::MAX.unbounded_shr((ROOM - count) as u32)
+}
+
+/// A sequence of states in buffers, of which only the last has fewer than [`ROOM`] until states are removed.
 pub(super) struct Rooms<S> {
+    /// The first buffers, if they have been spilled.
+    pub(super) spooled: Vec<Place>,
     rooms: Vec<Room<S>>,
 }
 
 impl<S> Rooms<S> {
     pub(super) fn new() -> Self {
-        Self { rooms: Vec::new() }
+        Self {
+            spooled: Vec::new(),
+            rooms: Vec::new(),
+        }
     }
 
-    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Room<S>> {
-        self.rooms.iter_mut()
+    /// The buffers in memory.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Room<S>> {
+        self.rooms.iter()
     }
 
-    /// Moves empty buffers to `spare`.
-    pub(super) fn give_empty(&mut self, spare: &mut Vec<Room<S>>) {
-        spare.extend(self.rooms.extract_if(.., |room| room.len() == 0));
-    }
-}
-
-impl<S: Clone> Rooms<S> {
-    /// Adds a state by swapping, taking a spare buffer if necessary.
+    /// The last buffer, after adding a spare one if it is full.
     #[inline]
-    pub(super) fn swap_in(&mut self, state: &mut S, spare: &mut Vec<Room<S>>) {
-        let room = match self.rooms.last_mut() {
-            Some(room) if room.len() < ROOM => room,
-            _ => {
-                let room = spare.pop();
-                self.rooms
-                    .push_mut(room.unwrap_or_else(|| Room::with_capacity(ROOM)))
-            }
+    pub(super) fn open(&mut self, spare: &mut Vec<Room<S>>) -> &mut Room<S> {
+        if self.rooms.last().is_none_or(|room| room.len() == ROOM) {
+            let room = spare.pop();
+            self.rooms
+                .push(room.unwrap_or_else(|| Room::with_capacity(ROOM)));
+        }
+        let last = self.rooms.len() - 1;
+        &mut self.rooms[last]
+    }
+
+    /// Writes the buffers with at least `least` states to `spool`, if there is one, and recycles them.
+    pub(super) fn spill(
+        &mut self,
+        spool: Option<&Spool<S>>,
+        least: usize,
+        spare: &mut Vec<Room<S>>,
+    ) -> Result<(), StorageError> {
+        let Some(spool) = spool else {
+            return Ok(());
         };
-        room.swap_in(state);
+        for mut room in self.rooms.extract_if(.., |room| room.len() >= least) {
+            self.spooled.push(room.write(spool)?);
+            room.clear();
+            spare.push(room);
+        }
+        Ok(())
+    }
+
+    /// Keeps the states whose bit is set in `marks`, which has a word per buffer. Empty buffers move to `spare`.
+    pub(super) fn retain(&mut self, marks: &[u64], spare: &mut Vec<Room<S>>) {
+        let (spooled, resident) = marks.split_at(self.spooled.len());
+        for (place, marks) in self.spooled.iter_mut().zip(spooled) {
+            place.left_out = unmarked(*marks, place.states);
+        }
+        for (room, marks) in self.rooms.iter_mut().zip(resident) {
+            room.retain(*marks);
+        }
+        spare.extend(self.rooms.extract_if(.., |room| room.len() == 0));
     }
 }
 
@@ -202,12 +235,7 @@ mod tests {
                 let mut room = Room::from((0..size).collect::<Vec<_>>());
                 // Seven divides none of the sizes, so the retained states are scattered.
                 let keep = |state: &usize| state * 7 % size < left;
-                let mut asked = Vec::new();
-                room.retain(|state| {
-                    asked.push(*state);
-                    keep(state)
-                });
-                assert_eq!(asked, (0..size).collect::<Vec<_>>());
+                room.retain((0..size).filter(keep).map(|slot| 1 << slot).sum());
                 let expected: Vec<_> = (0..size).filter(keep).collect();
                 assert_eq!((room.len(), states(&room)), (left, expected));
                 assert_eq!(room.slots.len(), size);
@@ -222,12 +250,11 @@ mod tests {
         let mut spare = Vec::new();
         let mut rooms = Rooms::new();
         for mut state in 0..=ROOM {
-            rooms.swap_in(&mut state, &mut spare);
+            rooms.open(&mut spare).swap_in(&mut state);
         }
-        rooms.iter_mut().take(1).for_each(Room::clear);
-        rooms.give_empty(&mut spare);
+        rooms.retain(&[0, 1], &mut spare);
         assert_eq!(spare.len(), 1);
-        let left: Vec<usize> = rooms.iter_mut().flat_map(|room| states(room)).collect();
+        let left: Vec<usize> = rooms.iter().flat_map(states).collect();
         assert_eq!(left, [ROOM]);
     }
 }

@@ -34,21 +34,21 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         }
         let shares = self.shares(most);
         let parents = shares.last().map_or(0, |share| share.end);
-        self.load(parents)?;
-        self.expand(&shares);
+        self.expand(&shares, parents)?;
         let marks = self.claim(shares.len());
         for admitted in self.admit(&shares, &marks) {
             self.links.extend(&admitted.links);
-            for states in admitted.states {
-                self.next.push(states)?;
-            }
-            for packed in &admitted.packed {
-                self.next.push_packed(packed)?;
-            }
+            self.next.extend(admitted.states)?;
         }
         self.limit_memory()?;
         let waiting = (self.frontier.len() + self.next.len()) as u64;
         self.peak_frontier = self.peak_frontier.max(waiting);
+        self.consume(parents);
+        Ok(self.limits.check(&self.progress(), false))
+    }
+
+    /// Removes the round's parents from the frontier, and recycles their buffers.
+    pub(super) fn consume(&mut self, parents: usize) {
         for room in self.frontier.consume(parents) {
             let fewest = self
                 .workers
@@ -60,11 +60,10 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                 worker.spare.push(room);
             }
         }
-        Ok(self.limits.check(&self.progress(), false))
     }
 
     /// The round's parents, at most `most`, as frontier ranges: one contiguous share, or [`SHARES_EACH`] per thread used.
-    fn shares(&self, most: usize) -> Vec<Range<usize>> {
+    pub(super) fn shares(&self, most: usize) -> Vec<Range<usize>> {
         let waiting = self.frontier.len().min(most);
         let worth = waiting / self.options.share.max(1);
         let shares = match worth.min(self.workers.len()) {
@@ -78,38 +77,46 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             by_size.clamp(SHARE_PARENTS / 8, SHARE_PARENTS) * shares
         };
         let parents = waiting.min(most);
-        (0..shares)
-            .map(|share| parents * share / shares..parents * (share + 1) / shares)
-            .collect()
+        let end = |share| {
+            self.frontier
+                .boundary(parents * share / shares)
+                .min(waiting)
+        };
+        let start = |share| if share == 0 { 0 } else { end(share) };
+        (0..shares).map(|it| start(it)..end(it + 1)).collect()
     }
 
-    /// Decodes those of the round's parents that are on disk.
-    fn load(&mut self, parents: usize) -> Result<(), StorageError> {
-        self.frontier.load_with(parents, |codec, segments| {
-            let job = |packed| move |worker: &mut Worker<M, O>| worker.unpack(codec, packed);
-            let jobs = segments.iter().map(job).collect();
-            self.crew.run(&mut self.workers, jobs).into_iter().collect()
-        })
-    }
-
-    fn expand(&mut self, shares: &[Range<usize>]) {
+    fn expand(&mut self, shares: &[Range<usize>], parents: usize) -> Result<(), StorageError> {
         let (task, frontier) = (&self.task, &self.frontier);
-        let parents = |share: &Range<usize>| frontier.iter_from(share.start).take(share.len());
+        // Assumes one new state per parent. `Frontier::push` spills any that exceed the limit.
+        let spool = self.next.spills(parents);
         if let [share] = shares {
             let (worker, found) = (&mut self.workers[0], &mut self.findings[0]);
             for shard in self.visited.shards(Sharing::between(1)) {
-                worker.expand(task, parents(share), Table::Own(shard), found);
+                worker.expand(
+                    task,
+                    (frontier, share.clone()),
+                    spool,
+                    Table::Own(shard),
+                    found,
+                )?;
             }
-            return;
+            return Ok(());
         }
         let visited = &self.visited;
         let mut jobs = Vec::new();
         for (found, share) in self.findings.iter_mut().zip(shares) {
             jobs.push(move |worker: &mut Worker<M, O>| {
-                worker.expand(task, parents(share), Table::Shared(visited), found);
+                worker.expand(
+                    task,
+                    (frontier, share.clone()),
+                    spool,
+                    Table::Shared(visited),
+                    found,
+                )
             });
         }
-        self.crew.run(&mut self.workers, jobs);
+        self.crew.run(&mut self.workers, jobs).into_iter().collect()
     }
 
     /// The number of threads worth using for this round's candidates.
@@ -157,11 +164,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     }
 
     fn admit(&mut self, shares: &[Range<usize>], marks: &[Marks]) -> Vec<Admitted<M::State>> {
-        let codec = self.next.spills(marks.iter().map(count).sum());
-        let threads = match codec {
-            Some(_) => self.workers.len(),
-            None => self.threads_for_findings(),
-        };
+        let threads = self.threads_for_findings();
         let (task, frontier) = (&self.task, &self.frontier);
         let mut first = self.links.len();
         let mut jobs = Vec::new();
@@ -171,11 +174,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             first += count(marks) as u64;
             let skip = share.start;
             jobs.push(move |worker: &mut Worker<M, O>| {
-                let mut admitted = worker.admit(task, frontier, skip, found, marks, number);
-                if let Some(codec) = codec {
-                    worker.pack(codec, &mut admitted);
-                }
-                admitted
+                worker.admit(task, frontier, skip, found, marks, number)
             });
         }
         self.crew.run(&mut self.workers[..threads], jobs)

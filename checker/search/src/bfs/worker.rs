@@ -1,21 +1,24 @@
 //! Processes one share of a round: expands its parents, then admits the new states.
 
+use std::iter::Peekable;
+use std::ops::Range;
+
 use stateright::Model;
 
 use super::ahead;
 use super::batch::Batch;
 use super::findings::{Findings, Marks, is_marked};
-use super::frontier::Frontier;
+use super::frontier::{Frontier, Parents};
 use super::hits::FirstHits;
 use super::recent::Recent;
-use super::room::{Room, Rooms};
+use super::room::{ROOM, Room, Rooms};
 use crate::checks::Checks;
 use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::HitPlace;
-use crate::storage::{Codec, Packed, StorageError};
+use crate::storage::{Spool, StorageError};
 use crate::visited::{Shard, Visited};
 use crate::ways::Ways;
 
@@ -49,6 +52,8 @@ pub(super) struct Worker<M: Model, O> {
     pub(super) ways: Ways,
     /// Buffers for new states.
     pub(super) spare: Vec<Room<M::State>>,
+    /// A buffer for spilled parents.
+    decoded: Room<M::State>,
     recent: Recent,
     /// The last parent that was expanded.
     last: u64,
@@ -60,9 +65,13 @@ pub(super) struct Worker<M: Model, O> {
 /// The new states of a share, in search order.
 pub(super) struct Admitted<S> {
     pub(super) states: Rooms<S>,
-    /// The states instead, if they spill.
-    pub(super) packed: Vec<Packed>,
     pub(super) links: Vec<Link>,
+}
+
+/// The states of a share that were reconstructed from a checkpoint, in search order.
+pub(super) struct Derived<S> {
+    pub(super) states: Rooms<S>,
+    pub(super) fingerprints: Vec<Fingerprint>,
 }
 
 /// The visited set, as one worker may use it while it expands.
@@ -96,6 +105,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             reached: FirstHits::new(),
             ways: Ways::default(),
             spare: Vec::new(),
+            decoded: Room::default(),
             recent: Recent::new(),
             last: 0,
             batch: Batch::new(),
@@ -103,17 +113,36 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         }
     }
 
-    /// Takes every step of these parents.
-    pub(super) fn expand<'s>(
+    /// Takes every step of the frontier's states at these positions. The candidates go to `spool`, if there is one.
+    pub(super) fn expand(
         &mut self,
         task: &Task<'_, M>,
-        parents: impl Iterator<Item = (u64, &'s M::State)>,
+        (frontier, share): (&Frontier<M::State>, Range<usize>),
+        spool: Option<&Spool<M::State>>,
         mut table: Table<'_>,
         found: &mut Findings<M>,
-    ) where
-        M::State: 's,
-    {
-        let mut parents = parents.peekable();
+    ) -> Result<(), StorageError> {
+        let mut decoded = std::mem::take(&mut self.decoded);
+        frontier.visit(share, &mut decoded, |parents| {
+            let earlier = found.notable.len();
+            self.expand_parents(task, parents, &mut table, found);
+            if task.checks.tells_ways() {
+                tell_ways(task, parents, found, earlier);
+            }
+            found.states.spill(spool, ROOM, &mut self.spare)
+        })?;
+        self.decoded = decoded;
+        found.states.spill(spool, 1, &mut self.spare)
+    }
+
+    fn expand_parents(
+        &mut self,
+        task: &Task<'_, M>,
+        parents: &Parents<'_, M::State>,
+        table: &mut Table<'_>,
+        found: &mut Findings<M>,
+    ) {
+        let mut parents = parents.iter().peekable();
         let first = parents.peek().map_or(0, |(number, _)| *number);
         if first < self.last {
             // States that come later in search order must not suppress those found here.
@@ -124,7 +153,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 ahead::expect(*next);
             }
             self.last = number;
-            if !self.take_steps(task, number, from, &mut table, found) {
+            if !self.take_steps(task, number, from, table, found) {
                 self.terminal += 1;
                 let bits = task.checks.terminal(task.model, from);
                 self.violated.record(bits, number, HitPlace::Terminal);
@@ -139,7 +168,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 }
             }
         }
-        self.look_up(task, &mut table, found);
+        self.look_up(task, table, found);
     }
 
     /// Takes every step of one state; false when there is none.
@@ -219,10 +248,11 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             let state = &mut self.batch.states.slots_mut()[bit];
             // Check properties now, while the state is cached.
             if new >> number & 1 == 1 {
-                found.violates(task.checks.violated(task.model, state));
+                let Task { model, checks } = task;
+                found.checked(checks.violated(model, state), checks.reached(model, state));
             }
             found.links.push(self.batch.links[bit]);
-            found.states.swap_in(state, &mut self.spare);
+            found.states.open(&mut self.spare).swap_in(state);
         }
         found.actions.append(&mut self.batch.actions);
         self.batch.clear();
@@ -239,90 +269,90 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         marks: &Marks,
         first: u64,
     ) -> Admitted<M::State> {
-        let mut admitted = Admitted {
-            states: Rooms::new(),
-            packed: Vec::new(),
-            links: Vec::new(),
-        };
-        let mut parents = frontier.iter_from(skip);
-        let mut parent = parents.next();
-        let mut actions = std::mem::take(&mut found.actions).into_iter();
+        if O::ACTIVE {
+            self.observe(task, frontier.iter_from(skip), found, marks);
+        }
+        let mut links = Vec::with_capacity(found.len());
+        let mut notable = found.notable.iter().peekable();
+        for (position, link) in found.links.iter().enumerate() {
+            let checked = notable.next_if(|it| it.position == position);
+            if !is_marked(marks, position) {
+                continue;
+            }
+            if let Some(it) = checked {
+                let number = first + links.len() as u64;
+                self.violated.record(it.violated, number, HitPlace::State);
+                self.reached.record(it.reached, number, HitPlace::State);
+                if let Some((broken, way)) = it.way {
+                    self.ways.record(broken, way, number);
+                }
+            }
+            links.push(*link);
+        }
         let mut states = std::mem::replace(&mut found.states, Rooms::new());
-        let mut violating = std::mem::take(&mut found.violating).into_iter().peekable();
-        let mut number = first;
-        let mut position = 0;
-        for room in states.iter_mut() {
-            room.retain(|state| {
-                let link = found.links[position];
-                let is_new = is_marked(marks, position);
-                let violated = violating.next_if(|(violating, _)| *violating == position);
-                position += 1;
-                if O::ACTIVE {
-                    while parent.is_some_and(|(number, _)| number < link.parent()) {
-                        parent = parents.next();
-                    }
-                    if let (Some((_, from)), Some(action)) = (parent, actions.next()) {
-                        self.observer.edge(task.model, from, &action, state, is_new);
-                    }
-                }
-                if is_new {
-                    self.admit_state(task, number, state);
-                    if let Some((_, violated)) = violated {
-                        self.violated.record(violated, number, HitPlace::State);
-                        if task.checks.tells_ways() {
-                            while parent.is_some_and(|(number, _)| number < link.parent()) {
-                                parent = parents.next();
-                            }
-                            if let Some((_, from)) = parent {
-                                self.tell_way(task, from, link.action(), violated, number);
-                            }
-                        }
-                    }
-                    number += 1;
-                    admitted.links.push(link);
-                }
-                is_new
-            });
-        }
-        states.give_empty(&mut self.spare);
-        admitted.states = states;
+        states.retain(marks, &mut self.spare);
         found.clear();
-        admitted
+        Admitted { states, links }
     }
 
-    /// Encodes admitted states while they are in this thread's cache, and recycles their buffers.
-    pub(super) fn pack(&mut self, codec: &Codec<M::State>, admitted: &mut Admitted<M::State>) {
-        for room in admitted.states.iter_mut() {
-            admitted.packed.push(codec.encode(room.iter()));
-            room.clear();
-        }
-        admitted.states.give_empty(&mut self.spare);
-    }
-
-    /// Decodes a spilled segment into a recycled buffer.
-    pub(super) fn unpack(
-        &mut self,
-        codec: &Codec<M::State>,
-        packed: &Packed,
-    ) -> Result<Room<M::State>, StorageError> {
-        self.spare.pop().unwrap_or_default().unpack(codec, packed)
-    }
-
-    /// The action at `position` of `from` led to state number `number`, which violates these bits.
-    #[cold]
-    fn tell_way(
+    /// Repeats the steps of `links`, whose parents are the frontier's states at these positions. Returns the successors and their
+    /// fingerprints, up to the first step that the model does not have.
+    pub(super) fn derive(
         &mut self,
         task: &Task<'_, M>,
-        from: &M::State,
-        position: u16,
-        violated: u64,
-        number: u64,
-    ) {
-        let broken = violated & !task.checks.violated(task.model, from);
-        if broken != 0
-            && let Some(way) = task.checks.way(task.model, from, position)
-        {
-            self.ways.record(broken, way, number);
+        (frontier, share): (&Frontier<M::State>, Range<usize>),
+        spool: Option<&Spool<M::State>>,
+        links: &[Link],
+    ) -> Result<Derived<M::State>, StorageError> {
+        let (mut states, mut fingerprints) = (Rooms::new(), Vec::new());
+        frontier.visit(share, &mut self.decoded, |parents| {
+            for (number, from) in parents.iter() {
+                let next = |done: usize| links.get(done).filter(|link| link.parent() == number);
+                if next(fingerprints.len()).is_none() {
+                    continue;
+                }
+                task.model.actions(from, &mut self.enabled);
+                for (position, action) in (0..=u16::MAX).zip(self.enabled.drain(..)) {
+                    if next(fingerprints.len()).is_some_and(|link| link.action() == position) {
+                        let room = states.open(&mut self.spare);
+                        let to = room.slot(from);
+                        if task.checks.step(task.model, from, action, to) {
+                            fingerprints.push(task.fingerprint(to));
+                            room.keep();
+                        }
+                    }
+                }
+            }
+            states.spill(spool, ROOM, &mut self.spare)
+        })?;
+        states.spill(spool, 1, &mut self.spare)?;
+        Ok(Derived {
+            states,
+            fingerprints,
+        })
+    }
+
+    /// Shows the observer every edge and new state. An observed search does not spill.
+    fn observe<'s>(
+        &mut self,
+        task: &Task<'_, M>,
+        parents: impl Iterator<Item = (u64, &'s M::State)>,
+        found: &mut Findings<M>,
+        marks: &Marks,
+    ) where
+        M::State: 's,
+    {
+        let mut parents = parents.peekable();
+        let states = found.states.iter().flat_map(Room::iter);
+        let edges = found.links.iter().zip(found.actions.drain(..)).zip(states);
+        for (position, ((link, action), state)) in edges.enumerate() {
+            let is_new = is_marked(marks, position);
+            if let Some(from) = parent_of(&mut parents, *link) {
+                self.observer.edge(task.model, from, &action, state, is_new);
+            }
+            if is_new {
+                self.observer.state(task.model, state);
+            }
         }
     }
 
@@ -330,16 +360,44 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     pub(super) fn admit_initial(&mut self, task: &Task<'_, M>, number: u64, state: &M::State) {
         let violated = task.checks.violated(task.model, state);
         self.violated.record(violated, number, HitPlace::State);
-        self.admit_state(task, number, state);
-    }
-
-    /// Called once per state, after it is numbered, to check witnesses.
-    #[inline]
-    fn admit_state(&mut self, task: &Task<'_, M>, number: u64, state: &M::State) {
         let reached = task.checks.reached(task.model, state);
         self.reached.record(reached, number, HitPlace::State);
         if O::ACTIVE {
             self.observer.state(task.model, state);
         }
     }
+}
+
+/// Classifies the violations of these parents' successors, which follow the first `earlier` notable candidates.
+fn tell_ways<M: SearchModel>(
+    task: &Task<'_, M>,
+    parents: &Parents<'_, M::State>,
+    found: &mut Findings<M>,
+    earlier: usize,
+) {
+    let Task { model, checks } = task;
+    let mut parents = parents.iter().peekable();
+    for it in &mut found.notable[earlier..] {
+        let link = found.links[it.position];
+        if it.violated != 0
+            && let Some(from) = parent_of(&mut parents, link)
+            && let broken @ 1.. = it.violated & !checks.violated(model, from)
+        {
+            it.way = checks
+                .way(model, from, link.action())
+                .map(|way| (broken, way));
+        }
+    }
+}
+
+/// Advances to a link's parent.
+fn parent_of<'s, S>(
+    parents: &mut Peekable<impl Iterator<Item = (u64, &'s S)>>,
+    link: Link,
+) -> Option<&'s S> {
+    while parents
+        .next_if(|(number, _)| *number < link.parent())
+        .is_some()
+    {}
+    parents.peek().map(|(_, state)| *state)
 }

@@ -1,17 +1,11 @@
 //! Converts segments of frontier states to bytes and back.
 
-use super::{Spill, StorageError};
+use super::Spill;
 
 /// Appends the encoding of consecutive states.
 pub(crate) type Pack<S> = fn(&[&S], &mut Vec<u8>);
 /// Decodes states over the start of a list, extending it if necessary, and returns their number.
 pub(crate) type Unpack<S> = fn(&[u8], &mut Vec<S>) -> Option<usize>;
-
-/// An encoded segment.
-pub(crate) struct Packed {
-    pub(crate) bytes: Vec<u8>,
-    pub(crate) states: usize,
-}
 
 pub(crate) enum Codec<S> {
     /// Each state on its own, after its length.
@@ -21,16 +15,12 @@ pub(crate) enum Codec<S> {
 }
 
 impl<S> Codec<S> {
-    pub(crate) fn encode<'s>(&self, states: impl Iterator<Item = &'s S>) -> Packed
-    where
-        S: 's,
-    {
-        let states: Vec<_> = states.collect();
+    pub(crate) fn encode(&self, states: &[&S]) -> Vec<u8> {
         let mut bytes = Vec::new();
         match self {
-            Self::Together(pack, _) => pack(&states, &mut bytes),
+            Self::Together(pack, _) => pack(states, &mut bytes),
             Self::Each(spill) => {
-                for state in &states {
+                for state in states {
                     let start = bytes.len();
                     bytes.extend_from_slice(&[0; 4]);
                     (spill.encode)(state, &mut bytes);
@@ -39,20 +29,14 @@ impl<S> Codec<S> {
                 }
             }
         }
-        let states = states.len();
-        Packed { bytes, states }
+        bytes
     }
 
-    /// Writes the segment's states over the start of `slots`.
-    pub(crate) fn decode(&self, packed: &Packed, slots: &mut Vec<S>) -> Result<(), StorageError> {
-        let count = match self {
-            Self::Together(_, unpack) => unpack(&packed.bytes, slots),
-            Self::Each(spill) => decode_each(spill, &packed.bytes, slots),
-        };
-        if count == Some(packed.states) && slots.len() >= packed.states {
-            Ok(())
-        } else {
-            Err(StorageError::Undecodable)
+    /// Writes a segment's states over the start of `slots`, and returns their number; `None` if the bytes are invalid.
+    pub(crate) fn decode(&self, bytes: &[u8], slots: &mut Vec<S>) -> Option<usize> {
+        match self {
+            Self::Together(_, unpack) => unpack(bytes, slots),
+            Self::Each(spill) => decode_each(spill, bytes, slots),
         }
     }
 }

@@ -1,18 +1,20 @@
 //! A file of spilled frontier states.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::{Codec, Packed, StorageError};
+use super::positioned::{read_at, write_at};
+use super::{Codec, StorageError};
 
-/// A file to which segments of states are appended, and from which each is read back once.
+/// A file to which any thread appends segments of states, and from which any thread reads them back.
 pub(crate) struct Spool<S> {
     path: PathBuf,
     file: File,
     keep: usize,
     codec: Codec<S>,
-    end: u64,
+    end: AtomicU64,
 }
 
 /// The location of a segment.
@@ -20,7 +22,17 @@ pub(crate) struct Spool<S> {
 pub(crate) struct Place {
     at: u64,
     bytes: usize,
+    /// The number of encoded states.
     pub(crate) states: usize,
+    /// A bit for each of them that turned out to be a duplicate.
+    pub(crate) left_out: u64,
+}
+
+impl Place {
+    /// The number of states, without the duplicates.
+    pub(crate) fn len(&self) -> usize {
+        self.states - self.left_out.count_ones() as usize
+    }
 }
 
 impl<S> Spool<S> {
@@ -46,7 +58,7 @@ impl<S> Spool<S> {
                 file,
                 keep,
                 codec,
-                end: 0,
+                end: AtomicU64::new(0),
             }),
             Err(source) => Err(StorageError::Io { path, source }),
         }
@@ -57,44 +69,35 @@ impl<S> Spool<S> {
         self.keep
     }
 
-    pub(crate) fn codec(&self) -> &Codec<S> {
-        &self.codec
-    }
-
     /// Discards all segments.
     pub(crate) fn clear(&mut self) -> Result<(), StorageError> {
-        self.end = 0;
+        *self.end.get_mut() = 0;
         let done = self.file.set_len(0);
         done.map_err(|source| self.failed(source))
     }
 
     /// Appends a segment.
-    pub(crate) fn append(&mut self, packed: &Packed) -> Result<Place, StorageError> {
-        let place = Place {
-            at: self.end,
-            bytes: packed.bytes.len(),
-            states: packed.states,
-        };
-        self.at(place)
-            .and_then(|file| file.write_all(&packed.bytes))
-            .map_err(|source| self.failed(source))?;
-        self.end += place.bytes as u64;
-        Ok(place)
+    pub(crate) fn append(&self, states: &[&S]) -> Result<Place, StorageError> {
+        let bytes = self.codec.encode(states);
+        let at = self.end.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        write_at(&self.file, &bytes, at).map_err(|source| self.failed(source))?;
+        Ok(Place {
+            at,
+            bytes: bytes.len(),
+            states: states.len(),
+            left_out: 0,
+        })
     }
 
-    /// Reads a segment back.
-    pub(crate) fn read(&mut self, place: Place) -> Result<Packed, StorageError> {
+    /// Reads a segment's states, including the duplicates, over the start of `slots`.
+    pub(crate) fn read(&self, place: Place, slots: &mut Vec<S>) -> Result<(), StorageError> {
         let mut bytes = vec![0; place.bytes];
-        self.at(place)
-            .and_then(|file| file.read_exact(&mut bytes))
-            .map_err(|source| self.failed(source))?;
-        let states = place.states;
-        Ok(Packed { bytes, states })
-    }
-
-    fn at(&mut self, place: Place) -> io::Result<&mut File> {
-        self.file.seek(SeekFrom::Start(place.at))?;
-        Ok(&mut self.file)
+        read_at(&self.file, &mut bytes, place.at).map_err(|source| self.failed(source))?;
+        if self.codec.decode(&bytes, slots) == Some(place.states) && slots.len() >= place.states {
+            Ok(())
+        } else {
+            Err(StorageError::Undecodable)
+        }
     }
 
     fn failed(&self, source: io::Error) -> StorageError {

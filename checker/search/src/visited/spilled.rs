@@ -7,12 +7,14 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
 use std::path::Path;
 use std::sync::OnceLock;
 
+use crate::storage::read_at;
+
 /// Keys have this many bytes, and are uniformly distributed.
 pub(super) const KEY_BYTES: usize = 13;
 /// Keys per block, unless the index would exceed its budget.
 const MIN_BLOCK_KEYS: usize = 64;
-/// Keys per word of the filter, unless it would exceed its budget: about 0.5% false positives.
-const KEYS_PER_WORD: usize = 4;
+/// Keys per word of the filter, unless it would exceed its budget: about 0.1% false positives, each of which costs a read.
+const KEYS_PER_WORD: usize = 2;
 const BUFFER_BYTES: usize = 1 << 16;
 
 /// An immutable set of keys.
@@ -124,16 +126,6 @@ fn decode(bytes: &[u8; KEY_BYTES]) -> u128 {
     let mut padded = [0; 16];
     padded[..KEY_BYTES].copy_from_slice(bytes);
     u128::from_le_bytes(padded)
-}
-
-#[cfg(unix)]
-fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<()> {
-    std::os::unix::fs::FileExt::read_exact_at(file, bytes, offset)
-}
-
-#[cfg(not(unix))]
-fn read_at(_: &File, _: &mut [u8], _: u64) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
 }
 
 #[cfg(test)]
