@@ -1,9 +1,22 @@
 //! State serialization, for a search frontier stored on disk.
 
-use super::{Part, State};
+use super::{Manager, Part, State};
+use crate::client::Reader;
+use crate::fault::Budgets;
+use crate::types::{List, ProducerIndex, TransactionVersion};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::hash::Hash;
+
+/// The fields of a state other than its actors and messages.
+type Rest = (
+    Budgets,
+    [Option<ProducerIndex>; 2],
+    u32,
+    TransactionVersion,
+    Manager,
+    List<Reader, 2>,
+);
 
 impl State {
     /// Appends the state's encoding, which only this build can decode.
@@ -18,8 +31,8 @@ impl State {
         bytes.is_empty().then_some(state)
     }
 
-    /// Appends the encoding of several states of one world. Neighbours in a search share most actors' states, and each of those
-    /// is encoded once.
+    /// Appends the encoding of several states of one world. Neighbours in a search share most actors' states and messages, and
+    /// each of those is encoded once.
     pub fn encode_all(states: &[&Self], bytes: &mut Vec<u8>) {
         put(&states.len(), bytes);
         let Some((first, others)) = states.split_first() else {
@@ -32,6 +45,7 @@ impl State {
         put_parts(others().map(|it| &it.log), bytes);
         put_parts(others().flat_map(|it| &it.partitions), bytes);
         put_parts(others().flat_map(|it| &it.group), bytes);
+        let (mut messages, mut rests) = (Vec::new(), Vec::new());
         for state in others() {
             let Self {
                 producers: _,
@@ -47,8 +61,19 @@ impl State {
                 ghost_newest,
                 ghost_broken,
             } = state;
-            put(&(readers, manager, network, version), bytes);
-            put(&(budgets, ghost_newest, ghost_broken), bytes);
+            put_index(network.len(), bytes);
+            for message in network {
+                put_shared(*message, &mut messages, PartialEq::eq, bytes);
+            }
+            let rest = (
+                budgets,
+                ghost_newest,
+                ghost_broken,
+                version,
+                manager,
+                readers,
+            );
+            put_shared(rest, &mut rests, PartialEq::eq, bytes);
         }
     }
 
@@ -70,9 +95,17 @@ impl State {
         take_parts(others.iter_mut().map(|it| &mut it.log), bytes)?;
         take_parts(others.iter_mut().flat_map(|it| &mut it.partitions), bytes)?;
         take_parts(others.iter_mut().flat_map(|it| &mut it.group), bytes)?;
+        let (mut messages, mut rests) = (Vec::new(), Vec::<Rest>::new());
         for it in others {
-            (it.readers, it.manager, it.network, it.version) = take(bytes)?;
-            (it.budgets, it.ghost_newest, it.ghost_broken) = take(bytes)?;
+            it.network.clear();
+            for _ in 0..take_index(bytes)? {
+                it.network.push(*take_shared(&mut messages, bytes)?);
+            }
+            let (budgets, newest, broken, version, manager, readers) =
+                take_shared(&mut rests, bytes)?;
+            (it.budgets, it.ghost_newest, it.ghost_broken) = (*budgets, *newest, *broken);
+            (it.version, it.manager) = (*version, *manager);
+            it.readers.clone_from(readers);
         }
         bytes.is_empty().then_some(count)
     }
@@ -88,27 +121,69 @@ fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
     Some(value)
 }
 
-/// Writes each part as its index among the distinct ones, followed by its value at the first occurrence.
-fn put_parts<'a, T: Serialize + 'a>(parts: impl Iterator<Item = &'a Part<T>>, bytes: &mut Vec<u8>) {
-    let mut distinct: Vec<&Part<T>> = Vec::new();
-    for part in parts {
-        match distinct.iter().rposition(|it| !it.may_differ(part)) {
-            Some(index) => put(&index, bytes),
-            None => {
-                put(&(distinct.len(), part), bytes);
-                distinct.push(part);
-            }
-        }
+/// As [`put`], but without a serializer for the usual one-byte varint.
+#[inline]
+fn put_index(index: usize, bytes: &mut Vec<u8>) {
+    match u8::try_from(index) {
+        Ok(byte @ ..0x80) => bytes.push(byte),
+        Ok(_) | Err(_) => put(&index, bytes),
     }
 }
 
+#[inline]
+fn take_index(bytes: &mut &[u8]) -> Option<usize> {
+    match bytes.first()? {
+        ..0x80 => bytes.split_off_first().map(|byte| usize::from(*byte)),
+        0x80.. => take(bytes),
+    }
+}
+
+/// Writes a value as its index among the `distinct` ones, followed by the value at its first occurrence.
+fn put_shared<T: Serialize>(
+    value: T,
+    distinct: &mut Vec<T>,
+    same: impl Fn(&T, &T) -> bool,
+    bytes: &mut Vec<u8>,
+) {
+    let known = distinct.iter().rposition(|it| same(it, &value));
+    put_index(known.unwrap_or(distinct.len()), bytes);
+    if known.is_none() {
+        put(&value, bytes);
+        distinct.push(value);
+    }
+}
+
+fn take_shared<'a, T: DeserializeOwned>(
+    distinct: &'a mut Vec<T>,
+    bytes: &mut &[u8],
+) -> Option<&'a T> {
+    let index = take_index(bytes)?;
+    if index == distinct.len() {
+        distinct.push(take(bytes)?);
+    }
+    distinct.get(index)
+}
+
+fn put_parts<'a, T: Serialize + 'a>(parts: impl Iterator<Item = &'a Part<T>>, bytes: &mut Vec<u8>) {
+    let mut distinct = Vec::new();
+    for part in parts {
+        put_shared(
+            part,
+            &mut distinct,
+            |one, other| !one.may_differ(other),
+            bytes,
+        );
+    }
+}
+
+/// As [`take_shared`], but in place, and sealing each distinct part once.
 fn take_parts<'a, T: DeserializeOwned + Clone + Hash + 'a>(
     parts: impl Iterator<Item = &'a mut Part<T>>,
     bytes: &mut &[u8],
 ) -> Option<()> {
     let mut distinct: Vec<&Part<T>> = Vec::new();
     for part in parts {
-        let index: usize = take(bytes)?;
+        let index = take_index(bytes)?;
         if index == distinct.len() {
             *part = take(bytes)?;
             part.seal();

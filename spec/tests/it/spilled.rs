@@ -54,7 +54,7 @@ fn neighbours_round_trip_together_in_less_space() {
     for (name, rules) in WORLDS {
         let world = world(name, rules);
         let (mut level, mut slots) = (vec![world.initial()], Vec::new());
-        let (mut together, mut apart) = (0, Vec::new());
+        let (mut together, mut apart, mut all) = (0, Vec::new(), Vec::new());
         while !level.is_empty() {
             let mut bytes = Vec::new();
             State::encode_all(&level.iter().collect::<Vec<_>>(), &mut bytes);
@@ -65,8 +65,14 @@ fn neighbours_round_trip_together_in_less_space() {
             together += bytes.len();
             level.iter().for_each(|it| it.encode(&mut apart));
             let next = level.iter().flat_map(|it| world.enabled(it));
-            level = next.map(|(_, state)| state).take(64).collect();
+            let next = next.map(|(_, state)| state).take(64).collect();
+            all.extend(std::mem::replace(&mut level, next));
         }
+        // Enough distinct values that an index takes two bytes.
+        let mut bytes = Vec::new();
+        State::encode_all(&all.iter().collect::<Vec<_>>(), &mut bytes);
+        assert_eq!(State::decode_all(&bytes, &mut slots), Some(all.len()));
+        assert!(slots == all, "{name}");
         assert!(together < apart.len() / 2, "{name}: {together} bytes");
     }
 }
