@@ -116,6 +116,15 @@ pub trait DiskFile: Debug + Send + Sync {
     /// `UnexpectedEof` when the file ends before, and those of the operating system.
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<()>;
 
+    /// Reads `length` bytes from `offset` into a new buffer.
+    ///
+    /// # Errors
+    /// As [`Self::read_at`].
+    fn read_vec(&self, length: usize, offset: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; length];
+        self.read_at(&mut bytes, offset).map(|()| bytes)
+    }
+
     /// Reserves space for this length if the file system can, without extending the file. [`Self::set_len`] releases it.
     fn preallocate(&self, _length: u64) {}
 
@@ -314,6 +323,17 @@ impl DiskFile for RealFile {
         self.file.read_exact_at(into, offset)
     }
 
+    /// Does not zero the buffer first.
+    fn read_vec(&self, length: usize, offset: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::with_capacity(length.max(1));
+        let space = rustix::buffer::spare_capacity(&mut bytes);
+        // After a short or failed read, `read_at` reads the rest or reports the error.
+        let read = rustix::io::pread(&self.file, space, offset).map_or(0, |it| it.min(length));
+        bytes.resize(length, 0);
+        self.read_at(&mut bytes[read..], offset + read as u64)?;
+        Ok(bytes)
+    }
+
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.file.write_all_at(bytes, offset)
     }
@@ -336,7 +356,20 @@ impl DiskFile for RealFile {
 
 #[cfg(test)]
 mod tests {
-    use super::create_dirs;
+    use super::*;
+
+    #[test]
+    fn a_new_buffer_holds_exactly_the_requested_bytes() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("file"), b"abcde").unwrap();
+        let file = RealDisk::new(dir.path()).unwrap().open("file").unwrap();
+        assert_eq!(file.read_vec(3, 1).unwrap(), b"bcd");
+        assert_eq!(file.read_vec(0, 1).unwrap(), b"");
+        for offset in [3, 9] {
+            let error = file.read_vec(3, offset).unwrap_err();
+            assert_eq!(error.kind(), io::ErrorKind::UnexpectedEof);
+        }
+    }
 
     #[test]
     fn the_parent_of_each_new_directory_is_fsynced() {

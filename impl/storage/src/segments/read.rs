@@ -83,16 +83,18 @@ impl LogFiles<'_> {
         // The cause of a short read.
         let mut lacks = None;
         loop {
-            let mut bytes = vec![0; size as usize];
-            if let Err(error) = file.read_at(&mut bytes, position) {
-                let why = error.to_string();
-                (left, size) = less(file.as_ref(), position, size, error)?;
-                if size == 0 {
-                    return Ok(Err(why));
+            let bytes = match file.read_vec(size as usize, position) {
+                Ok(bytes) => bytes,
+                Err(error) => {
+                    let why = error.to_string();
+                    (left, size) = less(file.as_ref(), position, size, error)?;
+                    if size == 0 {
+                        return Ok(Err(why));
+                    }
+                    lacks = Some(why);
+                    continue;
                 }
-                lacks = Some(why);
-                continue;
-            }
+            };
             match parse(segment, bytes) {
                 (batches, Some(error)) if batches.is_empty() => match error {
                     BatchError::Truncated { needed, .. } if needed > size && needed <= left => {
