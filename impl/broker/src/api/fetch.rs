@@ -2,18 +2,23 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use fencepost::types::{self, TopicPartition};
 use itertools::Itertools;
 use kafka_protocol::messages::fetch_response::FetchableTopicResponse;
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
+use kafka_protocol::protocol::Encodable;
 
 use super::context::{Handled, RequestContext, Response};
 use super::convert::{isolation_level, text};
+use crate::protocol::{Head, WireError};
 use crate::state::fetches::Fetch;
 use crate::state::fetches::read::{FetchLimits, Fetcher};
 use crate::state::fetches::sessions::{Key, Partitions, SessionRequest, SessionResponse, Wanted};
 use crate::state::topics::Topics;
 
+/// The first version with compact lengths and tagged fields (KIP-482).
+const FLEXIBLE_VERSION: i16 = 12;
 /// The first version that identifies topics by ID (KIP-516).
 const TOPIC_ID_VERSION: i16 = 13;
 
@@ -74,10 +79,62 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
     }))
 }
 
-/// Only adjacent partitions of a topic are grouped, because their order matters.
-pub(crate) fn response(response: SessionResponse) -> FetchResponse {
-    let runs = response
+/// Encodes a response without its records, and splices the batches in while framing it.
+pub(crate) fn frame(head: &Head, response: SessionResponse) -> Result<Bytes, WireError> {
+    let unencodable = |error| WireError::Unencodable(format!("{error}"));
+    let (response, batches) = without_records(response);
+    let (version, is_flexible) = (head.version, head.version >= FLEXIBLE_VERSION);
+    let mut body = Vec::new();
+    response.encode(&mut body, version).map_err(unencodable)?;
+    // The records end a partition, the partitions end a topic, and the topics end the response, each apart from an empty list
+    // of tagged fields. Positions are therefore found from the end.
+    let (tags, length_bytes) = if is_flexible { (1, 1) } else { (0, 4) };
+    let mut topic_end = body.len() - tags;
+    let (mut batches, mut splices) = (batches.iter().rev(), Vec::new());
+    for topic in response.responses.iter().rev() {
+        let mut end = topic_end - tags;
+        for (partition, batches) in topic.partitions.iter().rev().zip(&mut batches) {
+            if !batches.is_empty() {
+                splices.push((end - tags, records_length(batches, is_flexible), batches));
+            }
+            end -= partition.compute_size(version).map_err(unencodable)?;
+        }
+        topic_end -= topic.compute_size(version).map_err(unencodable)?;
+    }
+    let (mut parts, mut done) = (Vec::new(), 0);
+    for (at, length, batches) in splices.iter().rev() {
+        parts.extend([&body[done..at - length_bytes], length]);
+        parts.extend(batches.iter().map(|batch| &batch[..]));
+        done = *at;
+    }
+    parts.push(&body[done..]);
+    head.frame_parts(&parts)
+}
+
+/// The length prefix of a partition's records. Framing rejects a length that does not fit.
+fn records_length(batches: &[Bytes], is_flexible: bool) -> Vec<u8> {
+    let length: usize = batches.iter().map(Bytes::len).sum();
+    if !is_flexible {
+        return (length as u32).to_be_bytes().into();
+    }
+    let (mut rest, mut varint) = (length + 1, Vec::new());
+    while rest >= 0x80 {
+        varint.push(rest as u8 | 0x80);
+        rest >>= 7;
+    }
+    varint.push(rest as u8);
+    varint
+}
+
+/// A response, and the batches of each of its partitions. Only adjacent partitions of a topic are grouped, because their order
+/// matters.
+fn without_records(response: SessionResponse) -> (FetchResponse, Vec<Vec<Bytes>>) {
+    let (partitions, batches): (Vec<_>, _) = response
         .partitions
+        .into_iter()
+        .map(|(key, it)| ((key, it.data), it.batches))
+        .unzip();
+    let runs = partitions
         .into_iter()
         .chunk_by(|(key, _)| (key.topic.clone(), key.id));
     let topics = runs.into_iter().map(|((name, id), run)| {
@@ -86,8 +143,74 @@ pub(crate) fn response(response: SessionResponse) -> FetchResponse {
             .with_topic_id(id)
             .with_partitions(run.map(|(_, data)| data).collect())
     });
-    FetchResponse::default()
+    let response = FetchResponse::default()
         .with_error_code(response.error.map_or(0, |it| it.code()))
         .with_session_id(response.session_id)
-        .with_responses(topics.collect())
+        .with_responses(topics.collect());
+    (response, batches)
+}
+
+#[cfg(test)]
+mod tests {
+    use fencepost_storage::Random;
+    use kafka_protocol::messages::fetch_response::{AbortedTransaction, PartitionData};
+    use kafka_protocol::protocol::Message;
+    use uuid::Uuid;
+
+    use super::*;
+    use crate::protocol::split;
+    use crate::state::fetches::sessions::PartitionResponse;
+
+    /// Batch sizes add up to either side of the varint boundaries.
+    fn partition(random: &mut Random, version: i16) -> (Key, PartitionResponse) {
+        let topic = random.below(3);
+        let key = Key {
+            topic: types::TopicName::new(&"t".repeat(1 + topic as usize)),
+            id: Uuid::from_u128(topic.into()),
+            partition: 0,
+        };
+        let batches: Vec<Bytes> = (0..random.below(4))
+            .map(|it| vec![it as u8 + 1; [1, 126, 16_256][random.below(3) as usize]].into())
+            .collect();
+        let aborted = vec![AbortedTransaction::default(); random.below(3) as usize];
+        let mut data = PartitionData::default().with_aborted_transactions(Some(aborted));
+        if batches.is_empty() && version >= FLEXIBLE_VERSION {
+            // A tagged field.
+            data.diverging_epoch.epoch = random.below(2) as i32 - 1;
+        }
+        (key, PartitionResponse { data, batches })
+    }
+
+    #[test]
+    fn a_spliced_frame_equals_the_encoding_of_the_whole_response() {
+        let mut random = Random::new(1);
+        for version in FetchResponse::VERSIONS.min..=FetchResponse::VERSIONS.max {
+            let request = vec![0, 1, 0, version as u8, 0, 0, 0, 7, 0, 0, 0];
+            let (head, _) = split(request.into()).unwrap();
+            for count in 0..20 {
+                let partitions: Vec<_> = (0..count)
+                    .map(|_| partition(&mut random, version))
+                    .collect();
+                let response = |partitions| SessionResponse {
+                    error: None,
+                    session_id: 0,
+                    partitions,
+                };
+                let mut whole = partitions.clone();
+                for (_, it) in &mut whole {
+                    it.data.records = Some(it.batches.concat().into());
+                }
+                let mut body = Vec::new();
+                without_records(response(whole))
+                    .0
+                    .encode(&mut body, version)
+                    .unwrap();
+                let spliced = frame(&head, response(partitions)).unwrap();
+                assert!(
+                    spliced == head.frame(&body).unwrap(),
+                    "v{version}, {count} partitions"
+                );
+            }
+        }
+    }
 }

@@ -450,7 +450,7 @@ impl Node {
     fn fetch_progressed(&mut self, progress: Option<Progress>) {
         match progress {
             Some(Progress::Complete(origin, response)) => {
-                let frame = origin.head.encode_frame(&api::fetch::response(response));
+                let frame = api::fetch::frame(&origin.head, response);
                 self.router()
                     .respond_framed(&origin, frame.map(Some).map_err(Into::into));
             }

@@ -2,7 +2,6 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::ApiKey;
-use kafka_protocol::protocol::Encodable;
 
 use super::lengths::skip_tagged_fields;
 use super::{Reader, WireError, malformed};
@@ -56,24 +55,12 @@ impl Head {
     /// # Errors
     /// The body has 2 GiB or more.
     pub fn frame(&self, body: &[u8]) -> Result<Bytes, WireError> {
-        let mut out = self.begin_frame(body.len())?;
-        out.put_slice(body);
-        Ok(out.freeze())
+        self.frame_parts(&[body])
     }
 
-    /// Encodes a response directly into its frame, which saves a copy of a large one.
-    pub(crate) fn encode_frame(&self, response: &impl Encodable) -> Result<Bytes, WireError> {
-        let unencodable = |error| WireError::Unencodable(format!("{error}"));
-        let size = response.compute_size(self.version).map_err(unencodable)?;
-        let mut out = self.begin_frame(size)?;
-        response
-            .encode(&mut out, self.version)
-            .map_err(unencodable)?;
-        Ok(out.freeze())
-    }
-
-    /// The length prefix and the response header, with capacity for the body.
-    fn begin_frame(&self, body_bytes: usize) -> Result<BytesMut, WireError> {
+    /// Frames a response body that consists of these parts.
+    pub(crate) fn frame_parts(&self, parts: &[&[u8]]) -> Result<Bytes, WireError> {
+        let body_bytes: usize = parts.iter().map(|part| part.len()).sum();
         let length = 4 + usize::from(self.flexible_response) + body_bytes;
         let length = i32::try_from(length)
             .map_err(|_| WireError::Unencodable("a response of 2 GiB".to_owned()))?;
@@ -83,6 +70,7 @@ impl Head {
         if self.flexible_response {
             out.put_u8(0);
         }
-        Ok(out)
+        parts.iter().for_each(|part| out.put_slice(part));
+        Ok(out.freeze())
     }
 }

@@ -10,7 +10,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_response::{AbortedTransaction, EpochEndOffset, PartitionData};
 
 use super::leader_epochs::epoch_end_offset;
-use super::sessions::{Key, Partitions, Wanted, has_records};
+use super::sessions::{Key, PartitionResponse, Partitions, Wanted};
 use crate::protocol::rejection::response_error;
 use crate::security::authorization::access::{Access, Verdict};
 use crate::security::authorization::acl::Resource;
@@ -72,7 +72,7 @@ pub(crate) struct Logs<'a> {
 #[derive(Debug)]
 pub(super) struct Draft {
     /// An entry for each partition read so far.
-    pub(super) partitions: Vec<PartitionData>,
+    pub(super) partitions: Vec<PartitionResponse>,
     limits: FetchLimits,
     /// Bytes that count towards the limits.
     bytes: usize,
@@ -125,28 +125,30 @@ impl Draft {
         while let Some((key, wanted)) = partitions.get_index(self.partitions.len()) {
             let read = read.take();
             let is_from_segments = read.is_some();
-            let data = match fetcher
+            let mut response = match fetcher
                 .authorize(wanted)
                 .and_then(|()| self.read_partition(key, wanted, logs, read))
             {
                 Ok(Found::InSegments(range)) => return Some(range),
                 Ok(Found::Data(fetched, bytes)) => {
                     self.bytes += bytes;
-                    partition_data(fetched)
+                    partition_response(fetched)
                 }
                 Ok(Found::Diverged(data)) => {
                     self.is_final = true;
-                    *data
+                    (*data).into()
                 }
                 Err(error) => PartitionData::default()
                     .with_error_code(error.code())
                     .with_high_watermark(-1)
-                    .with_records(Some(Bytes::new())),
+                    .with_records(Some(Bytes::new()))
+                    .into(),
             };
-            self.has_records |= has_records(&data);
-            self.is_final |= data.error_code != 0 || (is_from_segments && has_records(&data));
-            self.partitions
-                .push(data.with_partition_index(key.partition));
+            self.has_records |= response.has_records();
+            self.is_final |=
+                response.data.error_code != 0 || (is_from_segments && response.has_records());
+            response.data.partition_index = key.partition;
+            self.partitions.push(response);
         }
         None
     }
@@ -242,16 +244,13 @@ fn diverged(replica: &Partition, epoch: i32, end: Offset) -> PartitionData {
         )
 }
 
-fn partition_data(fetched: Fetched) -> PartitionData {
-    let records = match &fetched.data.batches[..] {
-        [batch] => batch.bytes().clone(),
-        batches => batches
-            .iter()
-            .map(|it| &it.bytes()[..])
-            .collect::<Vec<_>>()
-            .concat()
-            .into(),
-    };
+fn partition_response(fetched: Fetched) -> PartitionResponse {
+    let batches = fetched
+        .data
+        .batches
+        .iter()
+        .map(|it| it.bytes().clone())
+        .collect();
     let aborted = fetched.aborted_transactions.map(|list| {
         list.iter()
             .map(|it| {
@@ -261,10 +260,11 @@ fn partition_data(fetched: Fetched) -> PartitionData {
             })
             .collect()
     });
-    PartitionData::default()
+    let data = PartitionData::default()
         .with_high_watermark(fetched.high_watermark.get())
         .with_last_stable_offset(fetched.last_stable_offset.get())
         .with_log_start_offset(fetched.log_start_offset.get())
         .with_aborted_transactions(aborted)
-        .with_records(Some(records))
+        .with_records(Some(Bytes::new()));
+    PartitionResponse { data, batches }
 }

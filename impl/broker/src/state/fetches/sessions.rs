@@ -70,12 +70,35 @@ pub(super) enum Context {
     },
 }
 
+/// One partition of a response.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct PartitionResponse {
+    /// Its records are empty, so that batches are copied only once, into the frame.
+    pub(crate) data: PartitionData,
+    pub(crate) batches: Vec<Bytes>,
+}
+
+impl PartitionResponse {
+    pub(super) fn has_records(&self) -> bool {
+        !self.batches.is_empty()
+    }
+}
+
+impl From<PartitionData> for PartitionResponse {
+    fn from(data: PartitionData) -> Self {
+        Self {
+            data,
+            batches: Vec::new(),
+        }
+    }
+}
+
 /// The content of a Fetch response.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SessionResponse {
     pub(crate) error: Option<ResponseError>,
     pub(crate) session_id: i32,
-    pub(crate) partitions: Vec<(Key, PartitionData)>,
+    pub(crate) partitions: Vec<(Key, PartitionResponse)>,
 }
 
 impl SessionResponse {
@@ -102,12 +125,13 @@ struct Cached {
 
 impl Cached {
     /// Records a read, and returns whether the response must include it. The first success after an error is included too.
-    fn update(&mut self, data: &PartitionData) -> bool {
+    fn update(&mut self, read: &PartitionResponse) -> bool {
+        let data = &read.data;
         let offsets =
             (data.error_code == 0).then_some((data.high_watermark, data.log_start_offset));
         std::mem::replace(&mut self.reported, offsets) != offsets
             || offsets.is_none()
-            || has_records(data)
+            || read.has_records()
             || data.diverging_epoch.epoch >= 0
     }
 }
@@ -136,11 +160,12 @@ impl Session {
     }
 
     /// Records a read of an incremental fetch, and returns whether the response must include it.
-    fn update(&mut self, key: &Key, data: &PartitionData) -> bool {
+    fn update(&mut self, key: &Key, read: &PartitionResponse) -> bool {
+        let data = &read.data;
         let Some(cached) = self.partitions.get_mut(key) else {
             return false;
         };
-        if has_records(data) {
+        if read.has_records() {
             // It goes last, so that no partition starves when every response is full.
             self.active.remove(&cached.rank);
             self.last_rank += 1;
@@ -152,7 +177,7 @@ impl Session {
         {
             self.active.remove(&cached.rank);
         }
-        cached.update(data)
+        cached.update(read)
     }
 }
 
@@ -258,7 +283,7 @@ impl Sessions {
         &mut self,
         context: Context,
         partitions: Partitions,
-        data: Vec<PartitionData>,
+        data: Vec<PartitionResponse>,
         (random, now): (u64, Duration),
     ) -> SessionResponse {
         let mut session_id = 0;
@@ -429,10 +454,6 @@ fn is_cacheable(partitions: &Partitions) -> bool {
 /// Epochs wrap around, skipping the initial epoch.
 fn next_epoch(epoch: i32) -> i32 {
     epoch.checked_add(1).unwrap_or(INITIAL_EPOCH + 1)
-}
-
-pub(super) fn has_records(data: &PartitionData) -> bool {
-    !data.records.as_ref().is_none_or(Bytes::is_empty)
 }
 
 #[cfg(test)]

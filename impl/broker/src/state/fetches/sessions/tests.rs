@@ -41,11 +41,18 @@ fn request(session_id: i32, epoch: i32) -> SessionRequest {
 }
 
 /// A partition response with this many bytes of records.
-fn line(high_watermark: i64, bytes: usize) -> PartitionData {
-    PartitionData::default()
-        .with_high_watermark(high_watermark)
-        .with_log_start_offset(0)
-        .with_records(Some(vec![0; bytes].into()))
+fn line(high_watermark: i64, bytes: usize) -> PartitionResponse {
+    PartitionResponse {
+        data: PartitionData::default()
+            .with_high_watermark(high_watermark)
+            .with_log_start_offset(0),
+        batches: vec![Bytes::from_static(&[0]); bytes],
+    }
+}
+
+fn failed(error_code: i16) -> PartitionResponse {
+    let data = PartitionData::default().with_high_watermark(-1);
+    data.with_error_code(error_code).into()
 }
 
 /// A session for partitions 0 to `count`, each empty.
@@ -79,7 +86,7 @@ fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
     let mut sessions = Sessions::new(1);
     let id = open(&mut sessions, 4, NOW);
     let mut epoch = 0;
-    let mut turn = |lines: fn(i32) -> PartitionData, more: &[(i32, i64)], less: &[Key]| {
+    let mut turn = |lines: fn(i32) -> PartitionResponse, more: &[(i32, i64)], less: &[Key]| {
         epoch += 1;
         let begun = sessions.begin(request(id, epoch), wanted(more), less, NOW);
         let (context, partitions) = begun.expect("the session is there");
@@ -99,7 +106,7 @@ fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
     assert_eq!(turn(|_| line(2, 0), &[(9, 0)], &[key(2), key(0)]), [9]);
     // An error is returned while it lasts, and the partition once more when it clears.
     let failed = |it| match it {
-        3 => line(-1, 0).with_error_code(6),
+        3 => failed(6),
         _ => line(2, 0),
     };
     assert_eq!(turn(failed, &[], &[]), [3]);
@@ -107,7 +114,11 @@ fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
     assert_eq!(turn(|_| line(2, 0), &[], &[]), [3]);
     // The log start offset has advanced.
     assert_eq!(
-        turn(|_| line(2, 0).with_log_start_offset(1), &[], &[]),
+        turn(
+            |_| line(2, 0).data.with_log_start_offset(1).into(),
+            &[],
+            &[]
+        ),
         [3, 1, 9]
     );
 }
@@ -207,13 +218,14 @@ struct Log {
 
 impl Log {
     /// The response of a full fetch, limited to `most` records.
-    fn read(&self, offset: i64, most: i64) -> PartitionData {
+    fn read(&self, offset: i64, most: i64) -> PartitionResponse {
         if self.fails {
-            return line(-1, 0).with_error_code(6).with_log_start_offset(-1);
+            return failed(6);
         }
         let records = (self.end - offset).min(most).max(0);
-        let data = line(self.end, usize::try_from(records).unwrap_or(0));
-        data.with_log_start_offset(self.start)
+        let mut read = line(self.end, usize::try_from(records).unwrap_or(0));
+        read.data.log_start_offset = self.start;
+        read
     }
 }
 
@@ -280,7 +292,7 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
             let read = partitions.iter().map(|(key, wanted)| {
                 assert_eq!(wanted.offset, client.wanted[&key.partition], "seed {seed}");
                 let data = logs[key.partition as usize].read(wanted.offset, room);
-                room -= data.records.as_ref().map_or(0, Bytes::len) as i64;
+                room -= data.batches.len() as i64;
                 data
             });
             let read = read.collect();
@@ -304,13 +316,13 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
             };
             waits.retain(|at, _| client.wanted.contains_key(at));
             client.view.retain(|at, _| client.wanted.contains_key(at));
-            for (key, data) in &response.partitions {
+            for (key, PartitionResponse { data, batches }) in &response.partitions {
                 let told = (data.high_watermark, data.log_start_offset, data.error_code);
                 client.view.insert(key.partition, told);
-                let records = data.records.as_ref().map_or(0, Bytes::len) as i64;
+                let records = batches.len() as i64;
                 *client.wanted.entry(key.partition).or_default() += records;
             }
-            for (at, data) in keys.into_iter().zip(full) {
+            for (at, PartitionResponse { data, .. }) in keys.into_iter().zip(full) {
                 let told = (data.high_watermark, data.log_start_offset, data.error_code);
                 assert_eq!(
                     client.view.get(&at),
@@ -323,7 +335,7 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
                     && !response
                         .partitions
                         .iter()
-                        .any(|(key, data)| key.partition == at && has_records(data))
+                        .any(|(key, data)| key.partition == at && data.has_records())
                     && client.epoch > 1
                 {
                     true => *waited + 1,
