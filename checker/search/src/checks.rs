@@ -39,7 +39,7 @@ pub struct Checks<M: Model> {
     witnesses: Vec<String>,
     violated: Judge<M>,
     terminal: Judge<M>,
-    reached: Judge<M>,
+    reached: Option<Judge<M>>,
     ways: Option<Ways<M>>,
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
@@ -54,7 +54,7 @@ impl<M: Model> Checks<M> {
             witnesses: Vec::new(),
             violated: Box::new(|_, _| 0),
             terminal: Box::new(|_, _| 0),
-            reached: Box::new(|_, _| 0),
+            reached: None,
             ways: None,
             step: None,
             canonical: None,
@@ -80,7 +80,8 @@ impl<M: Model> Checks<M> {
         })
     }
 
-    /// Also looks for these witnesses. `reached` gives the bits that a state is a witness of.
+    /// Also looks for these witnesses. `reached` gives the bits that a state is a witness of. Breadth-first search calls it
+    /// once for each state that it finds, and again for each hit that it reports.
     ///
     /// # Errors
     /// [`TooManyProperties`] for more than 64 names.
@@ -90,7 +91,7 @@ impl<M: Model> Checks<M> {
         reached: impl Fn(&M, &M::State) -> u64 + Send + Sync + 'static,
     ) -> Result<Self, TooManyProperties> {
         self.witnesses = names(witnesses, "witnesses")?;
-        self.reached = Box::new(reached);
+        self.reached = Some(Box::new(reached));
         Ok(self)
     }
 
@@ -176,7 +177,13 @@ impl<M: Model> Checks<M> {
     /// The bits that `state` is a witness of.
     #[inline]
     pub fn reached(&self, model: &M, state: &M::State) -> u64 {
-        (self.reached)(model, state) & mask(&self.witnesses)
+        let reached = self.reached.as_ref();
+        reached.map_or(0, |reached| reached(model, state)) & mask(&self.witnesses)
+    }
+
+    /// Whether there is a function for witnesses, with or without names.
+    pub(crate) fn has_witnesses(&self) -> bool {
+        self.reached.is_some()
     }
 
     /// Whether hits are kept per kind of last action.

@@ -27,6 +27,7 @@ mod observer;
 mod options;
 mod outcome;
 mod path_hits;
+mod positioned;
 mod simulate;
 mod storage;
 mod trace;

@@ -14,8 +14,8 @@ pub(super) struct Findings<M: Model> {
     pub(super) states: Rooms<M::State>,
     /// Empty unless there is an observer.
     pub(super) actions: Vec<M::Action>,
-    /// Those that violate a property or are a witness.
-    pub(super) notable: Vec<Notable>,
+    /// Those that violate a property.
+    pub(super) violating: Vec<Violating>,
     /// The new candidates, if deduplicated during expansion.
     marks: Marks,
     /// Otherwise, their fingerprints by shard.
@@ -23,11 +23,10 @@ pub(super) struct Findings<M: Model> {
     sharing: Sharing,
 }
 
-/// What the checks say about a candidate. It counts only if the candidate is new.
-pub(super) struct Notable {
+/// A candidate's violations, which count only if it is new.
+pub(super) struct Violating {
     pub(super) position: usize,
     pub(super) violated: u64,
-    pub(super) reached: u64,
     /// The violated bits that the parent does not violate, and the kind of the action.
     pub(super) way: Option<(u64, u16)>,
 }
@@ -51,7 +50,7 @@ impl<M: Model> Findings<M> {
             links: Vec::new(),
             states: Rooms::new(),
             actions: Vec::new(),
-            notable: Vec::new(),
+            violating: Vec::new(),
             marks: Marks::new(),
             lists: (0..sharing.count()).map(|_| ShardList::default()).collect(),
             sharing,
@@ -92,14 +91,13 @@ impl<M: Model> Findings<M> {
         list.positions.push(self.links.len() as u32);
     }
 
-    /// Records the results of checking the next candidate, before it is pushed.
+    /// Records the bits that the next candidate violates, before it is pushed.
     #[inline]
-    pub(super) fn checked(&mut self, violated: u64, reached: u64) {
-        if violated | reached != 0 {
-            self.notable.push(Notable {
+    pub(super) fn violates(&mut self, violated: u64) {
+        if violated != 0 {
+            self.violating.push(Violating {
                 position: self.links.len(),
                 violated,
-                reached,
                 way: None,
             });
         }
@@ -108,7 +106,7 @@ impl<M: Model> Findings<M> {
     /// Removes all candidates.
     pub(super) fn clear(&mut self) {
         self.links.clear();
-        self.notable.clear();
+        self.violating.clear();
         for list in &mut self.lists {
             list.fingerprints.clear();
             list.positions.clear();

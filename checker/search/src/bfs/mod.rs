@@ -8,7 +8,7 @@
 //! States overwrite recycled ones, because allocating, cloning and dropping them would dominate the run time.
 //!
 //! A spilled frontier is decoded, expanded and encoded by the same thread, a segment at a time, so that its states stay in that
-//! thread's cache. Candidates are therefore on disk before they are claimed, and admitting them only masks the duplicates.
+//! thread's cache. Without witnesses, candidates are therefore on disk before they are claimed, and admitting them only masks the duplicates.
 //!
 //! States are numbered in the order in which a sequential search finds them, whatever the number of threads and the
 //! size of a round: shares are consecutive, and the first of equal candidates in search order is the one marked.

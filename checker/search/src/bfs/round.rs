@@ -36,7 +36,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         let parents = shares.last().map_or(0, |share| share.end);
         self.expand(&shares, parents)?;
         let marks = self.claim(shares.len());
-        for admitted in self.admit(&shares, &marks) {
+        for admitted in self.admit(&shares, &marks)? {
             self.links.extend(&admitted.links);
             self.next.extend(admitted.states)?;
         }
@@ -88,8 +88,12 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
 
     fn expand(&mut self, shares: &[Range<usize>], parents: usize) -> Result<(), StorageError> {
         let (task, frontier) = (&self.task, &self.frontier);
-        // Assumes one new state per parent. `Frontier::push` spills any that exceed the limit.
-        let spool = self.next.spills(parents);
+        // Assumes one new state per parent; `admit` spills any that exceed the limit. Witnesses are checked on admitted states only,
+        // which must then still be in memory.
+        let spool = self
+            .next
+            .spills(parents)
+            .filter(|_| !task.checks.has_witnesses());
         if let [share] = shares {
             let (worker, found) = (&mut self.workers[0], &mut self.findings[0]);
             for shard in self.visited.shards(Sharing::between(1)) {
@@ -163,7 +167,12 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         all.unwrap_or_default()
     }
 
-    fn admit(&mut self, shares: &[Range<usize>], marks: &[Marks]) -> Vec<Admitted<M::State>> {
+    fn admit(
+        &mut self,
+        shares: &[Range<usize>],
+        marks: &[Marks],
+    ) -> Result<Vec<Admitted<M::State>>, StorageError> {
+        let spool = self.next.spills(marks.iter().map(count).sum());
         let threads = self.threads_for_findings();
         let (task, frontier) = (&self.task, &self.frontier);
         let mut first = self.links.len();
@@ -174,9 +183,12 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             first += count(marks) as u64;
             let skip = share.start;
             jobs.push(move |worker: &mut Worker<M, O>| {
-                worker.admit(task, frontier, skip, found, marks, number)
+                let mut admitted = worker.admit(task, frontier, skip, found, marks, number);
+                admitted.states.spill(spool, 1, &mut worker.spare)?;
+                Ok(admitted)
             });
         }
-        self.crew.run(&mut self.workers[..threads], jobs)
+        let admitted = self.crew.run(&mut self.workers[..threads], jobs);
+        admitted.into_iter().collect()
     }
 }

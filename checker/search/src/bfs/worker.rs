@@ -124,7 +124,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     ) -> Result<(), StorageError> {
         let mut decoded = std::mem::take(&mut self.decoded);
         frontier.visit(share, &mut decoded, |parents| {
-            let earlier = found.notable.len();
+            let earlier = found.violating.len();
             self.expand_parents(task, parents, &mut table, found);
             if task.checks.tells_ways() {
                 tell_ways(task, parents, found, earlier);
@@ -248,8 +248,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             let state = &mut self.batch.states.slots_mut()[bit];
             // Check properties now, while the state is cached.
             if new >> number & 1 == 1 {
-                let Task { model, checks } = task;
-                found.checked(checks.violated(model, state), checks.reached(model, state));
+                found.violates(task.checks.violated(task.model, state));
             }
             found.links.push(self.batch.links[bit]);
             found.states.open(&mut self.spare).swap_in(state);
@@ -273,16 +272,15 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             self.observe(task, frontier.iter_from(skip), found, marks);
         }
         let mut links = Vec::with_capacity(found.len());
-        let mut notable = found.notable.iter().peekable();
+        let mut violating = found.violating.iter().peekable();
         for (position, link) in found.links.iter().enumerate() {
-            let checked = notable.next_if(|it| it.position == position);
+            let checked = violating.next_if(|it| it.position == position);
             if !is_marked(marks, position) {
                 continue;
             }
             if let Some(it) = checked {
                 let number = first + links.len() as u64;
                 self.violated.record(it.violated, number, HitPlace::State);
-                self.reached.record(it.reached, number, HitPlace::State);
                 if let Some((broken, way)) = it.way {
                     self.ways.record(broken, way, number);
                 }
@@ -291,6 +289,12 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         }
         let mut states = std::mem::replace(&mut found.states, Rooms::new());
         states.retain(marks, &mut self.spare);
+        if task.checks.has_witnesses() {
+            for (number, state) in (first..).zip(states.iter().flat_map(Room::iter)) {
+                let reached = task.checks.reached(task.model, state);
+                self.reached.record(reached, number, HitPlace::State);
+            }
+        }
         found.clear();
         Admitted { states, links }
     }
@@ -368,7 +372,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     }
 }
 
-/// Classifies the violations of these parents' successors, which follow the first `earlier` notable candidates.
+/// Classifies the violations of these parents' successors, which follow the first `earlier` violating candidates.
 fn tell_ways<M: SearchModel>(
     task: &Task<'_, M>,
     parents: &Parents<'_, M::State>,
@@ -377,7 +381,7 @@ fn tell_ways<M: SearchModel>(
 ) {
     let Task { model, checks } = task;
     let mut parents = parents.iter().peekable();
-    for it in &mut found.notable[earlier..] {
+    for it in &mut found.violating[earlier..] {
         let link = found.links[it.position];
         if it.violated != 0
             && let Some(from) = parent_of(&mut parents, link)

@@ -2,13 +2,11 @@
 
 mod codec;
 mod journal;
-mod positioned;
 mod record;
 mod spool;
 
 pub(crate) use codec::{Codec, Pack, Unpack};
 pub(crate) use journal::Journal;
-pub(crate) use positioned::read_at;
 pub(crate) use record::LevelRecord;
 pub(crate) use spool::{Place, Spool};
 

@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::positioned::{read_at, write_at};
 use super::{Codec, StorageError};
+use crate::positioned::{read_at, write_at};
 
 /// A file to which any thread appends segments of states, and from which any thread reads them back.
 pub(crate) struct Spool<S> {

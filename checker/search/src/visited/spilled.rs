@@ -7,7 +7,7 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
 use std::path::Path;
 use std::sync::OnceLock;
 
-use crate::storage::read_at;
+use crate::positioned::read_at;
 
 /// Keys have this many bytes, and are uniformly distributed.
 pub(super) const KEY_BYTES: usize = 13;

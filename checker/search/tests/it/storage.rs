@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use fencepost_search::{
@@ -45,17 +47,19 @@ impl Model for Triangle {
     }
 }
 
-fn checks() -> Checks<Triangle> {
+fn without_witnesses() -> Checks<Triangle> {
     Checks::new(
         ["no flag far out", "no end on the edge"],
         |model: &Triangle, state: &State| u64::from(state.2 && state.0 > model.side / 2),
         |_, state| u64::from(state.1 == 0) << 1,
     )
-    .and_then(|checks| {
-        checks.witnesses(["high"], |model, state| u64::from(state.1 + 2 > model.side))
-    })
     .unwrap()
     .ways(|_, action| u16::from(*action))
+}
+
+fn checks() -> Checks<Triangle> {
+    let high = |model: &Triangle, state: &State| u64::from(state.1 + 2 > model.side);
+    without_witnesses().witnesses(["high"], high).unwrap()
 }
 
 fn spill(keep: usize) -> Spill<State> {
@@ -124,8 +128,32 @@ fn a_spilled_frontier_changes_nothing() {
         let stored = run_bfs_stored(&model, &checks(), &threads(count), &storage).unwrap();
         assert_same(&stored, &plain);
     }
+    // Without witnesses, duplicates are spilled too.
+    let plain = run_bfs(&model, &without_witnesses(), &threads(1));
+    for (count, keep) in [(1, 300), (2, 0), (3, 700)] {
+        let storage = storage(directory.path(), false, Some(keep));
+        let stored = run_bfs_stored(&model, &without_witnesses(), &threads(count), &storage);
+        assert_same(&stored.unwrap(), &plain);
+    }
     // The spill files are removed, and the checkpoint remains.
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+}
+
+#[test]
+fn witnesses_are_checked_once_per_state() {
+    let directory = tempfile::tempdir().unwrap();
+    for keep in [None, Some(0)] {
+        let calls = Arc::new(AtomicU64::new(0));
+        let counted = Arc::clone(&calls);
+        let count = move |_: &Triangle, _: &State| {
+            counted.fetch_add(1, Ordering::Relaxed);
+            0
+        };
+        let checks = without_witnesses().witnesses(["never"], count).unwrap();
+        let storage = storage(directory.path(), false, keep);
+        let found = run_bfs_stored(&Triangle { side: 150 }, &checks, &threads(2), &storage);
+        assert_eq!(calls.load(Ordering::Relaxed), found.unwrap().distinct);
+    }
 }
 
 #[test]
@@ -286,7 +314,7 @@ fn victim() {
         return;
     };
     let slow = Options {
-        progress: Some(std::sync::Arc::new(|_| {
+        progress: Some(Arc::new(|_| {
             std::thread::sleep(Duration::from_millis(10));
         })),
         ..Options::default()
