@@ -11,7 +11,7 @@ use kafka_protocol::protocol::Encodable;
 
 use super::context::{Handled, RequestContext, Response};
 use super::convert::{isolation_level, text};
-use crate::protocol::{Head, WireError};
+use crate::protocol::{Head, ResponseFrame, WireError};
 use crate::state::fetches::Fetch;
 use crate::state::fetches::read::{FetchLimits, Fetcher};
 use crate::state::fetches::sessions::{Key, Partitions, SessionRequest, SessionResponse, Wanted};
@@ -80,35 +80,36 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
 }
 
 /// Encodes a response without its records, and splices the batches in while framing it.
-pub(crate) fn frame(head: &Head, response: SessionResponse) -> Result<Bytes, WireError> {
+pub(crate) fn frame(head: &Head, response: SessionResponse) -> Result<ResponseFrame, WireError> {
     let unencodable = |error| WireError::Unencodable(format!("{error}"));
     let (response, batches) = without_records(response);
     let (version, is_flexible) = (head.version, head.version >= FLEXIBLE_VERSION);
     let mut body = Vec::new();
     response.encode(&mut body, version).map_err(unencodable)?;
+    let body = Bytes::from(body);
     // The records end a partition, the partitions end a topic, and the topics end the response, each apart from an empty list
     // of tagged fields. Positions are therefore found from the end.
     let (tags, length_bytes) = if is_flexible { (1, 1) } else { (0, 4) };
     let mut topic_end = body.len() - tags;
-    let (mut batches, mut splices) = (batches.iter().rev(), Vec::new());
+    let (mut batches, mut splices) = (batches.into_iter().rev(), Vec::new());
     for topic in response.responses.iter().rev() {
         let mut end = topic_end - tags;
         for (partition, batches) in topic.partitions.iter().rev().zip(&mut batches) {
             if !batches.is_empty() {
-                splices.push((end - tags, records_length(batches, is_flexible), batches));
+                splices.push((end - tags, records_length(&batches, is_flexible), batches));
             }
             end -= partition.compute_size(version).map_err(unencodable)?;
         }
         topic_end -= topic.compute_size(version).map_err(unencodable)?;
     }
     let (mut parts, mut done) = (Vec::new(), 0);
-    for (at, length, batches) in splices.iter().rev() {
-        parts.extend([&body[done..at - length_bytes], length]);
-        parts.extend(batches.iter().map(|batch| &batch[..]));
-        done = *at;
+    for (at, length, batches) in splices.into_iter().rev() {
+        parts.extend([body.slice(done..at - length_bytes), length.into()]);
+        parts.extend(batches);
+        done = at;
     }
-    parts.push(&body[done..]);
-    head.frame_parts(&parts)
+    parts.push(body.slice(done..));
+    head.frame_parts(&body, parts)
 }
 
 /// The length prefix of a partition's records. Framing rejects a length that does not fit.
@@ -196,6 +197,10 @@ mod tests {
                     session_id: 0,
                     partitions,
                 };
+                let without_batches = partitions
+                    .iter()
+                    .map(|(key, it)| (key.clone(), it.data.clone().into()))
+                    .collect();
                 let mut whole = partitions.clone();
                 for (_, it) in &mut whole {
                     it.data.records = Some(it.batches.concat().into());
@@ -205,11 +210,13 @@ mod tests {
                     .0
                     .encode(&mut body, version)
                     .unwrap();
+                let outline = frame(&head, response(without_batches)).unwrap();
                 let spliced = frame(&head, response(partitions)).unwrap();
                 assert!(
-                    spliced == head.frame(&body).unwrap(),
+                    spliced.contiguous() == head.frame(&body).unwrap(),
                     "v{version}, {count} partitions"
                 );
+                assert_eq!(*spliced.outline(), outline.contiguous());
             }
         }
     }

@@ -18,7 +18,6 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{io, iter};
 
-use bytes::Bytes;
 use prometheus_client::encoding::prometheus_text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -26,6 +25,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Metric, Registry};
 
+use crate::protocol::ResponseFrame;
 use labels::{Failed, OnListener, Partition, Request, State};
 
 pub(crate) use error_codes::error_codes;
@@ -233,13 +233,19 @@ impl Metrics {
     }
 
     /// Records a completed request. `frame` is the response, or `None` if the request expects none.
-    pub(crate) fn answered(&self, key: i16, version: i16, frame: Option<&Bytes>, took: Duration) {
+    pub(crate) fn answered(
+        &self,
+        key: i16,
+        version: i16,
+        frame: Option<&ResponseFrame>,
+        took: Duration,
+    ) {
         self.request_time
             .get_or_create(&Request(key))
             .observe(took.as_secs_f64());
         let Some(frame) = frame else { return };
         self.bytes_out.inc_by(frame.len() as u64);
-        for code in error_codes(key, version, frame) {
+        for code in error_codes(key, version, frame.outline()) {
             self.errors.get_or_create(&Failed(key, code)).inc();
         }
     }

@@ -24,6 +24,7 @@ use crate::faults::{self, Fault};
 use crate::maintenance::Report;
 use crate::metadata_log::METADATA_PARTITION;
 use crate::security::session::Endpoint;
+use crate::state::connections::Output;
 use crate::state::fetches::Progress;
 use crate::state::fetches::read::Logs;
 use crate::state::jobs::{SegmentRead, Task, TaskResult};
@@ -150,7 +151,7 @@ impl Node {
         result: Result<(), CommandError>,
     ) -> Vec<Outgoing> {
         self.router().complete(token, result.into());
-        self.serve()
+        contiguous(self.serve())
     }
 
     fn lead(state: State) -> Self {
@@ -165,6 +166,11 @@ impl Node {
 
     /// Handles one event.
     pub fn step(&mut self, event: Event, clock: Clock) -> Vec<Outgoing> {
+        contiguous(self.handle(event, clock))
+    }
+
+    /// [`Self::step`], without copying fetched records.
+    pub(crate) fn handle(&mut self, event: Event, clock: Clock) -> Vec<Output> {
         self.advance(clock);
         match event {
             Event::Opened { connection, host } => self.state.connections.opened(connection, host),
@@ -276,12 +282,12 @@ impl Node {
 
     /// Injects a fault.
     pub fn operate(&mut self, order: Order, clock: Clock) -> Vec<Outgoing> {
-        self.inject(Fault::Order(order), clock)
+        contiguous(self.inject(Fault::Order(order), clock))
     }
 
     /// Moves the transaction coordinator away from this broker, or back.
     pub fn coordinate(&mut self, does: bool, clock: Clock) -> Vec<Outgoing> {
-        self.inject(Fault::Coordinates(does), clock)
+        contiguous(self.inject(Fault::Coordinates(does), clock))
     }
 
     /// Rejects future requests, or drops their responses.
@@ -289,7 +295,7 @@ impl Node {
         faults::inject(Fault::Refusal(refusal), &mut self.state, &mut self.injector);
     }
 
-    pub(crate) fn inject(&mut self, fault: Fault, clock: Clock) -> Vec<Outgoing> {
+    pub(crate) fn inject(&mut self, fault: Fault, clock: Clock) -> Vec<Output> {
         self.advance(clock);
         faults::inject(fault, &mut self.state, &mut self.injector);
         self.serve()
@@ -324,7 +330,7 @@ impl Node {
     }
 
     /// Handles requests and due fetches until every connection is idle or waiting.
-    fn serve(&mut self) -> Vec<Outgoing> {
+    fn serve(&mut self) -> Vec<Output> {
         loop {
             while let Some((connection, request)) = self.state.connections.next() {
                 self.request(connection, request);
@@ -340,7 +346,7 @@ impl Node {
                 .for_each(|change| fetches.notify(change));
             let due = fetches.take_due(timers.clock().elapsed);
             if due.is_empty() {
-                return self.state.connections.take_outgoing();
+                return self.state.connections.take_outputs();
             }
             for number in due {
                 self.evaluate_fetch(number, None);
@@ -458,6 +464,10 @@ impl Node {
             None => {}
         }
     }
+}
+
+fn contiguous(outputs: Vec<Output>) -> Vec<Outgoing> {
+    outputs.into_iter().map(Outgoing::from).collect()
 }
 
 impl fmt::Debug for Node {

@@ -55,22 +55,78 @@ impl Head {
     /// # Errors
     /// The body has 2 GiB or more.
     pub fn frame(&self, body: &[u8]) -> Result<Bytes, WireError> {
-        self.frame_parts(&[body])
+        let mut frame = self.header(body.len(), body.len())?;
+        frame.put_slice(body);
+        Ok(frame.freeze())
     }
 
-    /// Frames a response body that consists of these parts.
-    pub(crate) fn frame_parts(&self, parts: &[&[u8]]) -> Result<Bytes, WireError> {
-        let body_bytes: usize = parts.iter().map(|part| part.len()).sum();
+    /// Frames a body that is sent as `parts`, without copying them. `outline` is the same body without its records.
+    pub(crate) fn frame_parts(
+        &self,
+        outline: &[u8],
+        mut parts: Vec<Bytes>,
+    ) -> Result<ResponseFrame, WireError> {
+        let body_bytes = parts.iter().map(Bytes::len).sum();
+        parts.insert(0, self.header(body_bytes, 0)?.freeze());
+        Ok(ResponseFrame {
+            outline: self.frame(outline)?,
+            parts: Some(parts),
+        })
+    }
+
+    /// The length prefix and the response header, with room for `spare` more bytes.
+    fn header(&self, body_bytes: usize, spare: usize) -> Result<BytesMut, WireError> {
         let length = 4 + usize::from(self.flexible_response) + body_bytes;
         let length = i32::try_from(length)
             .map_err(|_| WireError::Unencodable("a response of 2 GiB".to_owned()))?;
-        let mut out = BytesMut::with_capacity(body_bytes + 9);
+        let mut out = BytesMut::with_capacity(9 + spare);
         out.put_i32(length);
         out.put_i32(self.correlation_id);
         if self.flexible_response {
             out.put_u8(0);
         }
-        parts.iter().for_each(|part| out.put_slice(part));
-        Ok(out.freeze())
+        Ok(out)
+    }
+}
+
+/// A framed response. That of a Fetch shares its record batches with the log, and reaches the socket through vectored writes.
+#[derive(Clone, Debug)]
+pub(crate) struct ResponseFrame {
+    outline: Bytes,
+    /// `None` if the outline is the whole frame.
+    parts: Option<Vec<Bytes>>,
+}
+
+impl ResponseFrame {
+    /// The bytes to send, in order.
+    pub(crate) fn parts(&self) -> &[Bytes] {
+        let whole = std::slice::from_ref(&self.outline);
+        self.parts.as_deref().unwrap_or(whole)
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.parts().iter().map(Bytes::len).sum()
+    }
+
+    /// A valid frame of the same response, which may lack its records.
+    pub(crate) fn outline(&self) -> &Bytes {
+        &self.outline
+    }
+
+    /// The frame in one buffer. This copies any records.
+    pub(crate) fn contiguous(&self) -> Bytes {
+        match &self.parts {
+            Some(parts) => parts.concat().into(),
+            None => self.outline.clone(),
+        }
+    }
+}
+
+impl From<Bytes> for ResponseFrame {
+    fn from(whole: Bytes) -> Self {
+        Self {
+            outline: whole,
+            parts: None,
+        }
     }
 }

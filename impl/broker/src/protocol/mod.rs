@@ -15,5 +15,6 @@ pub(crate) mod rejection;
 mod schemas;
 
 pub use error::{ErrorCode, WireError};
+pub(crate) use frame::ResponseFrame;
 pub use frame::{Head, split};
 pub use reader::{Reader, malformed};

@@ -20,13 +20,15 @@ use super::ServerConfig;
 use super::checking::Checking;
 use super::ending::Ending;
 use super::exchange::Exchange;
-use super::incoming::{Frame, FrameLimits, Incoming, STEP};
+use super::incoming::{Frame, FrameLimits, Incoming};
 use super::login::{ListenerContext, Login, Verdict};
 use super::message::Message;
+use super::sending::send;
 use super::transport::{self, WriteHalf};
 use super::unsent::{Response, Unsent};
 use crate::metrics::Metrics;
 use crate::node::ConnectionId;
+use crate::protocol::ResponseFrame;
 
 /// The most pipelined requests of a connection.
 const MAX_PIPELINED: u32 = 16;
@@ -256,22 +258,16 @@ impl ResponseWriter<'_> {
             // There is one response for each request, in order.
             let exchange = self.exchanges.try_recv().ok();
             let frame = match &response {
-                Response::Frame(frame) => Some(&frame.bytes),
+                Response::Frame(counted) => Some(&counted.frame),
                 Response::Nothing => None,
                 Response::Close(reason) => {
                     return Ending::Rejected(exchange.map(|it| it.api()), reason.clone());
                 }
             };
-            for part in frame.into_iter().flat_map(|bytes| bytes.chunks(STEP)) {
-                let written = async {
-                    stream.write_all(part).await?;
-                    stream.flush().await
-                };
-                match timeout(self.max_stall, written).await {
-                    Ok(Ok(())) => {}
-                    Ok(Err(_)) => return Ending::ByClient,
-                    Err(_) => return Ending::UnreadResponse,
-                }
+            if let Some(frame) = frame
+                && let Err(ending) = send(stream, frame.parts(), self.max_stall).await
+            {
+                return ending;
             }
             if let Some(exchange) = exchange {
                 self.completed(&exchange, frame);
@@ -280,7 +276,7 @@ impl ResponseWriter<'_> {
         Ending::Stopping
     }
 
-    fn completed(&self, exchange: &Exchange, frame: Option<&Bytes>) {
+    fn completed(&self, exchange: &Exchange, frame: Option<&ResponseFrame>) {
         let (api, took) = (exchange.api(), exchange.took());
         debug!(peer = %self.peer, %api, client = exchange.client(), ?took, "request completed");
         if let Some(metrics) = self.metrics {

@@ -17,7 +17,8 @@ use super::writer::LocalJournal;
 use crate::cluster::NodeTag;
 use crate::commit::CommitGate;
 use crate::metrics::Measured;
-use crate::node::{Clock, ConnectionId, Event, Node, Outgoing, Reply};
+use crate::node::{Clock, ConnectionId, Event, Node};
+use crate::state::connections::{Action, Output};
 
 /// The most messages that are handled before their appends are proposed.
 pub(super) const BATCH: usize = 256;
@@ -130,8 +131,8 @@ impl Driver {
             Message::Committed(position) => self.commit(position),
             Message::Maintained(report) => self.node.maintained(report),
             Message::Inject(fault, done) => {
-                for outgoing in self.node.inject(fault, Clock::system(self.started)) {
-                    self.submit(outgoing);
+                for output in self.node.inject(fault, Clock::system(self.started)) {
+                    self.submit(output);
                 }
                 let _ = done.send(());
             }
@@ -145,8 +146,8 @@ impl Driver {
 
     fn step(&mut self, event: Event) {
         self.node.limit_fetches(self.unsent.available_for_fetches());
-        for outgoing in self.node.step(event, Clock::system(self.started)) {
-            self.submit(outgoing);
+        for output in self.node.handle(event, Clock::system(self.started)) {
+            self.submit(output);
         }
     }
 
@@ -163,16 +164,16 @@ impl Driver {
 
     fn submit(
         &mut self,
-        Outgoing {
+        Output {
             connection,
-            reply,
+            action,
             after,
-        }: Outgoing,
+        }: Output,
     ) {
-        let response = match reply {
-            Reply::Frame(frame) => self.unsent.add(frame),
-            Reply::Nothing => Response::Nothing,
-            Reply::Close => {
+        let response = match action {
+            Action::Send(frame) => self.unsent.add(frame),
+            Action::Nothing => Response::Nothing,
+            Action::Close => {
                 let reason = self.node.state().connections.close_reason(connection);
                 Response::Close(reason.map(ToString::to_string).unwrap_or_default())
             }

@@ -20,7 +20,7 @@ use crate::protocol::apis::Api;
 use crate::protocol::split;
 
 /// A request's buffer grows in steps as bytes arrive, whatever length it announces.
-pub(super) const STEP: usize = 64 * 1024;
+const STEP: usize = 64 * 1024;
 /// The read size while the length is unknown, so that a small request takes one system call.
 const SMALL: usize = 1024;
 /// The lowest accepted transfer rate of a request, in bytes per second.

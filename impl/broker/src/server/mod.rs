@@ -17,6 +17,7 @@ mod memory;
 mod message;
 mod outbox;
 pub(crate) mod replication;
+mod sending;
 mod signals;
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use bytes::Bytes;
+use crate::protocol::ResponseFrame;
 
 /// Beyond this many unsent bytes, a fetch returns a single batch.
 const FETCH_LIMIT: usize = 256 << 20;
@@ -29,7 +29,8 @@ pub(super) enum Response {
 /// A frame that counts as unsent until it is dropped.
 #[derive(Debug)]
 pub(super) struct CountedFrame {
-    pub(super) bytes: Bytes,
+    pub(super) frame: ResponseFrame,
+    bytes: usize,
     unsent: Unsent,
 }
 
@@ -38,13 +39,16 @@ impl Unsent {
         FETCH_LIMIT.saturating_sub(self.0.load(Ordering::Relaxed))
     }
 
-    pub(super) fn add(&self, bytes: Bytes) -> Response {
-        let before = self.0.fetch_add(bytes.len(), Ordering::Relaxed);
+    pub(super) fn add(&self, frame: impl Into<ResponseFrame>) -> Response {
+        let frame = frame.into();
+        let bytes = frame.len();
+        let before = self.0.fetch_add(bytes, Ordering::Relaxed);
         let frame = CountedFrame {
+            frame,
             bytes,
             unsent: self.clone(),
         };
-        match before >= HARD_LIMIT && frame.bytes.len() >= LARGE {
+        match before >= HARD_LIMIT && bytes >= LARGE {
             true => Response::Close(format!(
                 "clients have not read {before} bytes of earlier responses"
             )),
@@ -55,12 +59,14 @@ impl Unsent {
 
 impl Drop for CountedFrame {
     fn drop(&mut self) {
-        self.unsent.0.fetch_sub(self.bytes.len(), Ordering::Relaxed);
+        self.unsent.0.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+
     use super::*;
 
     #[test]

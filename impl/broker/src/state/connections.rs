@@ -7,6 +7,7 @@ use bytes::Bytes;
 use fencepost_storage::Position;
 
 use super::checks::Request;
+use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::RequestError;
 
 /// Identifies a connection. The caller of the node chooses the numbers.
@@ -35,6 +36,42 @@ pub struct Outgoing {
     pub after: Position,
 }
 
+/// A [`Reply`] whose records have not been copied into one buffer.
+#[derive(Debug)]
+pub(crate) enum Action {
+    Send(ResponseFrame),
+    Nothing,
+    Close,
+}
+
+impl From<&Action> for Reply {
+    fn from(action: &Action) -> Self {
+        match action {
+            Action::Send(frame) => Self::Frame(frame.contiguous()),
+            Action::Nothing => Self::Nothing,
+            Action::Close => Self::Close,
+        }
+    }
+}
+
+/// An [`Outgoing`] with an [`Action`].
+#[derive(Debug)]
+pub(crate) struct Output {
+    pub(crate) connection: ConnectionId,
+    pub(crate) action: Action,
+    pub(crate) after: Position,
+}
+
+impl From<Output> for Outgoing {
+    fn from(output: Output) -> Self {
+        Self {
+            connection: output.connection,
+            reply: Reply::from(&output.action),
+            after: output.after,
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
@@ -51,7 +88,7 @@ pub(crate) struct Connections {
     open: BTreeMap<ConnectionId, Connection>,
     /// Connections whose next request may start.
     ready: VecDeque<ConnectionId>,
-    outgoing: Vec<Outgoing>,
+    outputs: Vec<Output>,
 }
 
 impl Connections {
@@ -89,14 +126,14 @@ impl Connections {
         None
     }
 
-    pub(crate) fn respond(&mut self, outgoing: Outgoing) {
-        if let Some(connection) = self.open.get_mut(&outgoing.connection) {
+    pub(crate) fn respond(&mut self, output: Output) {
+        if let Some(connection) = self.open.get_mut(&output.connection) {
             connection.is_busy = false;
             if !connection.queued.is_empty() {
-                self.ready.push_back(outgoing.connection);
+                self.ready.push_back(output.connection);
             }
         }
-        self.outgoing.push(outgoing);
+        self.outputs.push(output);
     }
 
     /// Closes a connection and discards its queued requests.
@@ -106,9 +143,9 @@ impl Connections {
             connection.is_closing = true;
         }
         self.set_close_reason(id, reason);
-        self.outgoing.push(Outgoing {
+        self.outputs.push(Output {
             connection: id,
-            reply: Reply::Close,
+            action: Action::Close,
             after: Position::default(),
         });
     }
@@ -123,8 +160,8 @@ impl Connections {
         self.open.get(&id)?.close_reason.as_ref()
     }
 
-    pub(crate) fn take_outgoing(&mut self) -> Vec<Outgoing> {
-        std::mem::take(&mut self.outgoing)
+    pub(crate) fn take_outputs(&mut self) -> Vec<Output> {
+        std::mem::take(&mut self.outputs)
     }
 }
 
@@ -140,9 +177,9 @@ mod tests {
     fn a_connection_has_one_request_in_progress_at_a_time() {
         let mut connections = Connections::default();
         let (a, b) = (ConnectionId(1), ConnectionId(2));
-        let response = || Outgoing {
+        let response = || Output {
             connection: a,
-            reply: Reply::Nothing,
+            action: Action::Nothing,
             after: Position::default(),
         };
         for (id, frame) in [(a, "1"), (a, "2"), (b, "3")] {

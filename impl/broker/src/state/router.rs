@@ -1,6 +1,5 @@
 //! Runs the state machines. Each effect becomes a journal entry, an input of another state machine, or part of a response.
 
-use bytes::Bytes;
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::{
     self, AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Authorization, Claim,
@@ -15,13 +14,14 @@ use fencepost::types::{
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
 
-use super::connections::{Outgoing, Reply};
+use super::connections::{Action, Output, Reply};
 use super::hooks::Hooks;
 use super::pending::{Body, Origin, Outcome, Produced, Waiter};
 use super::queue::Work;
 use super::timers::Due;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::{State, group_log, txn_events};
+use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::{RequestError, response_error};
 
 /// Borrows the node's state for one step.
@@ -382,14 +382,14 @@ impl<'a> Router<'a> {
 
     pub(crate) fn respond(&mut self, origin: &Origin, body: Body) {
         let frame = body.and_then(|body| Ok(body.map(|it| origin.head.frame(&it)).transpose()?));
-        self.respond_framed(origin, frame);
+        self.respond_framed(origin, frame.map(|it| it.map(ResponseFrame::from)));
     }
 
     /// Emits a response. It depends on everything appended so far: a duplicate or a rejection reveals another request's append.
     pub(crate) fn respond_framed(
         &mut self,
         origin: &Origin,
-        mut frame: Result<Option<Bytes>, RequestError>,
+        mut frame: Result<Option<ResponseFrame>, RequestError>,
     ) {
         let State {
             connections,
@@ -403,22 +403,24 @@ impl<'a> Router<'a> {
         if self.hooks.drops_response(head.api_key) {
             frame = Err(RequestError::Injected);
         }
-        let reply = match frame {
-            Ok(frame) => frame.map_or(Reply::Nothing, Reply::Frame),
+        let action = match frame {
+            Ok(frame) => frame.map_or(Action::Nothing, Action::Send),
             Err(error) => {
                 connections.set_close_reason(*connection, error);
-                Reply::Close
+                Action::Close
             }
         };
-        watch.answered(origin.exchange, head, &reply);
+        if watch.needs_replies() {
+            watch.answered(origin.exchange, head, &Reply::from(&action));
+        }
         let after = if origin.awaits_commit {
             store.position()
         } else {
             Position::default()
         };
-        connections.respond(Outgoing {
+        connections.respond(Output {
             connection: *connection,
-            reply,
+            action,
             after,
         });
     }

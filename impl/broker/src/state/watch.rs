@@ -14,6 +14,10 @@ pub trait Watch: Send {
     fn asked(&mut self, head: &Head, frame: Bytes) -> Option<u64>;
     /// The request has ended with this reply.
     fn answered(&mut self, exchange: Option<u64>, head: &Head, reply: &Reply);
+    /// Whether [`Self::answered`] is needed. If not, the node need not copy fetched records into a [`Reply`].
+    fn needs_replies(&self) -> bool {
+        true
+    }
     /// The transaction coordinator appends a record.
     fn logged(&mut self, record: &LogRecord);
     /// A user partition or a group coordinator appends a batch.
@@ -31,6 +35,9 @@ impl Watch for Unwatched {
         None
     }
     fn answered(&mut self, _: Option<u64>, _: &Head, _: &Reply) {}
+    fn needs_replies(&self) -> bool {
+        false
+    }
     fn logged(&mut self, _: &LogRecord) {}
     fn appended(&mut self, _: &TopicPartition, _: &RecordBatch) {}
     fn flush(&mut self) {}

@@ -132,7 +132,11 @@ impl Draft {
                 Ok(Found::InSegments(range)) => return Some(range),
                 Ok(Found::Data(fetched, bytes)) => {
                     self.bytes += bytes;
-                    partition_response(fetched)
+                    let mut response = partition_response(fetched);
+                    if is_from_segments {
+                        release_read_buffer(&mut response.batches, wanted.max_bytes);
+                    }
+                    response
                 }
                 Ok(Found::Diverged(data)) => {
                     self.is_final = true;
@@ -232,6 +236,15 @@ fn revalidate(read: SegmentRead, replica: &Partition) -> Result<Read, ErrorCode>
     }
 }
 
+/// Batches from segments are slices of a buffer of up to `max_bytes`, and a response keeps them until its client reads it. Copies
+/// them unless they fill half of that, so that the limit on unsent responses also bounds their memory.
+fn release_read_buffer(batches: &mut Vec<Bytes>, max_bytes: usize) {
+    let bytes: usize = batches.iter().map(Bytes::len).sum();
+    if (1..max_bytes / 2).contains(&bytes) {
+        *batches = vec![batches.concat().into()];
+    }
+}
+
 fn diverged(replica: &Partition, epoch: i32, end: Offset) -> PartitionData {
     PartitionData::default()
         .with_high_watermark(replica.fetch_bound(IsolationLevel::ReadUncommitted).get())
@@ -267,4 +280,20 @@ fn partition_response(fetched: Fetched) -> PartitionResponse {
         .with_aborted_transactions(aborted)
         .with_records(Some(Bytes::new()));
     PartitionResponse { data, batches }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_batches_that_fill_half_of_a_read_keep_its_buffer() {
+        let buffer = Bytes::from_iter(0..100);
+        for (length, is_kept) in [(49, false), (50, true)] {
+            let mut batches = vec![buffer.slice(..10), buffer.slice(10..length)];
+            release_read_buffer(&mut batches, buffer.len());
+            assert_eq!(batches.concat(), buffer[..length]);
+            assert_eq!(buffer.is_unique(), !is_kept);
+        }
+    }
 }

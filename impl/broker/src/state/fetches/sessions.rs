@@ -73,7 +73,7 @@ pub(super) enum Context {
 /// One partition of a response.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct PartitionResponse {
-    /// Its records are empty, so that batches are copied only once, into the frame.
+    /// Its records are empty, so that batches reach the socket without being copied.
     pub(crate) data: PartitionData,
     pub(crate) batches: Vec<Bytes>,
 }

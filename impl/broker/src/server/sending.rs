@@ -1,0 +1,93 @@
+//! Writes a response to a socket, within a limit on how slowly the client may read it.
+
+use std::io::IoSlice;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::time::timeout;
+
+use super::ending::Ending;
+
+/// The client must read this many bytes in each `max_stall`.
+const PROGRESS: usize = 64 * 1024;
+/// A write takes slices until it has this many bytes. Filling the whole send buffer at once made consumers slower.
+const WRITE_BYTES: usize = 60_000;
+
+pub(super) async fn send(
+    stream: &mut (impl AsyncWrite + Unpin),
+    parts: &[Bytes],
+    max_stall: Duration,
+) -> Result<(), Ending> {
+    let mut slices: Vec<_> = parts.iter().map(|it| IoSlice::new(it)).collect();
+    let mut rest = &mut slices[..];
+    while !rest.is_empty() {
+        let progress = async {
+            let mut written = 0;
+            while written < PROGRESS && !rest.is_empty() {
+                let result = stream.write_vectored(next_write(rest)).await;
+                let count = result.ok().filter(|it| *it > 0)?;
+                IoSlice::advance_slices(&mut rest, count);
+                written += count;
+            }
+            stream.flush().await.ok()
+        };
+        timeout(max_stall, progress)
+            .await
+            .map_err(|_| Ending::UnreadResponse)?
+            .ok_or(Ending::ByClient)?;
+    }
+    Ok(())
+}
+
+fn next_write<'a, 'b>(slices: &'a [IoSlice<'b>]) -> &'a [IoSlice<'b>] {
+    let mut bytes = 0;
+    let last = slices.iter().position(|it| {
+        bytes += it.len();
+        bytes >= WRITE_BYTES
+    });
+    last.map_or(slices, |last| &slices[..=last])
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, duplex};
+    use tokio::time::sleep;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn partial_writes_deliver_every_part_in_order() {
+        let parts: Vec<Bytes> = (0..3_000)
+            .map(|it| vec![it as u8; it % 300].into())
+            .collect();
+        let (mut server, mut client) = duplex(1_000);
+        let sending = async {
+            let sent = send(&mut server, &parts, Duration::from_secs(60)).await;
+            drop(server);
+            sent
+        };
+        let mut received = Vec::new();
+        let (sent, _) = tokio::join!(sending, client.read_to_end(&mut received));
+        assert!(sent.is_ok());
+        assert!(received == parts.concat());
+    }
+
+    #[tokio::test]
+    async fn reading_a_few_bytes_at_a_time_does_not_extend_the_deadline() {
+        let (mut server, mut client) = duplex(1);
+        let trickle = async {
+            for _ in 0..5_000 {
+                client.read_u8().await.unwrap();
+                sleep(Duration::from_millis(1)).await;
+            }
+        };
+        let parts = [vec![0; PROGRESS].into()];
+        tokio::select! {
+            sent = send(&mut server, &parts, Duration::from_millis(100)) => {
+                assert!(matches!(sent, Err(Ending::UnreadResponse)));
+            }
+            () = trickle => panic!("the connection is still open"),
+        }
+    }
+}
