@@ -140,7 +140,7 @@ impl ClientArg {
 /// The broker to compare with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Rival {
-    /// Apache Kafka 4.4.0, fetched through Maven. For transactions, it runs with defaults and tuned.
+    /// Apache Kafka 4.4.0, fetched through Maven. For transactions and `records`, it runs with defaults and tuned.
     Kafka,
 }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::measured::Broker;
+use super::measured::{Broker, FENCEPOST, KAFKA, KAFKA_TUNED};
+use super::row::{Better, ratio};
 use super::statistics::median;
 
 /// A measurement of one broker.
@@ -51,17 +52,40 @@ impl Figure {
     pub fn key(&self) -> String {
         format!("{}_{}", self.fsync, self.name)
     }
+
+    /// The same measurement of another broker.
+    pub fn on<'a>(&self, broker: &str, figures: &'a [Self]) -> Option<&'a Self> {
+        figures
+            .iter()
+            .find(|it| it.broker == broker && it.key() == self.key())
+    }
 }
 
-/// Fencepost's value divided by the other broker's, for each measurement that both have.
+/// Fencepost's value divided by Kafka's, for each measurement that both have. The prefixes are those of [`super::row::ratios`].
 pub fn ratios(figures: &[Figure]) -> BTreeMap<String, f64> {
-    let (ours, others): (Vec<&Figure>, Vec<&Figure>) =
-        figures.iter().partition(|it| it.broker == "fencepost");
-    let ratio = |own: &&Figure| {
-        let other = others.iter().find(|it| it.key() == own.key())?;
-        (other.value > 0.0).then(|| (own.key(), own.value / other.value))
-    };
-    ours.iter().filter_map(ratio).collect()
+    let mut ratios = BTreeMap::new();
+    for own in figures.iter().filter(|it| it.broker == FENCEPOST) {
+        let values = [FENCEPOST, KAFKA, KAFKA_TUNED]
+            .map(|broker| (broker, own.on(broker, figures).map(|it| it.value)));
+        let better: Better = if own.unit.ends_with("/s") {
+            f64::max
+        } else {
+            f64::min
+        };
+        let mut rivals = vec![("", &[KAFKA][..])];
+        if own.on(KAFKA_TUNED, figures).is_some() {
+            rivals.extend([
+                ("tuned_", &[KAFKA_TUNED][..]),
+                ("best_", &[KAFKA, KAFKA_TUNED]),
+            ]);
+        }
+        for (prefix, rivals) in rivals {
+            ratios.extend(
+                ratio(&values, rivals, better).map(|it| (format!("{prefix}{}", own.key()), it)),
+            );
+        }
+    }
+    ratios
 }
 
 #[cfg(test)]
@@ -85,5 +109,31 @@ mod tests {
         ];
         let expected = BTreeMap::from([("never_restart".to_owned(), 0.025)]);
         assert_eq!(ratios(&figures), expected);
+    }
+
+    #[test]
+    fn the_better_kafka_has_the_higher_rate_or_the_lower_cost() {
+        for (unit, best) in [("records/s", 0.25), ("ns/record", 0.5)] {
+            let figures =
+                [(FENCEPOST, 1.0), (KAFKA_TUNED, 4.0), (KAFKA, 2.0)].map(|(broker, value)| {
+                    Figure {
+                        broker,
+                        fsync: "never",
+                        name: "x".to_owned(),
+                        value,
+                        unit,
+                        samples: vec![value],
+                    }
+                });
+            let expected = [
+                ("never_x", 0.5),
+                ("tuned_never_x", 0.25),
+                ("best_never_x", best),
+            ];
+            assert_eq!(
+                ratios(&figures),
+                expected.map(|(key, it)| (key.to_owned(), it)).into()
+            );
+        }
     }
 }

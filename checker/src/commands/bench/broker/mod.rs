@@ -110,19 +110,20 @@ impl Bench<'_> {
         if against_kafka {
             brokers.push(Broker::kafka(fsync)?);
         }
-        if !workloads.is_empty() {
-            if against_kafka {
-                brokers.push(Broker::tuned_kafka(fsync, 1, &args.kafka_set)?);
-            }
-            self.compare(&brokers, &workloads)?;
-            // The tuning is for transactions.
-            brokers.retain(|it| it.name() != KAFKA_TUNED);
+        let has_records = loads.contains(&LoadArg::Records);
+        if against_kafka && (has_records || !workloads.is_empty()) {
+            brokers.push(Broker::tuned_kafka(fsync, 1, &args.kafka_set)?);
         }
-        if loads.contains(&LoadArg::Records) {
+        if !workloads.is_empty() {
+            self.compare(&brokers, &workloads)?;
+        }
+        if has_records {
             for figure in records::measure(&brokers, &self.program, args)? {
                 self.add_figure(figure)?;
             }
         }
+        // The tuning is for throughput.
+        brokers.retain(|it| it.name() != KAFKA_TUNED);
         for mut broker in brokers {
             for load in &loads {
                 for figure in self.figures(&mut broker, *load)? {

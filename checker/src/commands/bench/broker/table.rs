@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::figure::Figure;
-use super::measured::{KAFKA, KAFKA_TUNED};
+use super::measured::{FENCEPOST, KAFKA, KAFKA_TUNED};
 use super::row::{Better, Metric, Row, ratio};
 use super::statistics::{median, percentile};
 use crate::numbers::count;
@@ -193,23 +193,27 @@ pub fn figure(figure: &Figure) -> String {
     )
 }
 
-/// Fencepost's measurements next to the other broker's.
+/// Fencepost's measurements next to Kafka's.
 pub fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> String {
-    let mut text = "\n| | Fencepost | Kafka | ratio |\n|---|---|---|---|\n".to_owned();
-    let (ours, others): (Vec<&Figure>, Vec<&Figure>) =
-        figures.iter().partition(|it| it.broker == "fencepost");
-    for own in ours {
-        let key = own.key();
-        let Some(other) = others.iter().find(|it| it.key() == key) else {
+    let mut text = "\n| | Fencepost | Kafka | Kafka, tuned | Ratio to the better Kafka |\n|---|---|---|---|---|\n".to_owned();
+    for own in figures.iter().filter(|it| it.broker == FENCEPOST) {
+        let (key, unit) = (own.key(), own.unit);
+        let Some(kafka) = own.on(KAFKA, figures) else {
             continue;
         };
-        let times = number(ratios.get(&key).copied(), 2);
-        let (value, unit) = (spread(&own.samples), own.unit);
+        let tuned = own
+            .on(KAFKA_TUNED, figures)
+            .map_or("-".to_owned(), |it| spread(&it.samples));
+        let ratio = ratios.get(&format!("best_{key}")).or(ratios.get(&key));
+        let (own, kafka, ratio) = (
+            spread(&own.samples),
+            spread(&kafka.samples),
+            number(ratio.copied(), 2),
+        );
         // Writing to a string does not fail.
         let _ = writeln!(
             text,
-            "| {key}, {unit} | {value} | {} | {times} |",
-            spread(&other.samples)
+            "| {key}, {unit} | {own} | {kafka} | {tuned} | {ratio} |"
         );
     }
     text
