@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a sample of cargo-mutants' mutants from one build (docs/MUTATION.md).
+"""Runs a sample of cargo-mutants' mutants from one build (docs/results/mutation-testing.md).
 
 usage: mutants.py choose ALL_JSON POOL NAMES OUT_JSON    the mutants of a list of names, each with its number in the pool
        mutants.py switch SAMPLE_JSON COPY   put the sampled mutants into COPY, a copy of this repository

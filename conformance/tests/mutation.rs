@@ -1,4 +1,4 @@
-//! Runs `conform --profile mutation` up to the first divergence, for each mutant of the state machines (docs/MUTATION.md). The
+//! Runs `conform --profile mutation` up to the first divergence, for each mutant of the state machines (docs/results/mutation-testing.md). The
 //! random walks come first, because they kill most mutants within a second.
 
 use fencepost_conformance::suite::{self, judge_our_own};

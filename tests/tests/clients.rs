@@ -147,7 +147,7 @@ fn a_running_group_migrates_between_classic_and_kip_848() {
     }
 }
 
-/// A client bug (docs/DEVIATIONS.md), which a broker cannot distinguish from an empty commit. A fixed client would commit here.
+/// A client bug (docs/results/kafka-violations.md), which a broker cannot distinguish from an empty commit. A fixed client would commit here.
 #[test]
 fn kafkas_producer_may_end_a_transaction_before_it_writes_to_it() {
     let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);

@@ -8,7 +8,7 @@ use super::result::{CaseResult, Verdict};
 use super::walk::{self, Walks};
 
 /// Whether the case must run alone: it pauses or kills the broker, or acts as a client without TRANSACTION_ABORTABLE, which
-/// affects Kafka's responses to other clients (docs/DEVIATIONS.md).
+/// affects Kafka's responses to other clients (docs/results/kafka-violations.md).
 fn is_alone(case: &Case) -> bool {
     case.needs.iter().any(|need| match need {
         Need::Judge(_) => true,

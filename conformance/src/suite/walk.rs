@@ -130,7 +130,7 @@ fn play(stage: &mut Stage, seed: u64) -> Outcome {
 }
 
 /// A client sends one version of Produce; the model keeps separate verification state per version, and Kafka does not
-/// (docs/DEVIATIONS.md).
+/// (docs/results/kafka-violations.md).
 fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> Command {
     use TransactionVersion::{Tv1, Tv2};
     let who = identity(stage, random);

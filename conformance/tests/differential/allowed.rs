@@ -1,4 +1,4 @@
-//! The accepted differences from Apache Kafka. The table in docs/kafka-differences.md is generated from this list.
+//! The accepted differences from Apache Kafka. The table in docs/reference/kafka-differences.md is generated from this list.
 
 use std::fs;
 use std::ops::Deref;
@@ -464,7 +464,7 @@ const AVOIDED: &[[&str; 4]] = &[
         "A retry across the restart is still deduplicated.",
     ],
     [
-        "Altering a log level, or a broker setting outside [the dynamic ones](OPERATIONS.md#configuration)",
+        "Altering a log level, or a broker setting outside [the dynamic ones](../guides/run-the-broker.md#configuration)",
         "applies some at run time",
         "rejects the change, and describes the setting as read-only",
         "They configure Java classes, thread pools and listeners. A restart applies those that exist here.",
@@ -553,7 +553,10 @@ impl Case<'_> {
 #[test]
 fn the_documented_differences_are_the_allow_list() {
     const HEADER: &str = "| Case | Kafka 4.4 | Fencepost | Reason |\n|---|---|---|---|\n";
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/kafka-differences.md");
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/reference/kafka-differences.md"
+    );
     let page = fs::read_to_string(path).expect("the page");
     let (before, rest) = page.split_once(HEADER).expect("the table");
     let (documented, after) = rest.split_once("\n\n").expect("text after the table");

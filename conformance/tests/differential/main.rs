@@ -1,5 +1,5 @@
 //! Differential test: Fencepost and Apache Kafka receive the same seeded request sequences, and every response field must be
-//! equal or be covered by the allow-list. docs/kafka-differences.md explains how to run it.
+//! equal or be covered by the allow-list. docs/reference/kafka-differences.md explains how to run it.
 
 mod allowed;
 mod boundary;

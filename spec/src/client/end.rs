@@ -52,7 +52,7 @@ impl Producer {
 
     /// The first batches of a transaction, if its EndTxn may overtake them. Empty except with the TV2 race in
     /// kafka-clients 4.4.0: the sender thread checks for remaining batches, the application then sends and commits the
-    /// transaction, and EndTxn becomes the next request (docs/DEVIATIONS.md). Under TV2 the first batch adds its
+    /// transaction, and EndTxn becomes the next request (docs/results/kafka-violations.md). Under TV2 the first batch adds its
     /// partition.
     pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
         let waits = ctx.rules.client.end_waits_for_registration;

@@ -65,7 +65,7 @@ macro_rules! guards {
 }
 
 /// The rules that are not guards: run parameters, Kafka's configuration switches, and Kafka's rules that are defects
-/// themselves (docs/DEVIATIONS.md; a test fixes each defect, and the properties hold at the same bounds).
+/// themselves (docs/results/kafka-violations.md; a test fixes each defect, and the properties hold at the same bounds).
 pub const NO_GUARDS: &[&str] = &[
     "transaction_version",
     "upgrade",

@@ -19,7 +19,7 @@ impl Survivor {
     }
 }
 
-/// docs/DEVIATIONS.md lists the defects.
+/// docs/results/kafka-violations.md lists the defects.
 const REPAIR: &str = "it fixes a defect in Kafka's rules";
 
 const FEW_IN_FLIGHT: &str =

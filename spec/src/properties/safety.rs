@@ -348,7 +348,7 @@ fn coordinators_broken(world: &World, state: &State) -> u32 {
 }
 
 /// A record as S9 compares it. Kafka 4.4.0 does not log the previous epoch; that is a row of
-/// docs/DEVIATIONS.md, not of this property.
+/// docs/results/kafka-violations.md, not of this property.
 fn comparable(
     metadata: crate::coordinator::TransactionMetadata,
     logs_last: bool,

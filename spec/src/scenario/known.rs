@@ -1,5 +1,5 @@
 //! Why Kafka's own rules violate a property in a scenario, in one sentence, with the upstream issue if there is one.
-//! `docs/DEVIATIONS.md` has the details.
+//! `docs/results/kafka-violations.md` has the details.
 
 use super::RuleSet;
 

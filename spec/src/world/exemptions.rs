@@ -34,7 +34,7 @@ pub(crate) fn can_go_on(world: &World, state: &State, producer: &Producer) -> bo
 }
 
 /// Whether the transaction timed out, unless its producer is aborting it under TV2. TV1 fences the epoch, and Kafka's
-/// clients treat TV2's errors as fatal too (docs/DEVIATIONS.md).
+/// clients treat TV2's errors as fatal too (docs/results/kafka-violations.md).
 fn is_late(world: &World, state: &State, producer: &Producer) -> bool {
     let asked = producer.outcome.get(usize::from(producer.txn));
     let aborts = producer.version == TransactionVersion::Tv2 && asked == Some(&Outcome::AbortAsked);

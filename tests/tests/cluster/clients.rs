@@ -39,7 +39,7 @@ fn fail_over(client: &Client) -> Result<Vec<Outcome>, Missing> {
             scope.spawn(|| client.run_with(&bootstrap, &[("TEST_PAUSE", &pipe)], &["isolation"]));
         while !step.is_finished() {
             if let Ok(pause) = paused.recv_timeout(Duration::from_millis(100)) {
-                // kafka-python discards its request if the coordinator refuses the connection (docs/APPLICATIONS.md).
+                // kafka-python discards its request if the coordinator refuses the connection (docs/guides/test-an-application.md).
                 match client.name.starts_with("kafka-python") {
                     true => cluster.network.isolate(&[cluster.leader()]),
                     false => cluster.destroy(cluster.leader()),

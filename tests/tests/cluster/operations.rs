@@ -1,4 +1,4 @@
-//! The procedures of docs/CLUSTER.md, and operators' mistakes.
+//! The procedures of docs/guides/run-a-cluster.md, and operators' mistakes.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};

@@ -86,7 +86,7 @@ fn throughput_latency_and_fsync_counts_are_consistent() {
             (&row["broker"], &row["partitions"]),
             (&"fencepost".into(), &3.into())
         );
-        // The producer of kafka-clients 4.4.0 occasionally fails on its own (docs/DEVIATIONS.md).
+        // The producer of kafka-clients 4.4.0 occasionally fails on its own (docs/results/kafka-violations.md).
         assert!(number("failed") <= 1.0, "{row}");
         let (commits, p50) = (number("commits_per_second"), number("p50_ms"));
         assert!(

@@ -52,10 +52,11 @@ fn every_tour_trace_replays() {
     replay_all(found);
 }
 
-/// Violations under Kafka's own rules: docs/DEVIATIONS.md names exactly the saved traces.
+/// Violations under Kafka's own rules: docs/results/kafka-violations.md names exactly the saved traces.
 #[test]
 fn every_deviation_that_violates_a_property_has_a_trace() {
-    let table = fs::read_to_string(root().join("docs/DEVIATIONS.md")).expect("the page exists");
+    let table = fs::read_to_string(root().join("docs/results/kafka-violations.md"))
+        .expect("the page exists");
     let found = traces("kafka");
     let named: BTreeSet<String> = table
         .split('`')

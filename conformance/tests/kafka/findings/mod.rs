@@ -1,4 +1,4 @@
-//! Reproduces the findings of `docs/DEVIATIONS.md` on Apache Kafka.
+//! Reproduces the findings of `docs/results/kafka-violations.md` on Apache Kafka.
 //!
 //! The experiments form one test so that they share a cluster. `FINDING=NAME,...` selects some of them.
 
@@ -73,7 +73,10 @@ fn reproduce_on_kafka() {
 
 #[test]
 fn every_experiment_is_documented() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/DEVIATIONS.md");
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/results/kafka-violations.md"
+    );
     let page = std::fs::read_to_string(path).unwrap();
     for name in names() {
         assert!(page.contains(&format!("`FINDING={name}`")), "{name}");

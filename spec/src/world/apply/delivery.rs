@@ -199,7 +199,7 @@ impl World {
         step
     }
 
-    /// Gives a producer and a partition leader the same view of the coordinator (docs/DEVIATIONS.md), unless the
+    /// Gives a producer and a partition leader the same view of the coordinator (docs/results/kafka-violations.md), unless the
     /// scenario allows stale routing.
     fn share_routing(&self, state: &mut State, producer: ProducerIndex, partition: usize) {
         if self.scenario.stale_routing {

@@ -95,7 +95,7 @@ impl Broker {
         Ok(Self::new(KAFKA, fsync, Processes::Kafka(kafka, 1)))
     }
 
-    /// Apache Kafka tuned for short transactions and quick fail-over. docs/SPEED.md gives the reason for each setting.
+    /// Apache Kafka tuned for short transactions and quick fail-over. docs/results/benchmarks.md gives the reason for each setting.
     pub fn tuned_kafka(
         fsync: FsyncArg,
         nodes: usize,

@@ -101,7 +101,7 @@ impl Node {
         met.filter(|_| one).map(|cell| (node, cell))
     }
 
-    /// Whether a pending transition is the same thing in the model and in Kafka. Two are not (docs/DEVIATIONS.md): a new ID
+    /// Whether a pending transition is the same thing in the model and in Kafka. Two are not (docs/results/kafka-violations.md): a new ID
     /// without its first record, and a TV1 fence before its record.
     fn is_comparable(&self) -> bool {
         let Some(state) = self.oracle.any_state() else {
