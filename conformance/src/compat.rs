@@ -1,5 +1,7 @@
 //! Module paths of earlier releases. Code in this workspace uses the current ones.
 
+#[cfg(feature = "broker")]
+pub use fencepost_admin::audit;
 pub use fencepost_lockstep as lockstep;
 pub use fencepost_lockstep::{actors, map};
 

@@ -4,10 +4,9 @@
 //! |---|---|
 //! | `suite` | sends test cases to a broker and compares each response with those that the model allows |
 //! | `recording` | records client traffic through a proxy, and validates it against the model |
-//! | `audit` | finds missing markers, fenced writes and duplicates in a partition's log |
 //! | [`answers`] | responses recorded from Apache Kafka 4.4.0 |
 //!
-//! The first three need the `broker` feature. [`fencepost_lockstep`] compares the model with the state machines in process.
+//! The first two need the `broker` feature. [`fencepost_lockstep`] compares the model with the state machines in process.
 
 pub mod answers;
 
@@ -16,8 +15,6 @@ mod oracle;
 #[cfg(feature = "broker")]
 pub mod suite;
 
-#[cfg(feature = "broker")]
-pub mod audit;
 #[cfg(feature = "broker")]
 pub mod journal_replay;
 #[cfg(feature = "broker")]

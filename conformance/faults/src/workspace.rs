@@ -25,10 +25,12 @@ const COPIES: [(&str, &str); 4] = [
 ];
 
 /// Unmodified packages: those that no fault can affect, and those that depend on the copies.
-const LINKS: [(&str, &str); 6] = [
+const LINKS: [(&str, &str); 8] = [
     ("impl/tls", "impl/tls"),
     ("spec", "spec"),
     ("checker/search", "checker/search"),
+    ("impl/wire", "faulty/wire"),
+    ("impl/admin", "faulty/admin"),
     ("conformance/lockstep", "faulty/lockstep"),
     ("conformance/simulation", "faulty/simulation"),
     ("conformance", "faulty/conformance"),

@@ -7,13 +7,12 @@ use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
 use fencepost::records::transaction_log::{TransactionLogKey, TransactionLogValue};
 use fencepost::types::{ProducerEpoch, TopicPartition};
-
 use fencepost_broker::node::{Reply, Watch};
 use fencepost_broker::protocol::Head;
+use fencepost_wire::read_batch_headers;
 
 use super::{Event, Inside, Logged, LoggedState, decode};
 use crate::suite::loopback::{Loopback, LoopbackConfig};
-use crate::suite::wire::read_batch_headers;
 
 /// The bytes of a frame's length.
 const LENGTH: usize = 4;

@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
+use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
 use super::event::{Answered, Asked, Event};
 use super::{decode, rewrite};
-use crate::suite::wire::{Endpoint, Session, Stream};
 
 /// The largest frame that is passed on, in bytes.
 const MAX_FRAME: usize = 128 * 1024 * 1024;
@@ -199,7 +199,7 @@ impl Shared {
         let mut resolved = broker.to_socket_addrs().into_iter().flatten();
         let address = match resolved.find_map(|it| listeners.get(&endpoint(it))) {
             // The bootstrap broker under its advertised name keeps the port that the user chose. Under TLS, the name matters.
-            Some(address) if self.bootstrap.config().tls().is_none() => *address,
+            Some(address) if !self.bootstrap.config().uses_tls() => *address,
             _ => self.serve_all(TcpListener::bind((self.host, 0))?, broker.clone())?,
         };
         listeners.insert(broker, address);
@@ -285,7 +285,7 @@ impl Shared {
             let key = i16::from_be_bytes([frame[0], frame[1]]);
             let version = i16::from_be_bytes([frame[2], frame[3]]);
             if key == SASL_HANDSHAKE {
-                if self.bootstrap.config().credentials().is_some() {
+                if self.bootstrap.config().uses_sasl() {
                     let cause = "the proxy has authenticated already; set the client's security.protocol to PLAINTEXT";
                     return Err(io::Error::new(io::ErrorKind::InvalidData, cause));
                 }

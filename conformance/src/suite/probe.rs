@@ -3,18 +3,18 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use fencepost_wire::{
+    ApiVersionsAnswer, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, Router,
+    WireError,
+};
 use serde::Serialize;
 
 use super::case::{Case, Level, Need};
 use super::error::SuiteError;
 use super::judge::Configuration;
 use super::prefix::fresh_prefix;
-use super::route::Route;
 use super::stage::{TRANSIENT, lacks_two_phase};
 use super::versions::negotiate;
-use crate::suite::wire::{
-    ApiVersionsAnswer, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, WireError,
-};
 
 /// A level on this broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -87,7 +87,7 @@ pub fn probed(bootstrap: SocketAddr, timeout: Duration) -> Result<Probed, SuiteE
 /// As [`probe`].
 pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, SuiteError> {
     let answer = api_versions(bootstrap, timeout)?;
-    let mut route = Route::new(bootstrap.clone(), timeout, Instant::now() + timeout);
+    let mut route = Router::new(bootstrap.clone(), timeout, Instant::now() + timeout);
     // If Metadata fails, assume one broker, as a run would.
     let brokers = route.any().and_then(Connection::brokers);
     let mut left = Vec::new();
@@ -123,7 +123,7 @@ pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, Suite
 
 /// Only InitProducerId reveals whether two-phase commit is enabled, and it leaves a transactional ID behind.
 fn asked_for_two_phase(
-    route: &mut Route,
+    route: &mut Router,
     left: &mut Vec<String>,
 ) -> Result<Option<&'static str>, WireError> {
     let id = format!("{}-probe", fresh_prefix());
@@ -137,7 +137,7 @@ fn asked_for_two_phase(
         if !TRANSIENT.contains(&error.0) || !route.pause(Duration::from_millis(20)) {
             break error;
         }
-        route.forget();
+        route.reset();
     };
     if error == ErrorCode::NONE {
         left.push(format!("transactional ID {id}"));

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use fencepost_spec::rules::Rules;
+use fencepost_wire::{ApiVersionsAnswer, Endpoint};
 
 use super::case::{Case, Level, Requirement};
 use super::error::SuiteError;
@@ -19,7 +20,6 @@ use super::stage::{Setting, Stop, rules_of};
 use super::table::ours;
 use super::together::{self, Pace};
 use super::walk::{self, Walks};
-use crate::suite::wire::{ApiVersionsAnswer, Endpoint};
 
 /// Case selection and time limits.
 #[derive(Clone, Debug)]

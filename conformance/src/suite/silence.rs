@@ -49,7 +49,7 @@ mod tests {
     use std::io::{Error, ErrorKind};
 
     use super::*;
-    use crate::suite::wire::WireError;
+    use fencepost_wire::WireError;
 
     #[test]
     fn only_consecutive_timeouts_abandon_a_run() {

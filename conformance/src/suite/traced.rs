@@ -7,6 +7,7 @@ use fencepost_spec::message::Message;
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{TransactionVersion, TransactionalId};
 use fencepost_spec::world::{Action, Seed};
+use fencepost_wire::Endpoint;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script};
 use super::error::SuiteError;
@@ -14,7 +15,6 @@ use super::result::{CaseResult, Report};
 use super::runner::{self, Options};
 use super::stage::{Manner, Outcome, Stage};
 use super::tour::{Command, Place};
-use super::wire::Endpoint;
 
 /// Why a trace cannot be driven.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

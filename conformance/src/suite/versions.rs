@@ -1,6 +1,6 @@
 //! Which version of a request the suite sends to a broker.
 
-use super::wire::VersionRange;
+use fencepost_wire::VersionRange;
 
 /// The highest version in `range`, up to `version`, that has the same semantics apart from error codes.
 pub fn negotiate(key: i16, version: i16, range: VersionRange) -> Option<i16> {

@@ -1,6 +1,8 @@
 //! Decodes response frames into events.
 
 use bytes::Bytes;
+use fencepost_broker::protocol::Reader;
+use fencepost_wire::{BatchView, read_batch_headers};
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse,
     DeleteGroupsResponse, DeleteTopicsResponse, EndTxnResponse, FetchResponse,
@@ -11,7 +13,6 @@ use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use super::pair;
 use crate::recording::event::{Answered, Fetched, OffsetsOf, Stored, Verdict, Written};
-use crate::suite::wire::{BatchView, Reader, read_batch_headers};
 
 /// A response's body, after its header.
 fn answer_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {

@@ -1,6 +1,9 @@
 //! Decodes the requests that the model covers into events.
 
 use bytes::Bytes;
+use fencepost_broker::protocol::Reader;
+use fencepost_broker::protocol::markers::read_markers;
+use fencepost_wire::read_batch_headers;
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
     DeleteGroupsRequest, DeleteTopicsRequest, EndTxnRequest, FetchRequest, InitProducerIdRequest,
@@ -11,8 +14,6 @@ use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use super::pair;
 use crate::recording::event::{Addition, Asked, MarkerAsked, Place, Sent};
-use crate::suite::wire::{Reader, read_batch_headers};
-use fencepost_broker::protocol::markers::read_markers;
 
 /// A request's body, after its header.
 fn body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {
@@ -269,8 +270,8 @@ fn fetch(request: &FetchRequest) -> Option<Asked> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suite::wire::{Batch, Producer};
     use bytes::BytesMut;
+    use fencepost_wire::{Batch, Producer};
     use kafka_protocol::messages::TopicName;
     use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
     use kafka_protocol::protocol::{Encodable, StrBytes};

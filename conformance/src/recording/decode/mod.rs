@@ -6,8 +6,9 @@ mod asked;
 pub use answered::{answered, stored};
 pub use asked::{asked, is_unanswered};
 
+use fencepost_wire::BatchView;
+
 use super::event::Pair;
-use crate::suite::wire::BatchView;
 
 fn pair(batch: &BatchView) -> Pair {
     (batch.producer.id, batch.producer.epoch)

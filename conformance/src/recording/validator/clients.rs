@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use fencepost_wire::ErrorCode;
 use serde::Serialize;
 
 use crate::recording::event::{Answered, Asked, Place, Sent, Written};
-use crate::suite::wire::ErrorCode;
 
 /// Retriable errors: NOT_LEADER_OR_FOLLOWER, the coordinator's three, NOT_ENOUGH_REPLICAS and CONCURRENT_TRANSACTIONS.
 const AGAIN: [i16; 6] = [6, 14, 15, 16, 19, 51];

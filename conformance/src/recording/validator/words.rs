@@ -1,9 +1,10 @@
 //! Names and stateless checks of requests and responses.
 
+use fencepost_wire::ErrorCode;
+
 use super::Part;
 use crate::recording::event::{Asked, Verdict};
 use crate::recording::track::Said;
-use crate::suite::wire::ErrorCode;
 
 /// An InitProducerId with an empty ID, or with only one of producer ID and epoch.
 pub(super) fn is_malformed(asked: &Asked) -> bool {

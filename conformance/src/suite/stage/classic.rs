@@ -2,9 +2,10 @@
 
 use std::time::Instant;
 
+use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember};
+
 use super::consumer::PATIENCE;
 use super::{AGAIN, Outcome, Stage, TRANSIENT};
-use crate::suite::wire::{CoordinatorKey, ErrorCode, GroupMember};
 
 const KIP: &str = "KIP-848: online migration";
 const MEMBER_ID_REQUIRED: i16 = 79;

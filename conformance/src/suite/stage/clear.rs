@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, InitProducerId};
+
 use super::setup::DESCRIBE_TRANSACTIONS;
 use super::{AGAIN, Manner, Stage, Stop, TRANSIENT};
-use crate::suite::wire::{CoordinatorKey, ErrorCode, GroupMember, InitProducerId};
 
 const DELETE_TOPICS: i16 = 20;
 const DELETE_TOPICS_VERSION: i16 = 4;
@@ -23,8 +24,8 @@ impl Stage {
         // If resuming fails, the next case shows it.
         let _ = self.let_go();
         self.put(Manner::Insisting);
-        self.route.forget();
-        self.route.wait_until(Instant::now() + PATIENCE);
+        self.route.reset();
+        self.route.set_deadline(Instant::now() + PATIENCE);
         let open = (0..2).filter(|index| self.identities[*index].is_some());
         let ids: Vec<String> = open.map(|index| self.ids[index].clone()).collect();
         let mut left = Vec::new();
@@ -64,7 +65,7 @@ impl Stage {
                 return Err(Stop::Unclear(format!("{state}: {why}")));
             }
             if is_transient {
-                self.route.forget();
+                self.route.reset();
             } else if !is_decided {
                 let answer = coordinator.init_producer_id(1, InitProducerId::plain(id))?;
                 let again =
@@ -81,7 +82,7 @@ impl Stage {
 
     fn delete_group(&mut self) -> Result<(), Stop> {
         self.dismiss_consumers()?;
-        if !self.route.has_asked_a_group() && self.party.is_empty() {
+        if !self.route.has_routed_to_a_group() && self.party.is_empty() {
             return Ok(());
         }
         let group = self.group.clone();

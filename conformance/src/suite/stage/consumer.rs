@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use fencepost_wire::{ConsumerBeat, CoordinatorKey, ErrorCode, GroupMember, HeldTopics};
+
 use super::{AGAIN, Outcome, Stage, Stop, TRANSIENT};
 use crate::suite::judge::Judge;
-use crate::suite::wire::{ConsumerBeat, CoordinatorKey, ErrorCode, GroupMember, HeldTopics};
 
 const KIP: &str = "KIP-848";
 /// The timeout for convergence. Kafka computes at most one assignment per second.
@@ -210,7 +211,7 @@ impl Stage {
             if !TRANSIENT.contains(&answer.error.0) {
                 break answer;
             }
-            self.route.forget();
+            self.route.reset();
             if !self.route.pause(AGAIN) {
                 break answer;
             }

@@ -1,10 +1,10 @@
 //! Other consumer group requests: offsets, listing, deletion and topic changes.
 
-use super::{AGAIN, Consumer, Outcome, Stage, TRANSIENT};
-use crate::suite::route::waited;
-use crate::suite::wire::{
-    ConsumerBeat, CoordinatorKey, GroupMember, HeldTopics, TopicPartition, TopicSpec,
+use fencepost_wire::{
+    ConsumerBeat, CoordinatorKey, GroupMember, HeldTopics, TopicPartition, TopicSpec, timed_out,
 };
+
+use super::{AGAIN, Consumer, Outcome, Stage, TRANSIENT};
 
 const KIP: &str = "KIP-848";
 
@@ -173,7 +173,7 @@ impl Stage {
                 return Ok(());
             }
             if !self.route.pause(AGAIN) {
-                return Err(waited("the coordinator's topic metadata").into());
+                return Err(timed_out("the coordinator's topic metadata").into());
             }
         }
     }

@@ -3,12 +3,12 @@
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
+use fencepost_wire as wire;
+use fencepost_wire::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
 
 use super::words::pair;
 use super::{Outcome, Real, Stage, Stop};
 use crate::oracle::OFFSETS;
-use crate::suite::wire;
-use crate::suite::wire::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
 
 impl Stage {
     /// InitProducerId without an expected epoch, in the highest plain version.

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use fencepost_wire::{CoordinatorKey, ErrorCode, timed_out};
+
 use super::{Outcome, Stage, Stop};
 use crate::oracle::{Elapsed, Held};
 use crate::suite::judge::{Configuration, Judge};
 use crate::suite::loopback::Order;
-use crate::suite::route::waited;
-use crate::suite::wire::{CoordinatorKey, ErrorCode};
 
 /// Why the broker reloaded its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Stage {
         self.halted = false;
         self.held = false;
         for mut aside in std::mem::take(&mut self.unanswered) {
-            aside.take_late_answers()?;
+            aside.discard_pending_responses()?;
         }
         Ok(())
     }
@@ -75,7 +75,7 @@ impl Stage {
         let judge = self.judge(Configuration::OneNode)?;
         self.settle()?;
         judge.restart(gently).map_err(unclear)?;
-        self.route.forget();
+        self.route.reset();
         self.oracle.restart();
         self.await_coordinator()
     }
@@ -128,7 +128,7 @@ impl Stage {
     pub fn fail_over(&mut self) -> Outcome {
         self.settle()?;
         self.operate(Order::FailOver)?;
-        self.route.forget();
+        self.route.reset();
         self.oracle.restart();
         self.await_coordinator()
     }
@@ -137,7 +137,7 @@ impl Stage {
     pub fn restart_beside_foreign_records(&mut self) -> Outcome {
         self.settle()?;
         self.operate(Order::ForeignRecords)?;
-        self.route.forget();
+        self.route.reset();
         self.oracle.restart();
         self.await_coordinator()
     }
@@ -146,7 +146,7 @@ impl Stage {
     pub fn raise_epochs(&mut self, epoch: i16) -> Outcome {
         self.settle()?;
         self.operate(Order::RaiseEpochs(epoch))?;
-        self.route.forget();
+        self.route.reset();
         self.oracle.raise_epochs(epoch);
         for identity in self.identities.iter_mut().flatten() {
             identity.producer_epoch.0 = epoch;
@@ -181,10 +181,10 @@ impl Stage {
             };
             match found {
                 Ok(error) if !super::TRANSIENT.contains(&error.0) => return Ok(()),
-                Ok(_) | Err(_) => self.route.forget(),
+                Ok(_) | Err(_) => self.route.reset(),
             }
             if !self.route.pause(Duration::from_millis(20)) {
-                return Err(waited("the coordinator after a restart").into());
+                return Err(timed_out("the coordinator after a restart").into());
             }
         }
     }
@@ -203,7 +203,9 @@ impl Stage {
             }
             match found {
                 Some(id) => self.ids[index] = id,
-                None => return Err(waited("a transactional ID that broker 1 coordinates").into()),
+                None => {
+                    return Err(timed_out("a transactional ID that broker 1 coordinates").into());
+                }
             }
         }
         Ok(())
@@ -220,7 +222,7 @@ impl Stage {
                 return Ok(found.node_id == 1);
             }
             if !self.route.pause(Duration::from_millis(20)) {
-                return Err(waited(&format!("a coordinator: {}", found.error)).into());
+                return Err(timed_out(&format!("a coordinator: {}", found.error)).into());
             }
         }
     }

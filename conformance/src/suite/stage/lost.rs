@@ -1,8 +1,9 @@
 //! Partition checks that the model does not cover: unclean elections and multi-record batches.
 
+use fencepost_wire::{Batch, IsolationLevel};
+
 use super::words::pair;
 use super::{Outcome, Stage};
-use crate::suite::wire::{Batch, IsolationLevel};
 
 const UNCLEAN: &str =
     "unclean.leader.election.enable: producer state is rebuilt from the remaining log";

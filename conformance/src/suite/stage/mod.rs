@@ -28,15 +28,14 @@ use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::Message;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
+use fencepost_wire::{
+    ErrorCode, GroupMember, Producer, Router, TopicPartition, VersionRange, WireError, timed_out,
+};
 use serde::Serialize;
 
 use super::judge::Judge;
-use super::route::{Route, waited};
 use super::versions::negotiate;
 use crate::oracle::{Allowed, ModelAnswer, Oracle};
-use crate::suite::wire::{
-    ErrorCode, GroupMember, Producer, TopicPartition, VersionRange, WireError,
-};
 
 pub use consumer::{Beat, Consumer, HAS, JOIN, KEEP, LEAVE, Owned, PAUSE};
 pub use coordinator::lacks_two_phase;
@@ -106,7 +105,7 @@ impl Real {
 /// The context of one case.
 #[derive(Debug)]
 pub struct Stage {
-    route: Route,
+    route: Router,
     oracle: Oracle,
     apis: BTreeMap<i16, VersionRange>,
     transaction_version: i16,
@@ -145,9 +144,9 @@ pub struct Stage {
     /// The only broker's coordinator is unloaded.
     is_away: bool,
     /// Connections whose last request is blocked.
-    unanswered: Vec<Route>,
+    unanswered: Vec<Router>,
     /// Other connections to keep open.
-    aside: Vec<Route>,
+    aside: Vec<Router>,
 }
 
 /// How requests are sent.
@@ -169,7 +168,7 @@ impl Stage {
         let name = setting.name(case);
         let deadline = Instant::now() + setting.case_limit;
         Self {
-            route: Route::new(setting.bootstrap.clone(), setting.timeout, deadline),
+            route: Router::new(setting.bootstrap.clone(), setting.timeout, deadline),
             oracle: Oracle::new(setting.rules.clone()),
             apis: setting.apis.clone(),
             transaction_version: setting.transaction_version,
@@ -204,7 +203,8 @@ impl Stage {
     /// Sets how later requests are sent.
     pub fn put(&mut self, manner: Manner) {
         self.manner = manner;
-        self.route.elsewhere = manner == Manner::Elsewhere && !self.is_away;
+        self.route
+            .avoid_coordinator(manner == Manner::Elsewhere && !self.is_away);
     }
 
     /// The cells that the last request of the model may have taken.
@@ -318,7 +318,7 @@ impl Stage {
         request: &str,
         message: &Message,
         seen: impl Fn(ModelError) -> ModelError,
-        mut send: impl FnMut(&mut Route) -> Result<Real, WireError>,
+        mut send: impl FnMut(&mut Router) -> Result<Real, WireError>,
     ) -> Result<Real, Stop> {
         if self.manner == Manner::Unanswered {
             return self.leave_unanswered(request, message, send);
@@ -361,11 +361,11 @@ impl Stage {
             }
             if again {
                 if TRANSIENT.contains(&real.error.0) {
-                    self.route.forget();
+                    self.route.reset();
                 }
                 if !self.route.pause(AGAIN) {
                     if TRANSIENT.contains(&real.error.0) {
-                        let error = waited(&format!("a response other than {}", real.error));
+                        let error = timed_out(&format!("a response other than {}", real.error));
                         return Err(self.unread(request, error, &allowed, &seen));
                     }
                     let answer = self.shown(&real);
@@ -390,10 +390,10 @@ impl Stage {
         &mut self,
         request: &str,
         message: &Message,
-        mut send: impl FnMut(&mut Route) -> Result<Real, WireError>,
+        mut send: impl FnMut(&mut Router) -> Result<Real, WireError>,
     ) -> Result<Real, Stop> {
         use std::io::ErrorKind::{TimedOut, WouldBlock};
-        let mut aside = self.route.aside(UNANSWERED);
+        let mut aside = self.route.fork(UNANSWERED);
         match send(&mut aside) {
             Err(WireError::Io(error)) if matches!(error.kind(), TimedOut | WouldBlock) => {}
             Err(error) => return Err(self.unread(request, error, &[], &|it| it)),

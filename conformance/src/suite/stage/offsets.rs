@@ -2,12 +2,11 @@
 
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
+use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
 
 use super::partition::abortable_since;
 use super::words::pair;
 use super::{Outcome, Real, Stage, Stop};
-use crate::suite::route::waited;
-use crate::suite::wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit};
 
 /// The time allowed for the second member's JoinGroup to reach the broker.
 const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300);
@@ -28,7 +27,7 @@ impl Stage {
                 member_id = answer.member.member_id;
             }
             if !self.route.pause(std::time::Duration::from_millis(10)) {
-                return Err(waited(&format!("the group: {}", answer.error)).into());
+                return Err(timed_out(&format!("the group: {}", answer.error)).into());
             }
         };
         let coordinator = self.route.coordinator(CoordinatorKey::Group(&group))?;
@@ -53,7 +52,7 @@ impl Stage {
         // This request does not block, so it uses the normal timeout.
         let asked = self.route.coordinator(key)?.join_group(&group, "", None)?;
         self.second = Some(asked.member.clone());
-        let mut aside = self.route.aside(SECOND_MEMBER);
+        let mut aside = self.route.fork(SECOND_MEMBER);
         if asked.error == MEMBER_ID_REQUIRED {
             let coordinator = aside.coordinator(key)?;
             let joined = coordinator.join_group(&group, &asked.member.member_id, None);

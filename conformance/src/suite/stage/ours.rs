@@ -1,14 +1,14 @@
 //! Requests of the Fencepost-specific cases: limits, corruption and disk failures.
 
 use bytes::{Bytes, BytesMut};
+use fencepost_wire::{
+    Batch, CoordinatorKey, ErrorCode, GroupMember, IsolationLevel, TopicPartition,
+    TransactionToAdd, TxnOffsetCommit,
+};
 
 use super::words::pair;
 use super::{Outcome, Stage, Stop};
 use crate::suite::loopback::Order;
-use crate::suite::wire::{
-    Batch, CoordinatorKey, ErrorCode, GroupMember, IsolationLevel, TopicPartition,
-    TransactionToAdd, TxnOffsetCommit,
-};
 
 /// The positions of the batch fields that are corrupted here.
 const ATTRIBUTES: usize = 21;
@@ -260,11 +260,11 @@ impl Stage {
         let partition = self.topic_partition();
         let error = match api {
             Refused::Init => {
-                let plain = crate::suite::wire::InitProducerId::plain(&id);
+                let plain = fencepost_wire::InitProducerId::plain(&id);
                 self.route.any()?.init_producer_id(4, plain)?.error
             }
             Refused::End => {
-                let commit = crate::suite::wire::TransactionResult::Commit;
+                let commit = fencepost_wire::TransactionResult::Commit;
                 self.route.any()?.end_txn(4, &id, producer, commit)?.error
             }
             Refused::AddOffsets => {
@@ -300,7 +300,7 @@ impl Stage {
                     .error
             }
             Refused::EndTv2 => {
-                let commit = crate::suite::wire::TransactionResult::Commit;
+                let commit = fencepost_wire::TransactionResult::Commit;
                 self.route.any()?.end_txn(5, &id, producer, commit)?.error
             }
             Refused::AddByBroker => {
@@ -342,9 +342,9 @@ impl Stage {
     }
 
     fn plain_producer_id(&mut self) -> Result<i64, Stop> {
-        let plain = crate::suite::wire::InitProducerId {
+        let plain = fencepost_wire::InitProducerId {
             transactional_id: None,
-            ..crate::suite::wire::InitProducerId::plain("")
+            ..fencepost_wire::InitProducerId::plain("")
         };
         loop {
             let answer = self.route.any()?.init_producer_id(2, plain)?;
@@ -360,9 +360,9 @@ impl Stage {
     /// Requests idempotent producer IDs until the block is exhausted, checking the last ID and the error.
     pub fn use_up_producer_ids(&mut self, allowed: &str) -> Result<Option<i64>, Stop> {
         const MOST: usize = 5_000;
-        let plain = crate::suite::wire::InitProducerId {
+        let plain = fencepost_wire::InitProducerId {
             transactional_id: None,
-            ..crate::suite::wire::InitProducerId::plain("")
+            ..fencepost_wire::InitProducerId::plain("")
         };
         let mut error = ErrorCode::NONE;
         let mut last = None;
@@ -387,9 +387,9 @@ impl Stage {
     /// An unauthorized InitProducerId v6 with enable2Pc.
     pub fn init_two_phase_refused(&mut self, allowed: &str) -> Outcome {
         let id = self.id();
-        let flags = crate::suite::wire::InitProducerId {
+        let flags = fencepost_wire::InitProducerId {
             enable_2pc: true,
-            ..crate::suite::wire::InitProducerId::plain(&id)
+            ..fencepost_wire::InitProducerId::plain(&id)
         };
         let answer = self.route.any()?.init_producer_id(6, flags)?;
         let error = answer.error.to_string();
@@ -399,9 +399,9 @@ impl Stage {
     /// InitProducerId v6 with keepPreparedTxn where it cannot be served.
     pub fn init_keeping_refused(&mut self, allowed: &str) -> Outcome {
         let id = self.id();
-        let flags = crate::suite::wire::InitProducerId {
+        let flags = fencepost_wire::InitProducerId {
             keep_prepared: true,
-            ..crate::suite::wire::InitProducerId::plain(&id)
+            ..fencepost_wire::InitProducerId::plain(&id)
         };
         let answer = self.route.any()?.init_producer_id(6, flags)?;
         let error = answer.error.to_string();
@@ -477,7 +477,7 @@ impl Stage {
     /// InitProducerId with a transactional ID of this length.
     pub fn init_long(&mut self, letters: usize, allowed: &str) -> Outcome {
         let id = "x".repeat(letters);
-        let request = crate::suite::wire::InitProducerId::plain(&id);
+        let request = fencepost_wire::InitProducerId::plain(&id);
         let answer = self.route.any()?.init_producer_id(4, request)?;
         let words = format!("InitProducerId v4 with an ID of {letters} bytes");
         self.expect(

@@ -3,13 +3,12 @@
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
+use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, timed_out};
 
 use super::coordinator::on_wire;
 use super::words::pair;
 use super::{Outcome, Real, Stage, Stop};
 use crate::oracle::OUR_ROUND;
-use crate::suite::route::waited;
-use crate::suite::wire::{Batch, ErrorCode, IsolationLevel, Marker};
 
 /// A coordinator epoch that no real coordinator reaches, and its name.
 const FAR: (i32, u8) = (1_000_000, FAR_EPOCH);
@@ -182,7 +181,7 @@ impl Stage {
                 break;
             }
             if !self.route.pause(std::time::Duration::from_millis(5)) {
-                return Err(waited(&format!("topic deletion: {found}")).into());
+                return Err(timed_out(&format!("topic deletion: {found}")).into());
             }
         }
         self.oracle.delete_topic();

@@ -1,10 +1,9 @@
 //! Groups of several members: each has a connection of its own, on which its request may wait for the others.
 
 use bytes::Bytes;
+use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, Router, Terms, timed_out};
 
 use super::{Outcome, Stage, Stop, judge::unclear};
-use crate::suite::route::{Route, waited};
-use crate::suite::wire::{CoordinatorKey, ErrorCode, GroupMember, Terms};
 
 const CLASSIC: &str = "the classic group protocol";
 /// The time allowed for a request to reach a broker that does not report its pending requests.
@@ -15,7 +14,7 @@ const ARRIVED: std::time::Duration = std::time::Duration::from_millis(300);
 pub struct Seat {
     name: &'static str,
     terms: Terms,
-    route: Route,
+    route: Router,
     /// Its current member ID and generation.
     pub member: GroupMember,
 }
@@ -32,7 +31,7 @@ impl Stage {
     pub fn seat(&mut self, name: &'static str, terms: Terms) -> Seat {
         Seat {
             name,
-            route: self.route.aside(self.route.timeout()),
+            route: self.route.fork(self.route.timeout()),
             member: GroupMember {
                 instance_id: terms.instance_id.map(str::to_owned),
                 ..GroupMember::unknown()
@@ -170,7 +169,7 @@ impl Stage {
                 return self.expect("pending requests", &found, &[&found], CLASSIC);
             }
             if !self.route.pause(std::time::Duration::from_millis(1)) {
-                return Err(waited(&format!("{expected} requests: {found} pending")).into());
+                return Err(timed_out(&format!("{expected} requests: {found} pending")).into());
             }
         }
     }
@@ -199,7 +198,7 @@ impl Stage {
         Ok(())
     }
 
-    fn joining(&mut self, seat: &mut Seat) -> Result<crate::suite::wire::GenerationAnswer, Stop> {
+    fn joining(&mut self, seat: &mut Seat) -> Result<fencepost_wire::GenerationAnswer, Stop> {
         self.send_join(seat)?;
         let group = self.group.clone();
         let wire = seat.route.coordinator(CoordinatorKey::Group(&group))?;

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use fencepost_spec::partition::{RecordKind, read_committed_view};
 use fencepost_spec::types::{Offset, TransactionResult};
 use fencepost_spec::world::State;
+use fencepost_wire::{
+    BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition, WireError,
+};
 
 use super::words::letter;
 use super::{Exchange, Outcome, Stage, Stop};
-use crate::suite::wire::{
-    BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition, WireError,
-};
 
 /// Bounds a Fetch loop, far above what a case needs.
 const MAX_FETCHES: usize = 200;
@@ -72,7 +72,7 @@ impl Stage {
         let id = self.id();
         let coordinator = self.route.coordinator(CoordinatorKey::Transaction(&id))?;
         let found = coordinator.describe_transaction(&id)?;
-        let answer = if found.error == crate::suite::wire::ErrorCode::NONE {
+        let answer = if found.error == fencepost_wire::ErrorCode::NONE {
             let pair = self.producer_text(found.producer);
             format!(
                 "{} {pair} {} partitions",
@@ -187,7 +187,7 @@ fn fetch_all(
     for _ in 0..MAX_FETCHES {
         let from = batches.last().map_or(0, |batch| batch.last_offset + 1);
         let answer = leader.fetch(partition, from, level)?;
-        if answer.error != crate::suite::wire::ErrorCode::NONE {
+        if answer.error != fencepost_wire::ErrorCode::NONE {
             return Err(WireError::Malformed(format!("Fetch: {}", answer.error)));
         }
         aborted.extend(answer.aborted.unwrap_or_default());

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::{ProducerId, TransactionResult};
+use fencepost_wire::{
+    CoordinatorKey, Endpoint, ErrorCode, IsolationLevel, TopicPartition, TopicSpec, VersionRange,
+    timed_out,
+};
 
 use super::judge::unclear;
 use super::{Outcome, STRANGER, STRANGER_ON_THE_WIRE, Stage, Stop};
 use crate::suite::judge::{Configuration, Judge};
-use crate::suite::route::waited;
-use crate::suite::wire::{
-    CoordinatorKey, Endpoint, ErrorCode, IsolationLevel, TopicPartition, TopicSpec, VersionRange,
-};
 
 /// What every case of a run has in common.
 #[derive(Clone, Debug)]
@@ -94,7 +94,7 @@ impl Stage {
                     break;
                 }
                 if !self.route.pause(Duration::from_millis(5)) {
-                    return Err(waited(&format!("a leader: {error}")).into());
+                    return Err(timed_out(&format!("a leader: {error}")).into());
                 }
             }
         }
@@ -196,7 +196,7 @@ impl Stage {
         if self.route.pause(time) {
             Ok(())
         } else {
-            Err(waited("the case's next step").into())
+            Err(timed_out("the case's next step").into())
         }
     }
 
@@ -209,7 +209,7 @@ impl Stage {
                 break;
             }
             if !self.route.pause(Duration::from_millis(50)) {
-                return Err(waited("the transaction timeout check").into());
+                return Err(timed_out("the transaction timeout check").into());
             }
         }
         self.oracle.time_out(self.model_id());

@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use fencepost_wire::CoordinatorKey;
+
 use super::{Outcome, Stage};
 use crate::oracle::Held;
 use crate::suite::loopback::Order;
-use crate::suite::wire::CoordinatorKey;
 
 /// The timeout for completion. The broker retries every 100 ms.
 const COMPLETE_WITHIN: Duration = Duration::from_secs(2);

@@ -4,11 +4,11 @@ use std::fmt;
 use std::io::ErrorKind::{ConnectionRefused, PermissionDenied, TimedOut, WouldBlock};
 
 use fencepost_spec::error_code::ErrorCode as ModelError;
+use fencepost_wire::WireError;
 
 use super::words::exchange;
 use super::{Exchange, Outcome, Stage, Stop};
 use crate::oracle::Allowed;
-use crate::suite::wire::WireError;
 
 /// A missing or malformed response.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +107,7 @@ impl Stage {
             let seconds = self.route.timeout().as_secs_f64();
             unread.text = format!("no response within {seconds} s");
         }
-        let exchange = match (self.unread.take(), self.route.asked()) {
+        let exchange = match (self.unread.take(), self.route.last_request()) {
             // A routing request may have failed before the intended one was sent.
             (Some(meant), Some(asked)) if !meant.request.starts_with(name(&asked)) => Exchange {
                 request: format!("{asked}, for {}", meant.request),

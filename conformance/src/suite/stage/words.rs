@@ -2,10 +2,10 @@
 
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::types::{Identity, ProducerId};
+use fencepost_wire::{ErrorCode, Producer};
 
 use super::{Exchange, Real, Stage};
 use crate::oracle::{Allowed, ModelAnswer};
-use crate::suite::wire::{ErrorCode, Producer};
 
 impl Stage {
     /// A response of the broker, with producer IDs by their letters.

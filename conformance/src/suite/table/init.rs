@@ -1,8 +1,9 @@
 //! InitProducerId.
 
+use fencepost_wire::{InitProducerId, Producer};
+
 use super::*;
 use crate::suite::stage::{Abort, Commit};
-use crate::suite::wire::{InitProducerId, Producer};
 
 const KIP_360: &str = "KIP-360: expected producer ID and epoch";
 

@@ -1,9 +1,10 @@
 //! TxnOffsetCommit and what OffsetFetch sees of it.
 
+use fencepost_spec::types::TransactionResult;
+use fencepost_wire::GroupMember;
+
 use super::*;
 use crate::suite::stage::{Abort, Commit, Outcome, Stage};
-use crate::suite::wire::GroupMember;
-use fencepost_spec::types::TransactionResult;
 
 const KIP_447: &str = "KIP-447: group metadata in TxnOffsetCommit";
 

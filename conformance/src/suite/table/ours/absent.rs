@@ -1,9 +1,10 @@
 //! Rebalances with pending, absent static and not yet rejoined members.
 
+use fencepost_wire::Terms;
+
 use super::party::{PLAIN, STATIC, alone, assigned};
 use super::{Case, ours};
 use crate::suite::stage::Commit;
-use crate::suite::wire::Terms;
 
 pub(super) const CASES: &[Case] = &[
     ours(

@@ -1,9 +1,10 @@
 //! Groups: members and generations beyond the one of the other cases.
 
+use fencepost_wire::GroupMember;
+
 use super::{Case, of_generation, ours};
 use crate::suite::loopback::Order;
 use crate::suite::stage::Commit;
-use crate::suite::wire::GroupMember;
 
 pub(super) const CASES: &[Case] = &[
     ours(

@@ -1,9 +1,10 @@
 //! Coordinator elections, and the mapping of IDs to log partitions.
 
+use fencepost_wire::InitProducerId;
+
 use super::{Case, ours};
 use crate::suite::loopback::Order;
 use crate::suite::stage::{Abort, Commit, Refused};
-use crate::suite::wire::InitProducerId;
 
 pub(super) const CASES: &[Case] = &[
     ours(

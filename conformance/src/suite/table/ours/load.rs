@@ -1,9 +1,10 @@
 //! Recovery after clean and unclean restarts.
 
+use fencepost_wire::GroupMember;
+
 use super::{Case, of_generation, ours};
 use crate::suite::loopback::Order;
 use crate::suite::stage::{Abort, Commit, Restarted};
-use crate::suite::wire::GroupMember;
 
 /// `offsets.retention.minutes`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;

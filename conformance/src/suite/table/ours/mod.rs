@@ -14,9 +14,10 @@ mod size;
 mod time;
 mod undone;
 
+use fencepost_wire::GroupMember;
+
 use super::{Case, Level, Need, Outcome, Stage, core};
 use crate::suite::judge::Configuration;
-use crate::suite::wire::GroupMember;
 
 /// Every one of them, in the order of the areas and of the IDs.
 pub(in crate::suite) fn all() -> Vec<Case> {

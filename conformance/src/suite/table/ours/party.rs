@@ -1,9 +1,10 @@
 //! Rebalances, timeouts and leadership in multi-member groups.
 
+use fencepost_wire::Terms;
+
 use super::{Case, ours};
 use crate::suite::loopback::Order;
 use crate::suite::stage::{Outcome, Restarted, Seat, Stage};
-use crate::suite::wire::Terms;
 
 const CLASSIC: &str = "GroupMetadataManager: the classic group protocol";
 

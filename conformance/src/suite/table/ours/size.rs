@@ -1,9 +1,10 @@
 //! Size limits of requests, batches and responses.
 
+use fencepost_wire::InitProducerId;
+
 use super::{Case, ours};
 use crate::suite::loopback::{Blocks, Order};
 use crate::suite::stage::Damage;
-use crate::suite::wire::InitProducerId;
 
 /// `transactional.id.expiration.ms`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;

@@ -1,8 +1,9 @@
 //! What operators do with consumer groups, and groups that change their protocol.
 
+use fencepost_wire::GroupMember;
+
 use super::{Case, consumer};
 use crate::suite::stage::{Beat, JOIN, KEEP, LEAVE};
-use crate::suite::wire::GroupMember;
 
 pub(super) const CASES: &[Case] = &[
     consumer(

@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = &[
             s.comes_to(&mut a, "epoch 2 with 1")?;
             s.group_becomes("Stable 2/2 uniform; ? 2 has 0; a 2 has 1")?;
             s.commits(7, &old, 4, "NONE")?;
-            let ahead = crate::suite::wire::GroupMember {
+            let ahead = fencepost_wire::GroupMember {
                 generation_id: 3,
                 ..old.clone()
             };

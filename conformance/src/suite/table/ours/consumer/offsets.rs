@@ -1,8 +1,9 @@
 //! Offsets of members, by their epochs.
 
+use fencepost_wire::GroupMember;
+
 use super::{Case, consumer, pair};
 use crate::suite::stage::{JOIN, LEAVE};
-use crate::suite::wire::GroupMember;
 
 const COMMIT: &str = "ConsumerGroup.validateOffsetCommit";
 
