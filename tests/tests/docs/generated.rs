@@ -55,7 +55,7 @@ fn generate(name: &str) -> String {
         "apis" => with_broker(apis),
         "commands" => fenced("text", &stdout(&["--help"])),
         "metrics" => with_broker(metrics),
-        "pairs" => fenced("text", &stdout(&["coverage", "--pairs"])),
+        "pairs" => pair_grid(),
         "properties" => table(
             ["ID", "Name", "Statement", "Source"],
             PROPERTIES
@@ -70,6 +70,15 @@ fn generate(name: &str) -> String {
         "settings" => settings(),
         _ => panic!("no generator named {name}"),
     }
+}
+
+/// The grid and its legend. The list of runs that follows them is left to the command.
+fn pair_grid() -> String {
+    let report = stdout(&["coverage", "--pairs"]);
+    let (grid, _) = report
+        .split_once("Violations that need both faults")
+        .expect("a list of violations");
+    fenced("text", grid)
 }
 
 fn settings() -> String {
