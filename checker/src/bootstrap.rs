@@ -9,8 +9,8 @@ use std::time::Duration;
 use fencepost_conformance::suite::wire::{ClientConfig, Connection, Endpoint, WireError};
 
 use crate::args::ClientArgs;
-use crate::exit::Failure;
-use crate::input;
+use fencepost_model::exit::Failure;
+use fencepost_model::input;
 
 /// A broker that accepts no connection within this time counts as unreachable.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);

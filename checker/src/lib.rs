@@ -1,41 +1,16 @@
 //! The implementation of the `fencepost` command: parse [`Arguments`] with clap and pass them to [`execute`].
 //!
-//! `model` puts the protocol, journal and offsets models behind one trait. `search` and `traces` run them and return
-//! results that no longer depend on the model. `commands`, `export` and `explorer` present those results.
+//! This crate holds arguments, dispatch and printing. The model's commands are in `fencepost-model`, `explore` in
+//! `fencepost-explorer`, and `explain` in `fencepost-incident`.
 
 mod args;
 mod bootstrap;
-mod bounds;
-mod causes;
-mod cells;
-mod clues;
 mod commands;
-mod exit;
-mod explorer;
-mod export;
-mod file_kind;
-mod grid;
-mod input;
-mod ledger;
-mod model;
-mod modes;
-mod numbers;
 mod open_files;
-mod output;
-mod own;
-mod parallel;
-mod progress;
-mod recording;
-mod run;
-mod search;
-mod select;
-mod shipped;
-mod tables;
-mod traces;
-mod ways;
 
 pub use args::Arguments;
 
+use fencepost_model::{exit, progress};
 use std::process::ExitCode;
 
 /// Runs a command. Results go to stdout, progress to stderr.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 /// What to measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -66,7 +66,7 @@ pub struct BrokerLoad {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     samples: Option<u16>,
     /// The longest warm-up of each broker, as in 90s; it ends earlier once throughput is stable [default: 6 times --seconds].
-    #[arg(long, value_name = "T", value_parser = super::time)]
+    #[arg(long, value_name = "T", value_parser = fencepost_model::args::time)]
     warm_up: Option<Duration>,
     /// The client of the `commits`, `security` and `cluster` workloads [default: java].
     #[arg(long, ignore_case = true)]

@@ -7,7 +7,7 @@ use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum, value_parser};
 use fencepost_chaos::Selector;
 
-use super::limits::time;
+use fencepost_model::args::time;
 
 /// `fencepost chaos`.
 #[derive(Debug, Args)]

@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use fencepost_cluster::{parse_member, parse_members};
 
 use super::client::ClientArgs;
-use super::limits::time;
+use fencepost_model::args::time;
 
 /// `fencepost cluster`.
 #[derive(Debug, Subcommand)]

@@ -1,9 +1,9 @@
 //! The arguments of `fencepost conform`.
 
 use super::client::ClientArgs;
-use super::{RulesArg, Shard};
 use clap::{Args, ValueEnum};
 use fencepost_conformance::suite::{Configuration, Format, Level, UnknownFormat};
+use fencepost_model::args::{RulesArg, Shard};
 use std::path::PathBuf;
 
 /// Which scenarios `conform` takes where none is named.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::client::ClientArgs;
-use super::limits::time;
+use fencepost_model::args::time;
 
 /// `fencepost txn`.
 #[derive(Debug, Args)]

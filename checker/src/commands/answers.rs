@@ -1,9 +1,9 @@
 //! `fencepost answers`: the recorded responses of Apache Kafka 4.4.0, by test session.
 
 use crate::args::Answers;
-use crate::exit::{Exit, Failure, meant};
-use crate::output::{bold, say, say_json};
 use fencepost_conformance::answers::{Answer, CLUSTERS, Cluster, Standing};
+use fencepost_model::exit::{Exit, Failure, meant};
+use fencepost_model::output::{bold, say, say_json};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;

@@ -1,9 +1,9 @@
 //! `fencepost completions`: generates shell completion scripts.
 
 use crate::args::{Arguments, Completions};
-use crate::exit::{Exit, Failure};
-use crate::output::say;
 use clap::CommandFactory;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::say;
 
 /// Prints the script of a shell.
 pub fn run(args: &Completions) -> Result<Exit, Failure> {

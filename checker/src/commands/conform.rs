@@ -1,15 +1,16 @@
 //! `fencepost conform`: runs the production state machines in lockstep with the model.
 
 use super::{conform_broker, conform_journal};
-use crate::args::{Conform, ConformProfile, Shard};
-use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
-use crate::select;
-use crate::traces;
+use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
-use fencepost_conformance::suite::junit;
 use fencepost_conformance::suite::{self as cases, CaseResult, OwnReport};
+use fencepost_junit as junit;
 use fencepost_lockstep::{self as lockstep, Options, Report, Run};
+use fencepost_model::args::Shard;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::select;
+use fencepost_model::traces;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::pairs::{self, Cast, Strike};

@@ -1,16 +1,17 @@
 //! `fencepost conform --bootstrap`, `--probe` and `--list`: tests any broker's transactions, rule by rule.
 
-use crate::args::{ClientArgs, Conform, RulesArg};
+use crate::args::{ClientArgs, Conform};
 use crate::bootstrap::{CONNECT_TIMEOUT, check_sasl_is_not_required, first_reachable};
-use crate::exit::{Exit, Failure};
-use crate::input;
-use crate::output::{say, say_json};
-use crate::traces;
 use fencepost_conformance::suite::wire::{ApiVersionsAnswer, Connection, Endpoint};
 use fencepost_conformance::suite::{
     self as cases, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report,
     SuiteError, Walks,
 };
+use fencepost_model::args::RulesArg;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::input;
+use fencepost_model::output::{say, say_json};
+use fencepost_model::traces;
 use fencepost_spec::trace::TraceFile;
 use std::env;
 use std::fmt::Write;
@@ -303,4 +304,27 @@ fn say_whole(report: &impl serde::Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(report)
         .map_err(|error| Failure::Internal(error.to_string()))?;
     say(&format!("{text}\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use fencepost_conformance::suite::{UNDRIVEN, is_toured};
+    use fencepost_model::tables::printed;
+    use fencepost_spec::types::TransactionVersion;
+
+    /// Under both versions: every cell has a case that drives it on a broker, or a reason why none
+    /// can.
+    #[test]
+    fn every_cell_has_a_conformance_case_or_an_exemption() {
+        for version in [TransactionVersion::Tv1, TransactionVersion::Tv2] {
+            for cell in printed() {
+                let driven = is_toured(version, &cell);
+                let reasoned = UNDRIVEN.iter().any(|it| it.covers(&cell));
+                assert!(
+                    driven != reasoned,
+                    "{cell} under {version}: driven {driven}"
+                );
+            }
+        }
+    }
 }

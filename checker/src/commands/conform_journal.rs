@@ -1,12 +1,12 @@
 //! The part of `fencepost conform` that replays the journal and cluster models against the broker.
 
 use crate::args::{Conform, ConformProfile};
-use crate::exit::Failure;
-use crate::output::{bold, say};
-use crate::parallel::in_order;
-use crate::select;
 use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster};
-use fencepost_conformance::suite::junit;
+use fencepost_junit as junit;
+use fencepost_model::exit::Failure;
+use fencepost_model::output::{bold, say};
+use fencepost_model::parallel::in_order;
+use fencepost_model::select;
 use fencepost_spec::cluster;
 use fencepost_spec::journal::catalogue as journal;
 use fencepost_spec::scenario::RuleSet;

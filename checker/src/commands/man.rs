@@ -1,10 +1,10 @@
 //! `fencepost man`: the manual page, with every command and its options.
 
 use crate::args::Arguments;
-use crate::exit::{Exit, Failure};
-use crate::output::say;
 use clap::CommandFactory;
 use clap_mangen::Man;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::say;
 use std::io;
 
 /// Prints the page, as `man` reads it.

@@ -1,8 +1,8 @@
 //! `fencepost replay --on impl`: replays a trace on the production state machines, in lockstep with the model.
 
-use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
 use fencepost_lockstep::{self as lockstep, Divergence, ReplayError};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{bold, say, say_json};
 use fencepost_spec::trace::TraceFile;
 use serde::Serialize;
 use std::path::Path;

@@ -1,10 +1,10 @@
 //! `fencepost replay --list`: the built-in traces.
 
-use crate::exit::{Exit, Failure};
-use crate::output::print_report;
-use crate::shipped;
-use crate::traces::Trace;
 use fencepost_conformance::suite;
+use fencepost_model::builtin_traces;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::print_report;
+use fencepost_model::traces::Trace;
 use serde::Serialize;
 use std::path::Path;
 
@@ -23,7 +23,7 @@ struct Row {
 
 /// Runs the command.
 pub fn run(json: bool) -> Result<Exit, Failure> {
-    let names = shipped::names().into_iter().filter_map(own_name);
+    let names = builtin_traces::names().into_iter().filter_map(own_name);
     let report = Report {
         traces: names.map(row).collect::<Result<_, _>>()?,
     };

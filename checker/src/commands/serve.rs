@@ -15,9 +15,9 @@ use serde_json::json;
 use tracing::{info, warn};
 
 use crate::args::Serve;
-use crate::exit::{Exit, Failure};
 use crate::open_files;
-use crate::output::say;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::say;
 
 /// Runs the broker until it receives a signal or the disk fails.
 pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {

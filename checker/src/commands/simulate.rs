@@ -18,12 +18,12 @@ use fencepost_simulation::{Counts, Outcome, Plan, shrink, simulate, simulate_wat
 use serde::Serialize;
 
 use crate::args::{ProfileArg, Simulate};
-use crate::exit::{Exit, Failure};
-use crate::numbers::count;
-use crate::output::{bold, print_report};
-use crate::parallel::in_order;
-use crate::progress::Pace;
 use by_model::{ByModel, Judged};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::numbers::count;
+use fencepost_model::output::{bold, print_report};
+use fencepost_model::parallel::in_order;
+use fencepost_model::progress::Pace;
 
 /// The number of seeds per profile. The nightly profile takes about an hour on two CPU cores.
 const DEFAULT: u64 = 1000;

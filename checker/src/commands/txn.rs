@@ -13,8 +13,8 @@ mod verdict;
 
 use crate::args::{Txn, TxnCommand};
 use crate::bootstrap::{check_sasl_is_not_required, endpoints};
-use crate::exit::{Exit, Failure};
 use cluster::Cluster;
+use fencepost_model::exit::{Exit, Failure};
 
 /// Runs the subcommand.
 pub fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {

@@ -1,12 +1,12 @@
 //! `fencepost validate`: checks the responses in a recording against the model.
 
 use crate::args::Validate;
-use crate::clues::printable;
-use crate::exit::{Exit, Failure};
-use crate::numbers::several;
-use crate::output::{say, say_json};
-use crate::recording::Recording;
 use fencepost_conformance::recording::{GivenUp, Refusal, Summary, Validator, Warning};
+use fencepost_incident::evidence::printable;
+use fencepost_incident::recording::Recording;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::numbers::several;
+use fencepost_model::output::{say, say_json};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;

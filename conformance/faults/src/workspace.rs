@@ -4,6 +4,7 @@
 //! Packages that the faults affect are under `faulty/`. The others keep their workspace-relative paths, by which cargo
 //! identifies them, so their artifacts from the real workspace's test build are reused.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -25,9 +26,10 @@ const COPIES: [(&str, &str); 4] = [
 ];
 
 /// Unmodified packages: those that no fault can affect, and those that depend on the copies.
-const LINKS: [(&str, &str); 8] = [
+const LINKS: [(&str, &str); 9] = [
     ("impl/tls", "impl/tls"),
     ("spec", "spec"),
+    ("checker/junit", "checker/junit"),
     ("checker/search", "checker/search"),
     ("impl/wire", "faulty/wire"),
     ("impl/admin", "faulty/admin"),
@@ -35,6 +37,9 @@ const LINKS: [(&str, &str); 8] = [
     ("conformance/simulation", "faulty/simulation"),
     ("conformance", "faulty/conformance"),
 ];
+
+/// The packages of the CLI that are not part of the copy.
+const COMMAND_LINE: [&str; 3] = ["checker", "checker/explorer", "checker/model"];
 
 /// The CLI's own dependencies are appended, so that every package gets the same features as in the CLI's build.
 const TESTS_MANIFEST: &str = r#"[package]
@@ -123,9 +128,13 @@ impl Workspace {
         for (from, to) in LINKS {
             self.link(from, to)?;
         }
-        let command_line = self.read("checker/Cargo.toml")?;
+        let mut dependencies = BTreeSet::new();
+        for package in COMMAND_LINE {
+            let manifest = self.read(&format!("{package}/Cargo.toml"))?;
+            dependencies.extend(foreign_dependencies(&manifest));
+        }
         let tests = TESTS_MANIFEST.to_owned()
-            + &foreign_dependencies(&command_line)
+            + &String::from_iter(dependencies)
             + "\n[dev-dependencies]\nkafka-protocol.workspace = true\n";
         self.put("faulty/tests/Cargo.toml", &tests)?;
         self.put("faulty/tests/src/lib.rs", "")?;
@@ -216,13 +225,15 @@ fn manifest(root: &str) -> String {
 }
 
 /// The dependencies of a manifest that are not packages of this repository.
-fn foreign_dependencies(manifest: &str) -> String {
+fn foreign_dependencies(manifest: &str) -> Vec<String> {
     let lines = manifest.lines().map(str::trim);
     let dependencies = lines
         .skip_while(|line| *line != "[dependencies]")
         .skip(1)
         .take_while(|line| !line.starts_with('['));
-    let foreign = dependencies.filter(|line| !line.is_empty() && !line.starts_with("fencepost"));
+    let foreign = dependencies.filter(|line| {
+        !line.is_empty() && !line.starts_with('#') && !line.starts_with("fencepost")
+    });
     foreign.map(|line| format!("{line}\n")).collect()
 }
 

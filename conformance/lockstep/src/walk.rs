@@ -18,7 +18,7 @@ use std::mem::{Discriminant, discriminant};
 const PATIENCE: usize = 16;
 
 /// The scenarios to walk through.
-pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
+pub const CROWDS: [&str; 2] = fencepost_spec::scenario::CROWDS;
 
 /// Runs `walks` seeded walks of up to 6,000 steps through each crowd scenario under each rule set. Returns the total number of
 /// steps.

@@ -12,7 +12,7 @@ mod error;
 mod glob;
 mod judge;
 #[doc(hidden)]
-pub mod junit;
+pub use fencepost_junit as junit;
 pub mod kafka_server;
 mod known_failures;
 mod listing;

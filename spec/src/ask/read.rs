@@ -373,7 +373,7 @@ fn unknown(words: &[&str]) -> NotUnderstood {
             None => format!("`{text}` is not a condition"),
         },
         expected: format!(
-            "a condition as in `{}` (`fencepost find --list` shows every form)",
+            "a condition as in `{}` (`find --list` shows every form)",
             near.first().unwrap_or(&"id 0 CompleteCommit")
         ),
     }

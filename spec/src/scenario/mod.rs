@@ -19,6 +19,10 @@ pub use known::{KNOWN_BREAKS, KnownBreak};
 pub use lookup::find;
 pub use written::{KEYS, named};
 
+/// The scenarios that are too large to search, and are only walked at random.
+#[doc(hidden)]
+pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
+
 use crate::client::Workload;
 use crate::fault::Budgets;
 use crate::message::RequestKind;

@@ -10,6 +10,7 @@ mod fixed;
 mod json;
 mod judged;
 mod kafka_tools;
+mod model_binary;
 mod modes;
 mod pairs;
 mod recordings;

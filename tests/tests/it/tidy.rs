@@ -71,6 +71,9 @@ fn the_modules_of_conformance_depend_one_way() {
 /// Crates in which no sibling modules import each other, at any depth.
 const ACYCLIC: &[&str] = &[
     "checker/src",
+    "checker/explorer/src",
+    "checker/incident/src",
+    "checker/model/src",
     "checker/search/src",
     "checker/runs/src",
     "conformance/chaos/src",
@@ -134,11 +137,59 @@ fn built(arguments: &[&str]) -> BTreeSet<String> {
 /// A feature that only tests enable would make cargo rebuild that package and all its dependants.
 #[test]
 fn dev_dependencies_enable_no_extra_features() {
-    let program = built(&["--package", "fencepost-checker", "--edges", "normal,build"]);
     let tests = built(&["--workspace", "--edges", "normal,build,dev"]);
-    assert!(program.len() > 100, "{program:?}");
-    let again: Vec<_> = program.difference(&tests).collect();
-    assert!(again.is_empty(), "{again:?}");
+    // Without a selection, cargo resolves both binaries together, as `cargo run --bin fencepost-model` does.
+    for selection in [&[][..], &["--package", "fencepost-checker"]] {
+        let program = built(&[selection, &["--edges", "normal,build"]].concat());
+        assert!(program.len() > 100, "{program:?}");
+        let again: Vec<_> = program.difference(&tests).collect();
+        assert!(again.is_empty(), "{again:?}");
+    }
+}
+
+/// The first verdict must not wait for the broker's build.
+#[test]
+fn the_model_binary_depends_on_no_implementation_crate() {
+    let packages = built(&[
+        "--package",
+        "fencepost-model-cli",
+        "--edges",
+        "normal,build",
+    ]);
+    let names = BTreeSet::from_iter(packages.iter().filter_map(|it| it.split(' ').next()));
+    let ours = names.iter().filter_map(|it| it.strip_prefix("fencepost"));
+    assert_eq!(
+        Vec::from_iter(ours),
+        [
+            "-explorer",
+            "-junit",
+            "-model",
+            "-model-cli",
+            "-runs",
+            "-search",
+            "-spec"
+        ]
+    );
+    for heavy in ["kafka-protocol", "openraft", "ring", "rustls"] {
+        assert!(!names.contains(heavy), "{heavy}");
+    }
+}
+
+#[test]
+fn only_argument_handling_imports_clap() {
+    let allowed = ["args", "args.rs", "main.rs", "completions.rs", "man.rs"];
+    for path in ["checker", "conformance", "impl"]
+        .into_iter()
+        .flat_map(sources)
+    {
+        let name = path.strip_prefix(root()).expect("a source");
+        let is_allowed = name.iter().any(|part| allowed.iter().any(|it| part == *it));
+        assert!(
+            is_allowed || !text(&path).contains("clap::"),
+            "{}",
+            name.display()
+        );
+    }
 }
 
 /// A new state or request must break the build: decisions have no wildcard arm.

@@ -2,8 +2,8 @@
 
 use super::rows::{Row, fastest, tell};
 use crate::args::Bench;
-use crate::exit::{Exit, Failure};
 use fencepost_lockstep::{self as lockstep, DEFAULT, MUTATION, Options};
+use fencepost_model::exit::{Exit, Failure};
 use std::time::Instant;
 
 /// Runs the cases of `conform --profile mutation`, or with `--large` the default ones, on all CPU cores.

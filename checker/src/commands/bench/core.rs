@@ -3,7 +3,6 @@
 
 use super::rows::{Row, tell};
 use crate::args::Bench;
-use crate::exit::{Exit, Failure};
 use fencepost::coordinator::{
     AddPartitionsToTxn, AddPartitionsToTxnForm, Answer, AppendOutcome, Authorization, Claim,
     Config, Coordinator, Correlation, Effect, Effects, EndTxn, InitProducerId, Input, Leadership,
@@ -11,6 +10,7 @@ use fencepost::coordinator::{
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::*;
+use fencepost_model::exit::{Exit, Failure};
 use fencepost_search::resident_bytes;
 use std::time::{Duration, Instant};
 

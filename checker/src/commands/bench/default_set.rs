@@ -1,10 +1,10 @@
 //! Benchmarks all violation-free default scenarios as one workload: this engine on one thread, this engine with two concurrent
 //! runs as in `fencepost check`, and stateright's `spawn_bfs`.
 
-use crate::args::RulesArg;
-use crate::exit::Failure;
-use crate::parallel::in_order;
-use crate::{run, select};
+use fencepost_model::args::RulesArg;
+use fencepost_model::exit::Failure;
+use fencepost_model::parallel::in_order;
+use fencepost_model::{run, select};
 use fencepost_runs::judged::{self, Judged};
 use fencepost_search::{BenchReport, BenchRow, Checks, Effort};
 use fencepost_spec::scenario::{CATALOGUE, Profile};

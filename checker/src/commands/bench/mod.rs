@@ -8,7 +8,7 @@ mod rows;
 mod search;
 
 use crate::args::{Bench, Subject};
-use crate::exit::{Exit, Failure};
+use fencepost_model::exit::{Exit, Failure};
 
 /// Runs the command.
 pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {

@@ -1,7 +1,7 @@
 //! The results of the state machine and lockstep benchmarks.
 
-use crate::exit::Failure;
-use crate::output::{bold, say, say_json};
+use fencepost_model::exit::Failure;
+use fencepost_model::output::{bold, say, say_json};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -2,9 +2,9 @@
 
 use super::default_set;
 use crate::args::Bench;
-use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
-use crate::run;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::run;
 use fencepost_runs::judged::{self, Judged};
 use fencepost_search::{BenchReport, BenchRow, Checks, Effort, bench_known_models};
 use fencepost_spec::actor_model::actor_model;

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use fencepost_chaos::{Event, Run};
 
-use crate::export::{self, Chart, Note, Response, Step};
+use fencepost_model::export::{self, Chart, Note, Response, Step};
 
 /// Up to `length` events around the fault, each with its index in the run.
 fn excerpt(run: &Run, length: usize) -> impl Iterator<Item = (usize, &Event)> + Clone {

@@ -8,10 +8,11 @@ use std::path::Path;
 use fencepost_chaos::{Comparison, Config, InputRecord, Progress, Verdict};
 
 use crate::args::{Chaos, Compared};
-use crate::exit::{Exit, Failure};
-use crate::output::{say, say_json};
-use crate::progress::{self, Pace};
-use crate::{input, open_files, traces};
+use crate::open_files;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{say, say_json};
+use fencepost_model::progress::{self, Pace};
+use fencepost_model::{input, traces};
 
 pub fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
     let config = config(args)?;

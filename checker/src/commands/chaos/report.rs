@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencepost_chaos::{Report, Run, Status, Verdict};
-use fencepost_conformance::suite::junit;
+use fencepost_junit as junit;
 use serde_json::{Value, json};
 
 use super::chart;
 use crate::args::Chaos;
-use crate::numbers::{seconds, several};
+use fencepost_model::numbers::{seconds, several};
 
 /// Longer lists are complete only in JSON.
 const LISTED: usize = 6;

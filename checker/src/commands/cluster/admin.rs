@@ -15,7 +15,7 @@ use kafka_protocol::protocol::{Request, StrBytes};
 use super::status::Status;
 use crate::args::ClusterAccess;
 use crate::bootstrap;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 /// How long one AddRaftVoter waits for the new member.
 const ADD_TIMEOUT_MS: i32 = 3000;

@@ -9,9 +9,9 @@ use fencepost_storage::{Disk, RealDisk};
 use serde_json::json;
 
 use crate::args::{Cluster, ClusterInit};
-use crate::exit::{Exit, Failure};
-use crate::output::{say, say_json};
 use admin::Admin;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{say, say_json};
 
 pub fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = match args {

@@ -11,8 +11,8 @@ use fencepost_broker::{Broker, Settings};
 
 use crate::args::ClusterInit;
 use crate::commands::cluster;
-use crate::exit::{Exit, Failure};
-use crate::output::say;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::say;
 
 /// Peer addresses are stored, so they avoid the range from which the system assigns ports.
 const PEER_PORTS: std::ops::Range<u16> = 20_000..32_000;

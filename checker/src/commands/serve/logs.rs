@@ -10,7 +10,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::{Layer, Registry};
 
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const VARIABLE: &str = "RUST_LOG";
 

@@ -4,7 +4,7 @@ use std::io::{self, BufRead};
 
 use fencepost_broker::testing::{Control, Orders};
 
-use crate::output::say;
+use fencepost_model::output::say;
 
 /// Executes commands until stdin closes. A cluster member has no `control` and rejects them.
 pub fn obey(control: Option<Control>) {

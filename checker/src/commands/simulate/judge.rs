@@ -6,10 +6,10 @@ use std::path::Path;
 use fencepost_simulation::history::{What, check, read};
 use serde::Serialize;
 
-use crate::exit::{Exit, Failure};
-use crate::input;
-use crate::numbers::several;
-use crate::output::{bold, print_report};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::input;
+use fencepost_model::numbers::several;
+use fencepost_model::output::{bold, print_report};
 
 #[derive(Serialize)]
 struct Report {

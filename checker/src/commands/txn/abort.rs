@@ -9,8 +9,8 @@ use super::cluster::Cluster;
 use super::coordinators::describe;
 use super::error::{Result, check};
 use super::text::printable;
-use crate::exit::{Exit, Failure};
-use crate::output::{say, say_json};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{say, say_json};
 
 /// The outcome of the open transaction. The producer can still commit until it is fenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

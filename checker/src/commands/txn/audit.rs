@@ -13,10 +13,10 @@ use super::cluster::Cluster;
 use super::error::{Error, check};
 use super::text::{named, printable};
 use crate::args::Audit;
-use crate::exit::{Exit, Failure};
-use crate::numbers::{count, several, utc};
-use crate::output::{say, say_json};
-use crate::progress::{self, Pace};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::numbers::{count, several, utc};
+use fencepost_model::output::{say, say_json};
+use fencepost_model::progress::{self, Pace};
 
 #[derive(Debug, Default, Serialize)]
 struct Report {

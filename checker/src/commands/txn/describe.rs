@@ -8,10 +8,10 @@ use serde::Serialize;
 use super::cluster::Cluster;
 use super::coordinators;
 use super::text::{age_ms, named, printable};
-use crate::clues::is_open;
-use crate::exit::{Exit, Failure};
-use crate::numbers::several;
-use crate::output::{say, say_json};
+use fencepost_incident::evidence::is_open;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::numbers::several;
+use fencepost_model::output::{say, say_json};
 
 #[derive(Serialize)]
 struct Row {

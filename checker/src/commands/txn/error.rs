@@ -3,7 +3,7 @@
 use fencepost_conformance::suite::wire::{ErrorCode, WireError};
 use kafka_protocol::error::ResponseError;
 
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 

@@ -16,9 +16,9 @@ use super::producers::{self, OpenTransaction};
 use super::text::{age_ms, named, printable};
 use super::verdict::{Evidence, Verdict, decide};
 use crate::args::Hanging;
-use crate::exit::{Exit, Failure};
-use crate::numbers::several;
-use crate::output::{say, say_json};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::numbers::several;
+use fencepost_model::output::{say, say_json};
 
 /// Lets in-flight markers arrive, and reveals a producer that is still writing, regardless of its timestamps.
 const SETTLE: Duration = Duration::from_secs(1);

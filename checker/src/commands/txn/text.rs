@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use fencepost_conformance::suite::wire::TopicPartition;
 
-pub use crate::clues::printable;
+pub use fencepost_incident::evidence::printable;
 
 /// `topic-partition`, as Kafka writes it.
 pub fn named(partition: &TopicPartition) -> String {

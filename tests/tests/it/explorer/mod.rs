@@ -5,4 +5,4 @@ mod models;
 mod pages;
 #[cfg(target_os = "linux")]
 mod processes;
-mod server;
+pub mod server;

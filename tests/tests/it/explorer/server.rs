@@ -4,7 +4,7 @@ use crate::support::command;
 use serde_json::Value;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use std::process::{Child, ChildStderr, ChildStdout, Stdio};
+use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 /// A server on a free port, killed on drop.
@@ -27,8 +27,14 @@ pub struct Answer {
 impl Explorer {
     /// Starts it with further arguments.
     pub fn start(arguments: &[&str]) -> Self {
-        let fixed = ["explore", "--json", "--address", "127.0.0.1:0"];
-        let mut child = command(&[&fixed[..], arguments].concat())
+        Self::start_with(command(&[]), arguments)
+    }
+
+    /// Starts the Explorer of this program.
+    pub fn start_with(mut program: Command, arguments: &[&str]) -> Self {
+        let mut child = program
+            .args(["explore", "--json", "--address", "127.0.0.1:0"])
+            .args(arguments)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()

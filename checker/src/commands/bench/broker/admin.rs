@@ -13,7 +13,7 @@ use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::protocol::StrBytes;
 
 use super::measured::Broker;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 pub const TIMEOUT: Duration = Duration::from_secs(120);
 const BACKOFF: Duration = Duration::from_millis(50);

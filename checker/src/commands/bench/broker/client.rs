@@ -9,7 +9,7 @@ use fencepost_conformance::suite::kafka_server;
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const SOURCES: [(&str, &str); 5] = [
     ("Failover.java", include_str!("Failover.java")),

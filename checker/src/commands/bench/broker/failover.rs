@@ -13,7 +13,7 @@ use super::client::{Client, Program};
 use super::figure::Figure;
 use super::measured::Broker;
 use super::workload::MIN_PARTITIONS;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 /// The topic and the transactional ID.
 const NAME: &str = "failover";

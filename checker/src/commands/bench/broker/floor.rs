@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::figure::Figure;
 use super::statistics::median;
 use crate::args::FsyncArg;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const MESSAGE_BYTES: usize = 256;
 const FILE_BYTES: u64 = 1 << 20;

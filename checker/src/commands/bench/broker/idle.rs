@@ -10,7 +10,7 @@ use super::measured::Broker;
 use super::sampling::Sampler;
 use super::workload::{Timing, Workload};
 use crate::args::{ClientArg, LoadArg};
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const CONNECTIONS: usize = 10_000;
 const PRODUCERS: u16 = 8;

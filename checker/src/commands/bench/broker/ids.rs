@@ -15,7 +15,7 @@ use super::client::Program;
 use super::figure::Figure;
 use super::measured::Broker;
 use super::records::Moved;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const IDS: [usize; 2] = [100, 100_000];
 const CONNECTIONS: usize = 8;

@@ -19,7 +19,7 @@ use super::measured::Broker;
 use super::statistics::percentile;
 use super::usage::Used;
 use super::workload::{Observed, PREFIX, Timing, Workload};
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const PRODUCE: Frame = Frame {
     api_key: 0,

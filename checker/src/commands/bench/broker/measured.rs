@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::usage::{self, Used};
 use crate::args::FsyncArg;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 pub const FENCEPOST: &str = "fencepost";
 /// The name in reports of Kafka with its defaults.

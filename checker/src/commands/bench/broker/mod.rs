@@ -25,10 +25,10 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::args::{BrokerLoad, FsyncArg, LoadArg, Rival};
-use crate::exit::{Exit, Failure};
 use crate::open_files;
-use crate::output::{say, say_json};
 use client::Program;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{say, say_json};
 use figure::Figure;
 use measured::{Broker, FENCEPOST, KAFKA_TUNED};
 use row::Row;

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use super::client::Program;
 use super::figure::Figure;
 use super::measured::Broker;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const PARTITIONS: [u32; 2] = [1_000, 10_000];
 

@@ -11,8 +11,8 @@ use super::measured::Broker;
 use super::sampling::WARM_UP_ROUNDS;
 use super::statistics::is_stable;
 use crate::args::BrokerLoad;
-use crate::exit::Failure;
-use crate::progress;
+use fencepost_model::exit::Failure;
+use fencepost_model::progress;
 
 const RATE: &str = "records/s";
 const SIZES: [u32; 2] = [100, 10_000];

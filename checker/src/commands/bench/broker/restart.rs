@@ -6,7 +6,7 @@ use super::client::Program;
 use super::figure::Figure;
 use super::measured::Broker;
 use super::records::Moved;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const SIZE: u64 = 10_000;
 

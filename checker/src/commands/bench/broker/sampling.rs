@@ -9,7 +9,7 @@ use super::statistics::is_stable;
 use super::workload::{Timing, Workload};
 use super::{admin, light};
 use crate::args::{BrokerLoad, ClientArg};
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 /// The warm-up limit allows for this many rounds.
 pub const WARM_UP_ROUNDS: u32 = 12;

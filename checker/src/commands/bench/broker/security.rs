@@ -10,7 +10,7 @@ use super::admin::{Attempt, TIMEOUT, check, text};
 use super::measured::{Broker, FENCEPOST};
 use super::workload::PREFIX;
 use crate::args::FsyncArg;
-use crate::exit::Failure;
+use fencepost_model::exit::Failure;
 
 const ACLS: usize = 10_000;
 /// How many of them match the benchmark's topics and transactional IDs. Only the last two name its principal.

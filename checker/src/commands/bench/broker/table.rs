@@ -7,7 +7,7 @@ use super::figure::Figure;
 use super::measured::{FENCEPOST, KAFKA, KAFKA_TUNED};
 use super::row::{Better, Metric, Row, ratio};
 use super::statistics::{median, percentile};
-use crate::numbers::count;
+use fencepost_model::numbers::count;
 
 /// Above the rows that are printed as they are measured.
 pub const HEAD: &str = "

@@ -1,0 +1,63 @@
+//! The arguments of the Explorer's commands.
+
+use clap::{Args, Subcommand};
+use fencepost_model::address::DEFAULT_ADDRESS;
+use fencepost_model::args::help::example;
+use fencepost_model::args::{Own, RulesArg, time};
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The commands.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Browse scenarios, counterexamples and traces in a web browser.
+    #[command(after_help = example("explore leaderless --at S1"))]
+    Explore(Explore),
+    /// Serve one model to `explore`.
+    #[command(hide = true)]
+    ServeModel(ServeModel),
+}
+
+/// `fencepost explore`.
+#[derive(Debug, Args)]
+pub struct Explore {
+    /// A scenario by name, or a trace file, which opens at its last step; without one, the start
+    /// page.
+    #[arg(value_name = "SCENARIO|TRACE")]
+    pub target: Option<String>,
+    /// The rule set; by default the scenario's last rule set.
+    #[arg(long, ignore_case = true)]
+    pub rules: Option<RulesArg>,
+    /// A custom scenario and rules.
+    #[command(flatten)]
+    pub own: Own,
+    /// Enable this mutant, and open its counterexample if it has one.
+    #[arg(long, value_name = "ID")]
+    pub mutant: Option<String>,
+    /// Find the shortest counterexample of this property and open it.
+    #[arg(long, value_name = "PROPERTY")]
+    pub at: Option<String>,
+    /// The listen address; loopback only. Port 0 picks a free port.
+    #[arg(long, value_name = "HOST:PORT", default_value = DEFAULT_ADDRESS)]
+    pub address: String,
+    /// List the traces under this directory instead of the current one.
+    #[arg(long, value_name = "DIR")]
+    pub traces: Option<PathBuf>,
+    /// The maximum number of open models, each in its own process.
+    #[arg(long, value_name = "N", default_value = "4", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub models: u16,
+    /// Stop a model's process after this idle time, such as 90s, 5m or 1h. It restarts on demand.
+    #[arg(long, value_name = "T", default_value = "5m", value_parser = time)]
+    pub idle: Duration,
+}
+
+/// `fencepost serve-model`.
+#[derive(Debug, Args)]
+pub struct ServeModel {
+    /// The scenario.
+    pub scenario: String,
+    /// The rules.
+    pub rules: String,
+    /// The mutant, or `none`.
+    pub mutant: String,
+}

@@ -1,0 +1,72 @@
+//! Finds the counterexample that a user wants to open.
+
+use fencepost_model::exit::Failure;
+use fencepost_model::model::Target;
+use fencepost_model::program;
+use fencepost_model::search::search;
+use fencepost_model::traces::Trace;
+use fencepost_search::Options;
+use fencepost_spec::properties::Id;
+use fencepost_spec::properties::fair::ON_CYCLES;
+use std::time::Duration;
+
+const TIMEOUT: Duration = Duration::from_secs(120);
+const MAX_MEMORY: u64 = 4 << 30;
+
+/// The shortest counterexample of a property, or a lasso if no state violates it.
+///
+/// # Errors
+/// [`Failure::Usage`] if the property holds or the search reaches a limit.
+pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Failure> {
+    let options = Options {
+        stop_when: if target.fair {
+            0
+        } else {
+            property.bit().into()
+        },
+        time_limit: Some(TIMEOUT),
+        max_memory: Some(MAX_MEMORY),
+        ..Options::default()
+    };
+    let found = search(target, None, &options)?;
+    if let Some(trace) = found.trace(property) {
+        return Ok(trace.clone());
+    }
+    let (name, title) = (property.name(), target.title());
+    if let Some(reason) = found.stats.incomplete {
+        return Err(Failure::Usage(format!(
+            "the search for a violation of {name} in {title} is inconclusive: {reason}; \
+             run `{} check {} --traces DIR` and open its trace",
+            program::name(),
+            target.arguments()
+        )));
+    }
+    match target.on_fair_cycles() {
+        Some(fair) if !target.fair && ON_CYCLES.contains(&property) => {
+            counterexample(fair, property)
+        }
+        _ => Err(Failure::Usage(format!(
+            "{name} is not violated in {title}; {}",
+            hint(target, property)
+        ))),
+    }
+}
+
+fn hint(target: Target, property: Id) -> String {
+    let known = Target {
+        fair: false,
+        ..target
+    }
+    .expected_violations();
+    let known: Vec<_> = known.into_iter().map(Id::name).collect();
+    match target
+        .scenario
+        .runs
+        .iter()
+        .find(|(_, ids)| ids.contains(&property))
+    {
+        _ if !known.is_empty() => format!("expected one of {}", known.join(", ")),
+        Some((rules, _)) if target.mutant.is_none() => format!("try --rules {}", rules.name()),
+        _ => "it has no known violation".to_owned(),
+    }
+}

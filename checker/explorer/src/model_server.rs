@@ -1,0 +1,111 @@
+//! Runs stateright's server for one model in a separate process, because that server cannot switch models, panics if its bind
+//! fails, and can be terminated by an ill-timed client disconnect.
+
+use super::shown::Shown;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::model::{Model, Target, with_model};
+use fencepost_model::output::say;
+use stateright::Model as _;
+use std::io::{self, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::panic;
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+/// The number of ports to try. Another process can take a port between its selection and the bind.
+const TRIES: usize = 8;
+/// The number of readiness probes for a new server, and the pause between them.
+const ASKED: usize = 500;
+const PAUSE: Duration = Duration::from_millis(10);
+/// The response timeout.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Serves a model, prints its address on stdout, and exits at EOF on stdin. The front-end server holds the other end of the pipe,
+/// so this process never outlives it.
+pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
+    // The server panics if its port is taken, which is expected.
+    panic::set_hook(Box::new(|_| {}));
+    let started = with_model!(target, |model| start(
+        &Shown::new(model, target.title()),
+        free_address
+    ));
+    drop(panic::take_hook());
+    let (address, server) = started?;
+    say(&format!("{address}\n"))?;
+    thread::spawn(move || {
+        // It returns only by a panic. The front starts another process when it next needs one.
+        let _ = server.join();
+        std::process::exit(1);
+    });
+    io::copy(&mut io::stdin().lock(), &mut io::sink())
+        .map_err(|error| Failure::Internal(format!("cannot watch stdin: {error}")))?;
+    Ok(Exit::AsExpected)
+}
+
+fn free_address() -> io::Result<SocketAddr> {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
+}
+
+/// Starts stateright's server on an address from `pick`, retrying if it is in use. Returns once the server is listening.
+fn start(
+    shown: &Shown<impl Model>,
+    mut pick: impl FnMut() -> io::Result<SocketAddr>,
+) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
+    for _ in 0..TRIES {
+        let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
+        let served = shown.clone();
+        let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
+        if listens(address, &server, shown) {
+            return Ok((address, server));
+        }
+    }
+    Err(Failure::Internal(format!(
+        "stateright's server found no free loopback port in {TRIES} tries"
+    )))
+}
+
+/// Whether this server, and not another process, serves the port. It draws a chart for its response, which identifies it.
+fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown<impl Model>) -> bool {
+    for _ in 0..ASKED {
+        thread::sleep(PAUSE);
+        if server.is_finished() {
+            return false;
+        }
+        // This fails if nothing is listening yet, or if an unrelated process is.
+        let _ = ask(address);
+        if shown.has_drawn() {
+            return true;
+        }
+    }
+    false
+}
+
+/// Requests the initial states, and waits for the response.
+fn ask(address: SocketAddr) -> io::Result<()> {
+    let mut server = TcpStream::connect(address)?;
+    server.set_read_timeout(Some(TIMEOUT))?;
+    server.write_all(b"GET /.states/ HTTP/1.0\r\n\r\n")?;
+    io::copy(&mut server, &mut io::sink())?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use fencepost_model::{run, select};
+    use fencepost_spec::scenario::RuleSet;
+
+    #[test]
+    fn startup_retries_on_another_port_if_the_bind_fails() {
+        let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
+        let shown = || Shown::new(run::world(run, None), String::new());
+        let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+        let taken_at = taken.local_addr().expect("a bound socket has an address");
+        let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];
+        let pick = || choices.pop().map_or_else(free_address, Ok);
+        let (address, server) = start(&shown(), pick).expect("the third port is free");
+        assert_ne!(address, taken_at);
+        assert!(!server.is_finished());
+        assert!(start(&shown(), || Ok(taken_at)).is_err());
+    }
+}

@@ -1,0 +1,62 @@
+//! The explorer's HTML pages.
+
+mod model;
+mod pairs;
+mod problem;
+mod start;
+
+pub(crate) use model::{model, stop};
+pub(crate) use pairs::pairs;
+pub(crate) use problem::Problem;
+pub(crate) use start::start;
+
+use axum::response::Html;
+use fencepost_model::address;
+use fencepost_model::model::Target;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::CROWDS;
+use fencepost_spec::scenario::RuleSet;
+use maud::{DOCTYPE, Markup, html};
+
+/// A page with its head.
+fn page(title: &str, scripts: &[&str], body: &Markup) -> Html<String> {
+    let markup = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width,initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                title { (title) " · Fencepost" }
+                link rel="icon" href="data:,";
+                link rel="stylesheet" href="/assets/style.css";
+                @for script in scripts {
+                    script src=(script) defer {}
+                }
+            }
+            (body)
+        }
+    };
+    Html(markup.into_string())
+}
+
+/// The display name of a rule set.
+fn rules(set: RuleSet) -> &'static str {
+    match set {
+        RuleSet::Tv1 => "TV1",
+        RuleSet::Tv2 => "TV2",
+        RuleSet::Upgrade => "upgrade",
+    }
+}
+
+/// A violated property, with a link to its shortest counterexample if a search can find one.
+fn property(model: Target, id: Id) -> Markup {
+    let row = id.row();
+    html! {
+        @if CROWDS.contains(&model.scenario.name) {
+            span.broken data-also=(row.name) title={ (row.name) ": too large to search for a counterexample" } { (id.name()) }
+        } @else {
+            a.broken href=(address::counterexample(model, id)) data-also=(row.name) title={ (row.name) ": " (row.says) } { (id.name()) }
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! A model's page: stateright's Explorer, with the steps, the chart and the state side by side. stateright's script (`app.js`)
+//! handles navigation; this page binds to its view model.
+
+use super::{page, property, rules};
+use crate::tour::{self, STOPS};
+use axum::response::Html;
+use fencepost_model::address;
+use fencepost_model::model::Target;
+use fencepost_model::traces::{Trace, replay};
+use fencepost_spec::properties::Id;
+use maud::{Markup, html};
+
+/// Order matters: our script sets up what stateright's needs.
+const SCRIPTS: [&str; 3] = ["knockout-3.5.0.js", "/assets/model.js", "app.js"];
+
+/// The page, with the property whose counterexample or the trace that it was opened for.
+pub(crate) fn model(
+    model: Target,
+    property: Option<Id>,
+    trace: Option<(&str, Trace)>,
+) -> Html<String> {
+    let lasso = trace
+        .as_ref()
+        .and_then(|(_, it)| Some((it.loop_start()?, address::steps(&replay(it).ok()?.choices))));
+    page_of(model, &about(model, property, trace), lasso)
+}
+
+/// The page for a stop of the tour.
+pub(crate) fn stop(model: Target, number: usize) -> Html<String> {
+    page_of(model, &guide(number), None)
+}
+
+fn page_of(model: Target, about: &Markup, lasso: Option<(usize, String)>) -> Html<String> {
+    let (loop_start, steps_of_lasso) = lasso.unzip();
+    let body = html! {
+        body.model data-repeats=[loop_start] data-places=[steps_of_lasso] {
+            (head(model, about))
+            p #problem hidden role="alert" {}
+            dl #keys hidden { (help()) }
+            main data-bind="css: { waiting: Fencepost.waiting }" {
+                nav.steps { (steps()) }
+                section.chart { (chart()) }
+                section.change { (change()) }
+                section.state { (state()) }
+            }
+        }
+    };
+    page(&model.title(), &SCRIPTS, &body)
+}
+
+/// Help for the keyboard shortcuts and the names used in steps.
+fn help() -> Markup {
+    html! {
+        dt { "← → or k j" } dd { "previous step, next step" }
+        dt { "Home End" } dd { "first state, last state" }
+        dt { "?" } dd { "this help" }
+        dt.names { "P, P0, P1" } dd.names { "a producer, its first transaction, its second" }
+        dt { "p0" } dd { "a partition" }
+        dt { "1/0" } dd { "producer ID 1 at epoch 0" }
+        dt { "id 0" } dd { "a transactional ID" }
+        dt { "coordinator/0" } dd { "the transaction coordinator on broker 0" }
+        dt { "log" } dd { "the transaction log (__transaction_state)" }
+    }
+}
+
+fn head(model: Target, about: &Markup) -> Markup {
+    let (entry, set) = (model.scenario, model.rules);
+    html! {
+        header {
+            a.home href="/" { "Fencepost" }
+            h1 { (entry.name) " " span { (rules(set)) }
+                @if let Some(mutant) = model.mutant { " " span.broken { (mutant.id) } }
+                @for change in model.changed_rules() { " " span.broken { (change) } } }
+            (about)
+            p.ways { @for id in model.expected_violations() { (property(model, id)) } }
+            button #help type="button" title="Shortcuts and legend (?)" aria-label="Shortcuts and legend" { "?" }
+        }
+    }
+}
+
+/// Describes the property or trace that the page was opened for.
+fn about(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> Markup {
+    html! {
+        p.about {
+            @if let Some((name, trace)) = trace {
+                (trace.description) " " a href={ "/trace/" (address::encode(name)) } { (name) }
+            } @else if let Some(id) = property {
+                b { (id.name()) " " (id.row().name) ". " } (model.description())
+            } @else {
+                (model.description())
+            }
+        }
+    }
+}
+
+/// A stop of the tour, with links to the previous and next stops.
+fn guide(number: usize) -> Markup {
+    let Some(stop) = tour::stop(number) else {
+        return html! {};
+    };
+    html! {
+        p.about.guide {
+            b { (number) ". " (stop.title) } " " (stop.says)
+            " " span.stops {
+                @if number > 1 { a rel="prev" href={ "/tour/" (number - 1) } { "← Stop " (number - 1) } }
+                @if number < STOPS.len() { a rel="next" href={ "/tour/" (number + 1) } { "Stop " (number + 1) " →" } }
+                @else { a href="/" { "Start page" } }
+            }
+        }
+    }
+}
+
+fn steps() -> Markup {
+    html! {
+        div.bar {
+            button #first type="button" title="The first state (Home)" aria-label="The first state" { "⇤" }
+            button #back type="button" title="One step back (←)" { "← Back" }
+            button #forth type="button" title="Next step (→)" { "Next →" }
+            button #last type="button" title="The last state (End)" aria-label="The last state" { "⇥" }
+            span #where data-bind="text: Fencepost.where()" {}
+        }
+        ol data-bind="foreach: Fencepost.path()" {
+            li {
+                a href="#" data-bind="attr: { href: uri, 'aria-current': chosen ? 'step' : null },
+                    css: { ahead: ahead, repeats: repeats }" {
+                    span { b data-bind="text: actor" {} " " span data-bind="text: says" {} }
+                    small data-bind="text: values" {}
+                }
+            }
+        }
+        p.again data-bind="visible: Fencepost.again().text" {
+            a href="#" data-bind="attr: { href: Fencepost.again().uri }, text: Fencepost.again().text" {}
+        }
+        h2 { "Enabled actions" }
+        p.hint data-bind="visible: Fencepost.isEnd()" { "None: this is a terminal state." }
+        ul data-bind="foreach: Fencepost.next()" {
+            li {
+                a href="#" data-bind="attr: { href: uri }" {
+                    span { b data-bind="text: actor" {} " " span data-bind="text: says" {} }
+                    small data-bind="text: values" {}
+                }
+            }
+        }
+    }
+}
+
+fn chart() -> Markup {
+    html! {
+        div.tabs {
+            button #show-cause type="button" hidden { "Cause" }
+            button #show-trace type="button" { "Full trace" }
+            span { "Download: " a #download-html download { "HTML page" } " · " a #download-trace download { "trace file" } }
+        }
+        div #cause {}
+        div #chart .sequence data-bind="html: selectedStep().svg" {}
+    }
+}
+
+fn change() -> Markup {
+    html! {
+        h2 { "Changes in this step" }
+        ul data-bind="foreach: Fencepost.outcome()" {
+            li data-bind="css: kind, text: text" {}
+        }
+        p.hint data-bind="visible: Fencepost.outcome().length === 0, text: Fencepost.unchanged()" {}
+    }
+}
+
+fn state() -> Markup {
+    html! {
+        h2 { "State" }
+        div.actors data-bind="foreach: Fencepost.actors()" {
+            section data-bind="css: { violated: name === 'violated' }" {
+                h3 data-bind="text: name" {}
+                dl data-bind="foreach: facts" {
+                    div data-bind="css: kind" {
+                        dt data-bind="text: field, css: { alone: value === '' }" {}
+                        dd {
+                            del data-bind="text: before, visible: before !== null" {}
+                            " "
+                            span data-bind="text: value" {}
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

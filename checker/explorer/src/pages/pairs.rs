@@ -1,0 +1,113 @@
+//! The grid of fault pairs. Each square links to a run that injects both faults.
+
+use super::{page, property, rules};
+use axum::response::Html;
+use fencepost_model::address;
+use fencepost_model::model::Target;
+use fencepost_model::program;
+use fencepost_model::select::Run;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::scenario::pairs::{APART, Cast, Faults, News, Square, reasons};
+use fencepost_spec::scenario::{RuleSet, find};
+use maud::{Markup, html};
+
+/// The page.
+pub(crate) fn pairs() -> Html<String> {
+    let squares: Vec<_> = Square::all().collect();
+    let body = html! {
+        body.start {
+            header {
+                h1 { "Fault pairs" }
+                p { "Each cell is a pair of faults in the smallest scenarios that allow both, searched exhaustively by "
+                    code { (program::name()) " check --profile pairs" } ". Click a cell to open one. The diagonal has each fault alone." }
+                nav { a href="/" { "All scenarios" } }
+            }
+            main {
+                section {
+                    table.pairs {
+                        thead { tr { th {} @for number in 1..=Fault::ALL.len() { th { (number) } } } }
+                        tbody { @for (number, fault) in (1..).zip(Fault::ALL) {
+                            tr {
+                                th scope="row" { (number) " " (fault.name()) }
+                                @for other in &Fault::ALL[..number] {
+                                    (square(&squares, Faults::of([*fault, *other])))
+                                }
+                            }
+                        } }
+                    }
+                    p.hint { "A dot: no violation beyond those of either fault. 1, 2, *: a new violation under that "
+                        "transaction.version or both; u: in an upgrade. A dash: the faults cannot interact." }
+                }
+                (broken(&squares))
+                section {
+                    h2 { "Faults that cannot interact" }
+                    @for row in APART { p {
+                        b { (row.one.name()) }
+                        @for other in row.others { ", " (other.name()) }
+                        @for other in row.except { " except " (other.name()) }
+                        ": " (row.why)
+                    } }
+                }
+            }
+        }
+    };
+    page("Pairs of faults", &[], &body)
+}
+
+fn square(squares: &[Square], faults: Faults) -> Markup {
+    let Some(square) = squares.iter().find(|it| it.faults == faults) else {
+        return html! { td {} };
+    };
+    let first = square.news.first().map(|news| (news.cast, news.rules));
+    // Prefer a run with a violation, then the newest rules.
+    let run = first.or_else(|| square.meets.iter().max_by_key(|(_, rules)| *rules).copied());
+    html! {
+        td {
+            @match run.and_then(|run| model(faults, run)) {
+                Some(model) => a href=(address::page(model)) title=(faults.to_string()) { (square.sign()) },
+                None => span title={ (faults.to_string()) ": " (square.apart().map_or("", |it| it.why)) } { "–" },
+            }
+        }
+    }
+}
+
+/// The run of a cast under rules.
+fn model(faults: Faults, (cast, rules): (Cast, RuleSet)) -> Option<Target> {
+    let entry = find(&format!("{}.{faults}", cast.name()))?;
+    let run: Run = (entry, rules);
+    Some(run.into())
+}
+
+/// The violations that a fault pair causes and neither fault causes alone.
+fn broken(squares: &[Square]) -> Markup {
+    let of_two = squares.iter().filter(|square| square.faults.count() == 2);
+    let news: Vec<_> = of_two
+        .flat_map(|it| it.news.iter().map(move |news| (it.faults, news)))
+        .collect();
+    html! {
+        section {
+            h2 { "Violations that need both faults" }
+            table {
+                thead { tr { th { "Run" } th { "Rules" } th { "Violates" } th { "Why" } } }
+                tbody { @for (faults, news) in news { (news_row(faults, news)) } }
+            }
+        }
+    }
+}
+
+fn news_row(faults: Faults, news: &News) -> Markup {
+    let why = news
+        .breaks
+        .iter()
+        .find_map(|id| reasons::of(news.strike(faults), news.rules, *id));
+    html! {
+        tr {
+            th scope="row" { (news.strike(faults).to_string()) }
+            td { (rules(news.rules)) }
+            td.links { @if let Some(model) = model(faults, (news.cast, news.rules)) {
+                @for id in &news.breaks { (property(model, *id)) }
+            } }
+            td { (why.map_or("", |it| it.says)) }
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! Error pages.
+
+use super::page;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use fencepost_model::exit::{Exit, Failure};
+use maud::html;
+use std::fmt::Display;
+
+/// An error with its HTTP status.
+pub(crate) struct Problem {
+    status: StatusCode,
+    says: String,
+}
+
+impl Problem {
+    /// An error page with this status and message.
+    pub(crate) fn new(status: StatusCode, says: impl Into<String>) -> Self {
+        Self {
+            status,
+            says: says.into(),
+        }
+    }
+
+    /// A "not found" error page.
+    pub(crate) fn nothing(says: impl Into<String>) -> Self {
+        Self::new(StatusCode::NOT_FOUND, says)
+    }
+
+    /// An internal server error.
+    pub(crate) fn internal(why: impl Display) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, why.to_string())
+    }
+}
+
+impl From<Failure> for Problem {
+    fn from(failure: Failure) -> Self {
+        let status = match failure.exit() {
+            Exit::Usage => StatusCode::NOT_FOUND,
+            Exit::AsExpected | Exit::Finding | Exit::Unreachable | Exit::Internal => {
+                StatusCode::INTERNAL_SERVER_ERROR
+            }
+        };
+        Self::new(status, failure.to_string())
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let title = self.status.canonical_reason().unwrap_or("Problem");
+        let body = html! {
+            body.problem {
+                main {
+                    h1 { (title) }
+                    p { (self.says) }
+                    p { a href="/" { "Start page" } }
+                }
+            }
+        };
+        (self.status, page(title, &[], &body)).into_response()
+    }
+}

@@ -1,0 +1,267 @@
+//! The start page: the scenarios, the mutant catalogue and the saved traces.
+
+use super::{page, property, rules};
+use crate::saved::Listed;
+use crate::tour::STOPS;
+use axum::response::Html;
+use fencepost_model::address::{self, encode};
+use fencepost_model::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
+use fencepost_model::program;
+use fencepost_spec::properties::{PROPERTIES, Row};
+use fencepost_spec::scenario::CROWDS;
+use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec::scenario::{KNOWN_BREAKS, Profile};
+use fencepost_spec::trace;
+use maud::{Markup, html};
+
+/// The page.
+pub(crate) fn start(saved: &[Listed]) -> Html<String> {
+    let body = html! {
+        body.start {
+            header {
+                h1 { "Fencepost" }
+                p { "Kafka transactions, step by step: every request, its response, and the contents of each log." }
+                (tour())
+                input #filter type="search" placeholder="Filter: a scenario, a property, KAFKA-17754 …"
+                    aria-label="Filter" autofocus;
+                nav {
+                    a href="#scenarios" { "Scenarios" span.count { (SCENARIOS.len()) } }
+                    a href="#properties" { "Properties" span.count { (PROPERTIES.len()) } }
+                    a href="/pairs" { "Pairs of faults" span.count { (pairs()) } }
+                    a href="#mutants" { "Mutants" span.count { (MUTANTS.len()) } }
+                    a href="#traces" { "Saved traces" span.count { (saved.len()) } }
+                }
+            }
+            main {
+                p #none.hint role="status" hidden { "No row matches all of these words." }
+                (scenarios())
+                (properties())
+                (mutants())
+                (traces(saved))
+            }
+        }
+    };
+    page("Explorer", &["/assets/start.js"], &body)
+}
+
+/// How many pairs of faults there are.
+fn pairs() -> usize {
+    Faults::sets(2).len()
+}
+
+fn tour() -> Markup {
+    html! {
+        nav.tour aria-label="The tour" {
+            b { "New here? A tour in " (STOPS.len()) " stops:" }
+            ol { @for (number, stop) in (1..).zip(&STOPS) {
+                li { a href={ "/tour/" (number) } title=(stop.says) { (stop.title) } }
+            } }
+        }
+    }
+}
+
+fn scenarios() -> Markup {
+    let stops: Vec<_> = STOPS
+        .iter()
+        .map(|stop| {
+            (
+                stop.trace().ok().map(|it| it.target.scenario.name),
+                stop.title,
+            )
+        })
+        .collect();
+    html! {
+        section #scenarios {
+            h2 { "Scenarios" }
+            p.hint { "A rule set opens the initial state. A badge is a known violation "
+                "and opens its shortest counterexample." }
+            table {
+                thead { tr { th { "Scenario" } th { "Description" } th { "Rules" } th { "Profile" } } }
+                tbody { @for entry in SCENARIOS.iter() { (scenario_row(entry, &stops)) } }
+            }
+        }
+    }
+}
+
+/// A scenario's row can also be found by the titles of its tour stops.
+fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
+    let here = stops
+        .iter()
+        .filter(|(scenario, _)| *scenario == Some(entry.name));
+    let called: Vec<_> = here.map(|(_, title)| *title).collect();
+    let profile = match entry.profile {
+        Profile::Default => "default",
+        Profile::Nightly => "nightly",
+        Profile::Named => "by name",
+    };
+    html! {
+        tr data-also=[(!called.is_empty()).then(|| called.join(" "))] {
+            th scope="row" { (entry.name) }
+            td { (entry.description)
+                @for known in KNOWN_BREAKS.iter().filter(|known| known.scenario == entry.name) {
+                    div.dim {
+                        "Violation"
+                        @if let Some(set) = known.rules { " under " (rules(set)) }
+                        ": " (known.says) (reported(known.reported.as_slice()))
+                    }
+                }
+            }
+            td.links {
+                @for (set, broken) in entry.runs {
+                    @let model = Target::new(*entry, *set);
+                    div {
+                        a.open href=(address::page(model)) { (rules(*set)) }
+                        @for id in *broken { (property(model, *id)) }
+                    }
+                }
+            }
+            td.dim { (profile) }
+        }
+    }
+}
+
+/// The bug's issue numbers, by which users search for it.
+fn reported(reports: &[&str]) -> Markup {
+    html! { @if !reports.is_empty() { " (" (reports.join(", ")) ")" } }
+}
+
+fn properties() -> Markup {
+    html! {
+        section #properties {
+            h2 { "Properties" }
+            p.hint { "Invariants (S) and liveness properties (L). Where Kafka's own rules are known to "
+                "violate one, the link opens the shortest counterexample." }
+            table {
+                thead { tr { th { "Property" } th { "Guarantee" } th { "Violated in" } } }
+                tbody { @for row in PROPERTIES { (property_row(row)) } }
+            }
+        }
+    }
+}
+
+fn property_row(row: &Row) -> Markup {
+    let runs = SCENARIOS.iter().flat_map(|entry| {
+        entry
+            .runs
+            .iter()
+            .map(move |(set, broken)| (entry, *set, *broken))
+    });
+    // A crowd is too large to search for a counterexample.
+    let broken =
+        runs.filter(|(entry, _, broken)| broken.contains(&row.id) && !CROWDS.contains(&entry.name));
+    html! {
+        tr {
+            th scope="row" { (row.id.name()) " " (row.name) }
+            td { (row.says) }
+            td { @for (entry, set, _) in broken {
+                @let model = Target::new(*entry, set);
+                a.run href=(address::counterexample(model, row.id)) { (entry.name) " " (rules(set)) } " "
+            } }
+        }
+    }
+}
+
+fn mutants() -> Markup {
+    html! {
+        section #mutants {
+            h2 { "Mutants" }
+            p.hint { "Known bugs, each injected into the rules. A property opens the shortest "
+                "counterexample at its last step." }
+            table {
+                thead { tr { th { "Mutant" } th { "Description" } th { "Checked in" } th { "Bug" } } }
+                tbody { @for mutant in MUTANTS.iter() { (mutant_row(mutant)) } }
+            }
+        }
+    }
+}
+
+fn mutant_row(mutant: &'static Mutant) -> Markup {
+    html! {
+        tr {
+            th scope="row" { (mutant.id) }
+            td { (mutant.description) span.dim { (reported(mutant.references)) } }
+            td.links { @for plan in &mutant.plans { (plan_row(mutant, plan)) } }
+            td.dim { (mutant.bug) }
+        }
+    }
+}
+
+fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Markup {
+    let Ok(model) = plan.target(mutant) else {
+        return html! { div { (plan.scenario) } };
+    };
+    html! {
+        div {
+            a.open href=(address::page(model)) { (plan.scenario) " " (rules(plan.rules)) @if plan.fair { ", liveness" } }
+            @match &plan.expected {
+                Expected::Killed(id) => (property(model, *id)),
+                Expected::KnownLimit(breaks, why) => {
+                    (property(model, *breaks))
+                    span.dim title=(why) { "known limit" }
+                }
+                Expected::Equivalent(_, masked_by) => {
+                    span.dim title={ "masked by " (masked_by) } { "equivalent" }
+                }
+                Expected::Pending(why) => span.dim title=(why) { "pending" },
+            }
+        }
+    }
+}
+
+fn traces(saved: &[Listed]) -> Markup {
+    html! {
+        section #traces {
+            h2 { "Saved traces" }
+            @if saved.is_empty() {
+                p.hint { "No traces in this directory. " code { (program::name()) " check --traces DIR" }
+                    " saves counterexamples, and " code { (program::name()) " explore --traces DIR" } " lists them." }
+            } @else {
+                p.hint { "Each opens at its last step; ⇤ goes to the first." }
+                table {
+                    thead { tr { th { "Trace" } th { "Description" } th { "Where" } th { "Shows" } } }
+                    tbody { @for trace in saved { (trace_row(trace)) } }
+                }
+            }
+        }
+    }
+}
+
+fn trace_row(listed: &Listed) -> Markup {
+    let (folder, own) = listed.name.rsplit_once('/').unwrap_or(("", &listed.name));
+    let name = own.trim_end_matches(".trace");
+    html! {
+        tr {
+            @match &listed.file {
+                Ok(file) => {
+                    th scope="row" {
+                        a.open href={ "/trace/" (encode(&listed.name)) } title=(listed.name) { (name) }
+                        div.dim { (folder) }
+                    }
+                    td { (file.description) }
+                    td { (file.target.title()) }
+                    td { (shows(&file.expect)) }
+                }
+                Err(why) => {
+                    th scope="row" { (own) div.dim { (folder) } }
+                    td.dim colspan="3" { (why) }
+                }
+            }
+        }
+    }
+}
+
+fn shows(expect: &trace::Expect) -> Markup {
+    html! {
+        @match expect {
+            trace::Expect::Holds => span.dim { "holds" },
+            trace::Expect::Violates(ids) => @for id in ids {
+                span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
+            },
+            trace::Expect::Witness(id) => span.dim { "reaches " (id.name()) },
+            trace::Expect::Lasso(id, _) => {
+                span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
+                span.dim { " forever" }
+            }
+        }
+    }
+}

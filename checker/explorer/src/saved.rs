@@ -1,0 +1,146 @@
+//! The saved traces under a folder.
+
+use fencepost_model::builtin_traces;
+use fencepost_model::exit::Failure;
+use fencepost_model::traces::Trace;
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+/// The maximum directory depth to scan.
+const DEEPEST: usize = 6;
+/// The limits on directory entries scanned and on traces listed.
+const MOST_ENTRIES: usize = 20_000;
+const MOST_TRACES: usize = 2_000;
+
+/// A folder with traces, at any depth.
+#[derive(Clone, Debug)]
+pub(crate) struct Saved {
+    folder: PathBuf,
+}
+
+/// A trace of the folder.
+pub(crate) struct Listed {
+    /// Its path below the folder, with `/`.
+    pub name: String,
+    /// The parsed trace, or the read error.
+    pub file: Result<Trace, Failure>,
+}
+
+impl Listed {
+    fn new(name: String, path: PathBuf) -> Self {
+        let file = Trace::read(&path);
+        Self { name, file }
+    }
+}
+
+impl Saved {
+    /// The traces under `folder`.
+    pub(crate) fn new(folder: PathBuf) -> Self {
+        Self { folder }
+    }
+
+    /// All traces, by name, or the built-in ones if the directory has none. Skips hidden directories, symlinks and build output.
+    pub(crate) fn list(&self) -> Vec<Listed> {
+        let mut names = self.names();
+        if names.is_empty() {
+            // Their file names are unique.
+            let own = |name| Path::new(name).file_name().map(PathBuf::from);
+            let shipped = builtin_traces::names().into_iter();
+            return shipped
+                .filter_map(|name| Some(Listed::new(name.to_owned(), own(name)?)))
+                .collect();
+        }
+        names.sort();
+        names.truncate(MOST_TRACES);
+        let listed = names.into_iter().map(|name| {
+            let path = self.folder.join(&name);
+            Listed::new(name, path)
+        });
+        listed.collect()
+    }
+
+    /// The file of a listed name, or the name itself for a built-in trace. `None` if the name escapes the directory or is not a
+    /// trace.
+    pub(crate) fn path(&self, name: &str) -> Option<PathBuf> {
+        self.file(name)
+            .or_else(|| builtin_traces::find(Path::new(name)).map(|_| PathBuf::from(name)))
+    }
+
+    fn file(&self, name: &str) -> Option<PathBuf> {
+        let named = Path::new(name);
+        let plain = |part| matches!(part, Component::Normal(_));
+        if !named.components().all(plain) || named.extension()? != "trace" {
+            return None;
+        }
+        let folder = self.folder.canonicalize().ok()?;
+        let path = folder.join(named).canonicalize().ok()?;
+        (path.starts_with(&folder) && path.is_file()).then_some(path)
+    }
+
+    fn names(&self) -> Vec<String> {
+        let mut folders = vec![(self.folder.clone(), String::new(), 0)];
+        let (mut names, mut seen) = (Vec::new(), 0);
+        while let Some((folder, prefix, depth)) = folders.pop() {
+            // An unreadable directory is treated as empty.
+            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+                seen += 1;
+                if seen > MOST_ENTRIES {
+                    return names;
+                }
+                let (Ok(kind), Ok(own)) = (entry.file_type(), entry.file_name().into_string())
+                else {
+                    continue;
+                };
+                let name = format!("{prefix}{own}");
+                if kind.is_file() && own.ends_with(".trace") {
+                    names.push(name);
+                } else if kind.is_dir() && depth < DEEPEST && worth_a_look(&own) {
+                    folders.push((entry.path(), format!("{name}/"), depth + 1));
+                }
+            }
+        }
+        names
+    }
+}
+
+fn worth_a_look(folder: &str) -> bool {
+    !folder.starts_with('.') && !matches!(folder, "target" | "node_modules")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trace_lookup_is_confined_to_the_directory() {
+        let saved = Saved::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests"));
+        let list = saved.list();
+        assert!(list.len() > 100);
+        let first = &list[0].name;
+        assert!(first.starts_with("traces/counterexample/"), "{first}");
+        assert!(saved.path(first).is_some());
+        let empty = tempfile::tempdir().expect("a temporary folder");
+        let shipped = Saved::new(empty.path().to_owned()).list();
+        assert_eq!(shipped.len(), builtin_traces::names().len());
+        for list in [list, shipped] {
+            let of_node = |it: &&Listed| {
+                it.file
+                    .as_ref()
+                    .is_ok_and(|it| it.target.protocol().is_none())
+            };
+            assert!(list.iter().filter(of_node).count() > 20);
+            let unread = list.iter().find(|it| it.file.is_err());
+            assert!(unread.is_none(), "{:?}", unread.map(|it| &it.name));
+        }
+        for outside in [
+            "../README.md",
+            "/etc/passwd",
+            "Cargo.toml",
+            "no.trace",
+            "traces/../traces/x.trace",
+            "",
+        ] {
+            assert_eq!(saved.path(outside), None, "{outside}");
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Adapts a model to stateright's server: states as facts, actions as sentences, paths as sequence charts.
+
+use fencepost_model::export::{Chart, svg};
+use fencepost_model::model::Model;
+use fencepost_model::traces::{Execution, readable};
+use stateright::Path;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fmt, slice};
+
+/// Marks a record for which a property fails. The page's script looks for it.
+const BLAMED: &str = " ◀";
+
+/// It declares no properties to stateright: violations are part of each state's text.
+#[derive(Clone)]
+pub(crate) struct Shown<M> {
+    model: Arc<M>,
+    title: String,
+    drawn: Arc<AtomicBool>,
+}
+
+/// A state whose `Debug` form, which stateright serves, lists its facts.
+#[derive(Clone)]
+pub(crate) struct Facts<M: Model> {
+    state: M::State,
+    model: Arc<M>,
+}
+
+impl<M: Model> PartialEq for Facts<M> {
+    fn eq(&self, other: &Self) -> bool {
+        self.state == other.state
+    }
+}
+
+impl<M: Model> Hash for Facts<M> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.state.hash(hasher);
+    }
+}
+
+/// Each actor on a line, followed by its facts as indented `FIELD = VALUE` lines.
+impl<M: Model> fmt::Debug for Facts<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let run = Execution::of(&*self.model, &[], slice::from_ref(&self.state));
+        if !run.violated.is_empty() {
+            writeln!(f, "violated")?;
+        }
+        for id in &run.violated {
+            writeln!(f, "    {} = {}", id.name(), id.row().says)?;
+        }
+        let actors = run.last_state().chunk_by(|a, b| a.actor == b.actor);
+        for facts in actors.filter(|facts| facts[0].actor != "property") {
+            writeln!(f, "{}", facts[0].actor)?;
+            for fact in facts {
+                let is_blamed = run.blamed.iter().any(|(_, partition, offset)| {
+                    fact.actor == *partition && fact.field == format!("offset {offset}")
+                });
+                let mark = if is_blamed { BLAMED } else { "" };
+                let (field, value) = (readable(&fact.field), readable(&fact.value));
+                writeln!(f, "    {field} = {value}{mark}")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl<M: Model> Shown<M> {
+    pub(crate) fn new(model: M, title: String) -> Self {
+        Self {
+            model: Arc::new(model),
+            title,
+            drawn: Arc::default(),
+        }
+    }
+
+    /// Whether this model or a clone has drawn a chart.
+    pub(crate) fn has_drawn(&self) -> bool {
+        self.drawn.load(Ordering::Relaxed)
+    }
+
+    fn wrap(&self, state: M::State) -> Facts<M> {
+        let model = Arc::clone(&self.model);
+        Facts { state, model }
+    }
+}
+
+impl<M: Model> stateright::Model for Shown<M> {
+    type State = Facts<M>;
+    type Action = M::Action;
+
+    fn init_states(&self) -> Vec<Facts<M>> {
+        let states = self.model.init_states().into_iter();
+        states.map(|state| self.wrap(state)).collect()
+    }
+
+    fn actions(&self, from: &Facts<M>, actions: &mut Vec<M::Action>) {
+        actions.extend(self.model.successors(&from.state).iter().map(|it| it.0));
+    }
+
+    fn next_state(&self, from: &Facts<M>, action: M::Action) -> Option<Facts<M>> {
+        Some(self.wrap(self.model.next_state(&from.state, action)?))
+    }
+
+    fn format_action(&self, action: &M::Action) -> String {
+        M::sentence(action, false)
+    }
+
+    fn format_step(&self, from: &Facts<M>, action: M::Action) -> Option<String> {
+        let states = [
+            from.state.clone(),
+            self.model.next_state(&from.state, action)?,
+        ];
+        let step = Execution::of(&*self.model, &[action], &states)
+            .steps
+            .pop()?;
+        let mut lines = step.effects();
+        lines.retain(|line| !line.starts_with("property "));
+        for id in step.violates {
+            lines.push(format!("{} is violated: {}", id.name(), id.row().name));
+        }
+        Some(lines.join("\n"))
+    }
+
+    fn as_svg(&self, path: Path<Facts<M>, M::Action>) -> Option<String> {
+        self.drawn.store(true, Ordering::Relaxed);
+        let steps = path.into_vec();
+        let actions: Vec<_> = steps.iter().filter_map(|(_, action)| *action).collect();
+        let states: Vec<_> = steps.into_iter().map(|(facts, _)| facts.state).collect();
+        let run = Execution::of(&*self.model, &actions, &states);
+        Some(svg(&Chart::of(&run), &self.title, "full"))
+    }
+}

@@ -1,0 +1,77 @@
+//! The tour: a few built-in traces, from a plain commit to epoch exhaustion.
+
+use fencepost_model::exit::Failure;
+use fencepost_model::traces::Trace;
+use std::path::Path;
+
+/// A stop of the tour.
+pub(crate) struct Stop {
+    /// The title of the stop.
+    pub title: &'static str,
+    /// Two sentences about it.
+    pub says: &'static str,
+    /// The name of its built-in trace.
+    trace: &'static str,
+}
+
+/// The stops, in order.
+pub(crate) const STOPS: [Stop; 8] = [
+    Stop {
+        title: "A commit",
+        says: "The producer writes to two partitions, and EndTxn makes the coordinator log its decision before it \
+               responds. Then a marker goes to each partition, and the last stable offset advances.",
+        trace: "tour/1_commit.trace",
+    },
+    Stop {
+        title: "An abort",
+        says: "Nothing is deleted: the records stay in the log, followed by an abort marker. A read_committed consumer fetches \
+         them with the list of aborted transactions, and skips them.",
+        trace: "tour/2_abort.trace",
+    },
+    Stop {
+        title: "A late EndTxn",
+        says: "Under transaction.version 1, consecutive transactions share a producer epoch. A delayed duplicate of EndTxn can \
+         therefore commit the next transaction when it is half written (KAFKA-17754).",
+        trace: "tour/3_late_end_txn_tv1.trace",
+    },
+    Stop {
+        title: "The same under version 2",
+        says: "Each EndTxn bumps the producer epoch. The delayed duplicate carries the old epoch and is rejected.",
+        trace: "tour/4_late_end_txn_tv2.trace",
+    },
+    Stop {
+        title: "A zombie is fenced",
+        says: "A second instance calls InitProducerId and gets the next epoch. Requests of the first instance \
+               that are still in flight are rejected.",
+        trace: "tour/5_zombie.trace",
+    },
+    Stop {
+        title: "The coordinator fails over",
+        says: "The new coordinator loads the transaction log. It finds a prepared transaction that is not complete, and \
+               sends the markers again.",
+        trace: "tour/6_fail_over.trace",
+    },
+    Stop {
+        title: "What Kafka 4.4.0 still gets wrong",
+        says: "A partition has no leader when its marker is due, and the marker is dropped (KAFKA-20734). The commit was \
+         acknowledged, but one of its records never becomes visible.",
+        trace: "kafka/S1_leaderless_tv2.trace",
+    },
+    Stop {
+        title: "Epoch exhaustion",
+        says: "An epoch has 15 bits, and the last value is reserved for fencing. At 32766 the coordinator assigns a new \
+         producer ID at epoch 0.",
+        trace: "tour/8_last_epoch.trace",
+    },
+];
+
+/// The stop of this number, from 1.
+pub(crate) fn stop(number: usize) -> Option<&'static Stop> {
+    STOPS.get(number.checked_sub(1)?)
+}
+
+impl Stop {
+    pub(crate) fn trace(&self) -> Result<Trace, Failure> {
+        Trace::read(Path::new(self.trace))
+    }
+}

@@ -1,0 +1,178 @@
+//! Candidate causes of a condition: one trace per fault combination, the most likely first.
+
+use fencepost_model::args::Limits;
+use fencepost_model::exit::Failure;
+use fencepost_model::reachability::{Found, Report, search};
+use fencepost_model::select::Run;
+use fencepost_spec::ask::Condition;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::types::TransactionalId;
+use fencepost_spec::world::Action;
+
+/// A trace and the faults in it.
+pub(crate) struct Cause {
+    /// The search that found it.
+    pub report: Report,
+    /// The trace.
+    pub found: Found,
+    /// The distinct faults injected.
+    pub faults: Vec<Fault>,
+    /// The total number of fault injections.
+    strikes: u32,
+    /// Whether a second instance of a transactional ID starts.
+    pub has_rival: bool,
+}
+
+/// The result of a search for causes.
+#[derive(Default)]
+pub(crate) struct Causes {
+    /// The most likely first: fewest faults, then fewest steps. No two have the same fault set and `has_rival`.
+    pub causes: Vec<Cause>,
+    /// The numbers of runs and of states searched.
+    pub searched: usize,
+    pub distinct: u64,
+    /// Runs whose search was incomplete, each with the reason.
+    pub incomplete: Vec<String>,
+}
+
+/// The evidence about the producers in a file, used to rule out runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Seen {
+    /// Some producers use two-phase commit.
+    pub two_phase: bool,
+    /// All producers have transactional IDs.
+    pub with_ids: bool,
+    /// No producer commits group offsets.
+    pub without_offsets: bool,
+    /// A transactional ID had several instances.
+    pub shared: bool,
+    /// No producer was fenced by another instance.
+    pub alone: bool,
+    /// Faults that did not happen.
+    pub without: Vec<Fault>,
+}
+
+impl Seen {
+    /// The run restricted to what the evidence allows; `None` if it is ruled out entirely.
+    fn possible(&self, run: Run) -> Option<Run> {
+        let ids = ids(run);
+        let known: Vec<_> = ids.iter().copied().flatten().collect();
+        let has_others = self.with_ids && known.len() < ids.len();
+        let scenario = run.0.scenario(run.1);
+        let has_offsets = self.without_offsets && scenario.offsets;
+        if has_others || has_offsets || self.alone && is_twice(&known) {
+            return None;
+        }
+        if self.without.is_empty() {
+            return Some(run);
+        }
+        let budgets = scenario.budgets;
+        let without = self.without.iter();
+        let budgets = without.fold(budgets, |budgets, fault| budgets.with(*fault, 0));
+        Some((run.0.with_faults(budgets), run.1))
+    }
+}
+
+/// Searches every run, and stops at the first fault-free trace. If that trace needs a second instance for which there is no
+/// evidence, the search continues for a trace without one.
+pub(crate) fn causes(
+    condition: &Condition,
+    runs: impl Iterator<Item = Run>,
+    seen: &Seen,
+    limits: &Limits,
+    progress: bool,
+) -> Result<Causes, Failure> {
+    let mut all = Causes::default();
+    let runs = runs.filter_map(|run| seen.possible(run));
+    for runs in by_likelihood(runs, seen.two_phase) {
+        let mut is_rivals = false;
+        for run in runs {
+            let known: Vec<_> = ids(run).into_iter().flatten().collect();
+            if is_rivals && is_twice(&known) {
+                continue;
+            }
+            let (report, found) = search(condition, &[run], limits, progress)?;
+            all.searched += report.searched;
+            all.distinct += report.distinct;
+            all.incomplete.extend(report.incomplete.iter().cloned());
+            let Some(found) = found else { continue };
+            let cause = cause(report, found);
+            let needs_nothing = cause.strikes == 0;
+            let is_seen = !cause.has_rival || seen.shared;
+            all.add(cause);
+            if is_seen && (needs_nothing || is_rivals) {
+                return Ok(all);
+            }
+            is_rivals |= needs_nothing;
+        }
+        if !all.causes.is_empty() {
+            break;
+        }
+    }
+    Ok(all)
+}
+
+impl Causes {
+    fn add(&mut self, cause: Cause) {
+        self.causes.push(cause);
+        let odds = |it: &Cause| (it.strikes, it.found.way.actions.len());
+        self.causes.sort_by_key(odds);
+        let mut known = Vec::new();
+        self.causes.retain(|it| {
+            let kind = (it.faults.clone(), it.has_rival);
+            let is_new = !known.contains(&kind);
+            known.push(kind);
+            is_new
+        });
+    }
+}
+
+fn cause(report: Report, found: Found) -> Cause {
+    Cause {
+        faults: found.strikes().map(|(fault, _)| fault).collect(),
+        strikes: found.strikes().map(|(_, times)| u32::from(times)).sum(),
+        has_rival: has_rival(&found),
+        report,
+        found,
+    }
+}
+
+/// The transactional IDs of a run's producers.
+fn ids((entry, rules): Run) -> Vec<Option<TransactionalId>> {
+    let workloads = entry.scenario(rules).workloads;
+    workloads.iter().map(|it| it.transactional_id).collect()
+}
+
+fn is_twice(ids: &[TransactionalId]) -> bool {
+    let before = |at: usize| ids[..at].contains(&ids[at]);
+    (0..ids.len()).any(before)
+}
+
+/// Whether several instances of one transactional ID start in the trace.
+fn has_rival(found: &Found) -> bool {
+    let ids = ids(found.run);
+    let started = found.way.actions.iter().filter_map(|action| match action {
+        Action::Start(producer) => *ids.get(usize::from(producer.0))?,
+        _ => None,
+    });
+    is_twice(&started.collect::<Vec<_>>())
+}
+
+/// Sorts runs by fault budget, so that a fault-free trace is found early. A user would know about two-phase commit (KIP-939) or
+/// an arbitrary client, so runs that assume them without evidence go in the second list, which is searched only if the first
+/// yields nothing.
+fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>; 2] {
+    let (mut plain, mut odd) = (Vec::new(), Vec::new());
+    for run in runs {
+        let scenario = run.0.scenario(run.1);
+        let prepares = scenario.workloads.iter().any(|it| it.two_phase);
+        let is_odd = scenario.budgets.left(Fault::Stranger) > 0 || prepares != two_phase;
+        let faults: u32 = scenario.budgets.iter().map(|(_, n)| u32::from(n)).sum();
+        let list = if is_odd { &mut odd } else { &mut plain };
+        list.push((faults, run));
+    }
+    [plain, odd].map(|mut runs| {
+        runs.sort_by_key(|(faults, _)| *faults);
+        runs.into_iter().map(|(_, run)| run).collect()
+    })
+}

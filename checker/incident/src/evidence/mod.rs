@@ -1,0 +1,171 @@
+//! Incident evidence: reads the output of Kafka's tools or a recording, reports the open transactions, and derives a condition
+//! to search the model for.
+
+mod account;
+mod dump;
+mod entries;
+mod incident;
+mod lines;
+mod outputs;
+mod question;
+mod recorded;
+mod rows;
+mod strangers;
+mod table;
+#[cfg(test)]
+mod tests;
+mod txn_log;
+
+use fencepost_model::exit::Failure;
+use fencepost_model::file_kind::{begins_recording, is_scenario, scenario_goes};
+use fencepost_model::input;
+use fencepost_model::numbers::several;
+use incident::Incident;
+use outputs::{Output, outputs};
+use std::path::Path;
+
+pub use account::{Open, printable};
+pub use incident::{Rejection, is_open};
+pub use question::Clues;
+
+/// How many ranges of skipped lines are printed.
+const RANGES_SHOWN: usize = 10;
+
+const RECORDED_WELL: &str =
+    "it shows no open or rejected transaction; `fencepost validate` checks the responses";
+const WRAPPED: &str = "a table's lines are wrapped and cannot all be rejoined; redirect the output: `kafka-transactions.sh ... > FILE`";
+const MISMATCH: &str =
+    "a table's rows do not match its header; expected both as `kafka-transactions.sh` prints them";
+
+/// The evidence in a file.
+pub struct Evidence {
+    /// The open transactions.
+    pub open: Vec<Open>,
+    /// The requests that failed with a non-retriable error.
+    pub refused: Vec<Rejection>,
+    /// The numbers of the lines that were not parsed, from 1.
+    pub skipped: Vec<usize>,
+    /// What to search the model for, or the all-clear if there is nothing to explain.
+    pub clues: Result<Clues, String>,
+}
+
+impl Evidence {
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// A file that cannot be read or is inconclusive. An all-clear requires that every line was parsed.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let text = input::text(path)?;
+        let inconclusive =
+            |why: String| Failure::Usage(format!("{}: inconclusive: {why}", path.display()));
+        if begins_recording(&text) {
+            return Self::of_recording(path)?.ok_or_else(|| inconclusive(RECORDED_WELL.to_owned()));
+        }
+        let parsed = parse(&text).map_err(inconclusive)?;
+        let clues = Clues::of(&parsed.incident);
+        let clues = match parsed.all_clear {
+            _ if !clues.is_empty() => Ok(clues),
+            Some(all_clear) => Err(all_clear),
+            None if is_scenario(&text) => return Err(Failure::Usage(scenario_goes(path))),
+            None => return Err(inconclusive(strangers::named(&text))),
+        };
+        let evidence = Self {
+            open: account::open(&parsed.incident),
+            refused: Vec::new(),
+            skipped: parsed.skipped.iter().map(|index| index + 1).collect(),
+            clues,
+        };
+        match evidence.note() {
+            Some(note) if evidence.open.is_empty() => Err(inconclusive(format!(
+                "the parsed lines show no open transaction. {note}"
+            ))),
+            _ => Ok(evidence),
+        }
+    }
+
+    fn of_recording(path: &Path) -> Result<Option<Self>, Failure> {
+        let (mut clues, mut incident) = (Clues::default(), Incident::default());
+        let truncated = recorded::read(path, &mut clues, &mut incident)?;
+        if clues.is_empty() {
+            let seen = clues.seen;
+            clues = Clues::of(&incident);
+            clues.seen = seen;
+        }
+        Ok((!clues.is_empty()).then(|| Self {
+            open: account::open(&incident),
+            refused: incident.refused,
+            skipped: truncated.map(|line| line as usize).into_iter().collect(),
+            clues: Ok(clues),
+        }))
+    }
+
+    /// The open transactions and rejected requests, as text.
+    pub fn text(&self) -> String {
+        account::told(&self.open, &self.refused)
+    }
+
+    /// A sentence that names the skipped lines, if there are any.
+    pub fn note(&self) -> Option<String> {
+        let runs = self.skipped.chunk_by(|a, b| a + 1 == *b);
+        let ranges = runs.take(RANGES_SHOWN + 1).enumerate().map(|it| match it {
+            (RANGES_SHOWN, _) => "and more".to_owned(),
+            (_, [first, .., last]) => format!("{first}-{last}"),
+            (_, single) => single[0].to_string(),
+        });
+        let ranges = ranges.collect::<Vec<_>>().join(", ");
+        let count = several(self.skipped.len(), "line");
+        (!self.skipped.is_empty())
+            .then(|| format!("Skipped {count} that could not be parsed: {ranges}."))
+    }
+}
+
+/// The tool outputs of a file, combined.
+struct Parsed {
+    incident: Incident,
+    /// Line indexes, ascending.
+    skipped: Vec<usize>,
+    /// The message to print if nothing is open; `None` if no output could have shown an open transaction.
+    all_clear: Option<String>,
+}
+
+fn parse(text: &str) -> Result<Parsed, String> {
+    let (mut incident, mut skipped) = (Incident::default(), Vec::new());
+    let (mut all_clear, mut unnamed) = (Vec::new(), 0);
+    for output in outputs(text, &mut skipped) {
+        match output {
+            Output::Table {
+                unread: 1..,
+                is_wrapped: true,
+                ..
+            } => return Err(WRAPPED.to_owned()),
+            Output::Table {
+                unread: 1.., rows, ..
+            } if rows.is_empty() => return Err(MISMATCH.to_owned()),
+            Output::Table {
+                kind, rows, asked, ..
+            } => {
+                let partition = asked.unwrap_or_else(|| {
+                    unnamed += usize::from(kind == rows::Kind::Producers);
+                    match unnamed {
+                        0 | 1 => "the described partition".to_owned(),
+                        many => format!("described partition {many}"),
+                    }
+                });
+                table::read(&rows, &partition, &mut incident);
+                all_clear.push(kind.without_any());
+            }
+            Output::Log(entries) => {
+                if dump::read(&entries, &mut incident, &mut skipped)? {
+                    all_clear.push("The dumped files show no open transaction.");
+                }
+            }
+        }
+    }
+    all_clear.dedup();
+    skipped.sort_unstable();
+    Ok(Parsed {
+        incident,
+        skipped,
+        all_clear: (!all_clear.is_empty()).then(|| all_clear.join("\n")),
+    })
+}

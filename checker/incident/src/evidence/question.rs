@@ -1,0 +1,233 @@
+//! Translates incident evidence into a query condition for the model.
+
+use super::incident::{Fate, Incident};
+use crate::causes::Seen;
+use fencepost_model::exit::Failure;
+use fencepost_spec::ask::Condition;
+
+/// The model's scenarios have two transactional IDs and two partitions, so a query covers at most the first two of each.
+const MOST: usize = 2;
+
+/// The evidence from which a query is built.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Clues {
+    ids: Vec<Subject>,
+    partitions: Vec<Subject>,
+    /// Error responses, in query syntax.
+    answers: Vec<String>,
+    /// The evidence about the producers.
+    pub(super) seen: Seen,
+    /// Whether a partition has an open transaction that no coordinator knows.
+    hangs: bool,
+    /// Whether a transaction is still open after its timeout.
+    is_overdue: bool,
+}
+
+/// A transactional id or a partition.
+#[derive(Debug, PartialEq, Eq)]
+struct Subject {
+    name: String,
+    /// Its facts, each as the query text that follows its name.
+    facts: Vec<String>,
+    worst: Weight,
+}
+
+/// The severity of a fact.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Weight {
+    /// No transaction is undecided.
+    Settled,
+    /// A transaction is in progress.
+    Open,
+    /// An abnormal or stuck state, or a nearly exhausted epoch.
+    Wrong,
+}
+
+/// The timeout that Kafka's tools print for a transaction with an external transaction manager.
+pub(super) const TWO_PHASE_TIMEOUT_MS: i64 = i32::MAX as i64;
+
+impl Clues {
+    /// Combines the evidence from all outputs in a file.
+    pub(super) fn of(incident: &Incident) -> Self {
+        let mut clues = Self::default();
+        for it in incident.transactions.values() {
+            clues.seen.two_phase |= it.timeout_ms == Some(TWO_PHASE_TIMEOUT_MS);
+            clues.state(&it.id, &it.state, it.is_overdue());
+            if it.epoch >= Some(32_766) {
+                clues.id(&it.id, Weight::Wrong, "epoch >= 32766");
+            }
+        }
+        for (partition, committed) in &incident.markers {
+            let fact = match committed {
+                true => "has a commit marker",
+                false => "has an abort marker",
+            };
+            clues.partition(partition, Weight::Settled, fact);
+        }
+        let hangs = |it| matches!(incident.fate(it), Fate::Hangs(_));
+        let (hanging, open): (Vec<_>, Vec<_>) = incident.held.iter().partition(|it| hangs(it));
+        for it in &hanging {
+            clues.hanging(&it.partition, OPEN);
+        }
+        let is_free = |name: &str| hanging.iter().all(|it| it.partition != name);
+        for it in open.iter().filter(|it| is_free(&it.partition)) {
+            clues.partition(&it.partition, Weight::Open, OPEN);
+        }
+        clues
+    }
+
+    /// The conditions to search for, in order: all facts, then those of the first ID and partition, then those of the hanging
+    /// partition alone. Few scenarios have the fault budget for two incidents at once.
+    ///
+    /// # Errors
+    /// [`Failure::Internal`] for a fact that does not parse.
+    pub fn conditions(&self) -> Result<Vec<Condition>, Failure> {
+        let narrowest = self.facts_of(usize::from(!self.hangs), 1);
+        let mut all = vec![self.facts(), self.facts_of(1, 1), narrowest];
+        all.dedup();
+        let parse = |text: String| {
+            text.parse()
+                .map_err(|error| Failure::Internal(format!("{text}: {error}")))
+        };
+        all.iter().map(|facts| parse(facts.join(" and "))).collect()
+    }
+
+    /// The file's evidence about the producers.
+    pub fn seen(&self) -> &Seen {
+        &self.seen
+    }
+
+    /// Whether there are no facts to query.
+    pub(super) fn is_empty(&self) -> bool {
+        self.facts().is_empty()
+    }
+
+    /// Whether some fact must hold forever.
+    pub fn lasts(&self) -> bool {
+        self.facts().iter().any(|it| it.ends_with(FOREVER))
+    }
+
+    /// The mapping from the model's names to those in the file.
+    pub fn names(&self) -> Vec<String> {
+        let ids = self.chosen(&self.ids).into_iter().enumerate();
+        let ids = ids.map(|(i, it)| format!("id {i} is {}", it.name));
+        let partitions = self.chosen(&self.partitions).into_iter().enumerate();
+        let partitions = partitions.map(|(i, it)| format!("p{i} is {}", it.name));
+        let hangs = self
+            .hangs
+            .then(|| format!("{HANGS}: no coordinator has that transaction"));
+        ids.chain(partitions).chain(hangs).collect()
+    }
+
+    /// Whether a transaction is still open after its timeout. No scenario remains in that state.
+    pub fn is_overdue(&self) -> bool {
+        self.is_overdue
+    }
+
+    /// The number of the file's IDs and partitions that the query omits.
+    pub fn left_out(&self) -> usize {
+        let among = [&self.ids, &self.partitions];
+        among
+            .iter()
+            .map(|it| it.len() - self.chosen(it).len())
+            .sum()
+    }
+
+    /// Selects the subjects of the query. A sole ID or partition is always included. Of several, only the most severe are,
+    /// because a listing also includes a cluster's unrelated activity.
+    fn chosen<'a>(&self, among: &'a [Subject]) -> Vec<&'a Subject> {
+        let all = self.ids.iter().chain(&self.partitions);
+        let worst = all.map(|it| it.worst).max();
+        let most = match worst {
+            None | Some(Weight::Settled) => 1,
+            Some(Weight::Open | Weight::Wrong) => MOST,
+        };
+        let is_chosen = |it: &&Subject| among.len() == 1 || Some(it.worst) == worst;
+        among.iter().filter(is_chosen).take(most).collect()
+    }
+
+    /// The facts in query syntax.
+    pub(super) fn facts(&self) -> Vec<String> {
+        self.facts_of(MOST, MOST)
+    }
+
+    fn facts_of(&self, ids: usize, partitions: usize) -> Vec<String> {
+        let mut facts = Vec::new();
+        for (kind, among, most) in [("id ", &self.ids, ids), ("p", &self.partitions, partitions)] {
+            for (i, subject) in self.chosen(among).into_iter().take(most).enumerate() {
+                facts.extend(subject.facts.iter().map(|it| format!("{kind}{i} {it}")));
+            }
+        }
+        facts.extend(self.hangs.then(|| HANGS.to_owned()));
+        facts.extend(self.answers.iter().cloned());
+        facts
+    }
+
+    /// Records a rejected request.
+    pub(super) fn answered(&mut self, fact: String) {
+        if !self.answers.contains(&fact) {
+            self.answers.push(fact);
+        }
+    }
+
+    /// Records a fact about a partition.
+    pub(super) fn partition(&mut self, name: &str, weight: Weight, fact: &str) {
+        add(&mut self.partitions, name, weight, fact);
+    }
+
+    /// Records a fact about a transactional ID.
+    fn id(&mut self, name: &str, weight: Weight, fact: &str) {
+        add(&mut self.ids, name, weight, fact);
+    }
+
+    /// Records a hanging transaction: one that is open on a partition but unknown to any coordinator.
+    pub(super) fn hanging(&mut self, partition: &str, fact: &str) {
+        self.hangs = true;
+        self.partition(partition, Weight::Wrong, &format!("{fact}{FOREVER}"));
+    }
+
+    /// Records the state of a transactional ID, given by its Kafka name.
+    fn state(&mut self, id: &str, state: &str, forever: bool) {
+        let state = match state {
+            "PrepareEpochFence" => "PrepareAbort",
+            "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit"
+            | "CompleteAbort" => state,
+            // The ID has expired, or a newer broker has a state that the model lacks.
+            _ => return,
+        };
+        let is_settled = state == "Empty" || state.starts_with("Complete");
+        match (forever, is_settled) {
+            (true, _) if state == "Ongoing" => {
+                self.is_overdue = true;
+                self.id(id, Weight::Wrong, state);
+            }
+            (true, _) => self.id(id, Weight::Wrong, &format!("{state}{FOREVER}")),
+            (false, true) => self.id(id, Weight::Settled, state),
+            (false, false) => self.id(id, Weight::Open, state),
+        }
+    }
+}
+
+/// The suffix of a fact that holds forever.
+const FOREVER: &str = " forever";
+/// The model property violation that corresponds to a `find-hanging` result.
+const HANGS: &str = "L1 broken";
+/// A fact about a partition.
+const OPEN: &str = "has an open transaction";
+
+fn add(known: &mut Vec<Subject>, name: &str, weight: Weight, fact: &str) {
+    let at = known.iter().position(|it| it.name == name);
+    let at = at.unwrap_or_else(|| {
+        known.push(Subject {
+            name: name.to_owned(),
+            facts: Vec::new(),
+            worst: Weight::Settled,
+        });
+        known.len() - 1
+    });
+    let subject = &mut known[at];
+    subject.worst = subject.worst.max(weight);
+    if !subject.facts.iter().any(|it| it == fact) {
+        subject.facts.push(fact.to_owned());
+    }
+}

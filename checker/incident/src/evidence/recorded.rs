@@ -1,0 +1,328 @@
+//! Extracts evidence from a recording: non-retriable errors, transactions left open, and how far consumers could finally read.
+
+use super::account::printable;
+use super::incident::{Held, Incident, Rejection, Transaction};
+use super::question::{Clues, Weight};
+use crate::causes::Seen;
+use crate::recording::Recording;
+use fencepost_conformance::recording::{Answered, Asked, Event, Pair, Place};
+use fencepost_model::exit::Failure;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::fault::Fault;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+/// The fact for a partition with an undecided transaction.
+const BEHIND: &str = "last stable offset < high watermark";
+
+/// The state accumulated from the requests so far.
+#[derive(Default)]
+struct Run {
+    /// Requests that have no response yet.
+    asked: BTreeMap<u64, Asked>,
+    /// Each partition's last stable offset at its latest fetch, if that was below the high watermark.
+    behind: BTreeMap<Place, Option<i64>>,
+    /// The transactional IDs with an open transaction.
+    begun: BTreeMap<String, Begun>,
+    /// IDs whose requests were rejected because of their epoch.
+    refused: BTreeSet<String>,
+    /// The number of InitProducerId requests without a current epoch, per ID.
+    instances: BTreeMap<String, u32>,
+    /// IDs that were rejected but later succeeded with the same epoch, so no other instance had fenced them.
+    kept: BTreeSet<String>,
+    /// Faults that cannot be ruled out.
+    struck: BTreeSet<Fault>,
+    /// The batches and requests sent so far, to detect duplicates.
+    sent: BTreeSet<String>,
+    /// Whether some producer has no transactional ID.
+    without_id: bool,
+    /// Whether offsets were committed or read.
+    with_offsets: bool,
+}
+
+/// The faults that are observable in a recording.
+const SHOWN: [Fault; 3] = [Fault::ResendRequest, Fault::ResendBatch, Fault::GiveUp];
+
+/// A transaction that has not been ended.
+#[derive(Default)]
+struct Begun {
+    producer: Option<Pair>,
+    /// The partitions written to, each with its first offset.
+    partitions: BTreeMap<Place, Option<i64>>,
+}
+
+/// Returns the number of the last line if it is truncated.
+pub(super) fn read(
+    path: &Path,
+    clues: &mut Clues,
+    incident: &mut Incident,
+) -> Result<Option<u64>, Failure> {
+    let mut recording = Recording::open(path)?;
+    let mut run = Run::default();
+    while let Some(event) = recording.next()? {
+        match event {
+            Event::Asked { exchange, request } => {
+                if let Asked::InitProducerId {
+                    two_phase,
+                    keep_prepared,
+                    ..
+                } = request
+                {
+                    clues.seen.two_phase |= two_phase || keep_prepared;
+                }
+                run.asks(&request);
+                run.asked.insert(exchange, request);
+            }
+            Event::Answered { exchange, answer } => {
+                let request = run.asked.remove(&exchange);
+                run.answers(request.as_ref(), &answer);
+                let Some(word) = request.as_ref().and_then(word) else {
+                    continue;
+                };
+                let rejected = request
+                    .as_ref()
+                    .map(|it| rejections(it, word, &answer, exchange));
+                incident.refused.extend(rejected.into_iter().flatten());
+                for error in errors(&answer).into_iter().filter_map(refusal) {
+                    clues.answered(format!("{word} answered {}", newest(word, error).name()));
+                }
+            }
+            Event::Lost { exchange } => {
+                if run.asked.remove(&exchange).is_some() {
+                    run.struck.extend(SHOWN);
+                }
+            }
+            Event::Shows { .. } | Event::Logged { .. } | Event::Appended { .. } => {}
+        }
+    }
+    // A client that got no response may have given up, or retried on another broker.
+    if run.asked.values().any(|it| word(it).is_some()) {
+        run.struck.extend(SHOWN);
+    }
+    let without = SHOWN.into_iter().filter(|it| !run.struck.contains(it));
+    clues.seen = Seen {
+        two_phase: clues.seen.two_phase,
+        with_ids: !run.without_id,
+        without_offsets: !run.with_offsets,
+        shared: run.instances.values().any(|many| *many > 1),
+        alone: run.refused.iter().all(|id| run.kept.contains(id))
+            && run.instances.values().all(|many| *many == 1),
+        without: without.collect(),
+    };
+    let behind = run
+        .behind
+        .iter()
+        .filter_map(|(at, from)| Some((at, (*from)?)));
+    for (at, from) in behind {
+        if !run.begun.is_empty() {
+            clues.partition(&named(at), Weight::Open, BEHIND);
+            continue;
+        }
+        clues.hanging(&named(at), BEHIND);
+        // The last stable offset is the start of the first open transaction.
+        incident.holds(Held {
+            partition: named(at),
+            from: Some(from),
+            ..Held::default()
+        });
+    }
+    run.tell(incident);
+    Ok(recording.cut_off())
+}
+
+fn named((topic, partition): &Place) -> String {
+    format!("{topic}-{partition}")
+}
+
+impl Run {
+    fn asks(&mut self, request: &Asked) {
+        self.copies(request);
+        self.with_offsets |= matches!(
+            request,
+            Asked::AddOffsets { .. }
+                | Asked::TxnOffsetCommit { .. }
+                | Asked::OffsetCommit { .. }
+                | Asked::OffsetFetch { .. }
+        );
+        match request {
+            Asked::Produce {
+                id: Some(id),
+                batches,
+                ..
+            } => {
+                let begun = self.begun.entry(id.clone()).or_default();
+                for it in batches {
+                    begun.producer = Some(it.producer);
+                    begun.partitions.entry(it.at.clone()).or_default();
+                }
+            }
+            Asked::AddPartitions { id, producer, .. }
+            | Asked::AddOffsets { id, producer }
+            | Asked::TxnOffsetCommit { id, producer, .. } => {
+                self.begun.entry(id.clone()).or_default().producer = Some(*producer);
+            }
+            Asked::EndTxn { id, .. } => drop(self.begun.remove(id)),
+            Asked::InitProducerId {
+                id: Some(id),
+                expected,
+                ..
+            } => {
+                self.begun.remove(id);
+                *self.instances.entry(id.clone()).or_default() += u32::from(expected.is_none());
+            }
+            _ => {}
+        }
+    }
+
+    /// Detects duplicate requests and batches.
+    fn copies(&mut self, request: &Asked) {
+        if let Asked::Produce { id, batches, .. } = request {
+            self.without_id |= id.is_none();
+            for it in batches {
+                let batch = format!("{:?} {:?} {}", it.at, it.producer, it.sequence);
+                if !self.sent.insert(batch) {
+                    self.struck.extend([Fault::ResendBatch, Fault::GiveUp]);
+                }
+            }
+        } else if word(request).is_some() && !self.sent.insert(format!("{request:?}")) {
+            self.struck.insert(Fault::ResendRequest);
+        }
+    }
+
+    fn answers(&mut self, request: Option<&Asked>, answer: &Answered) {
+        match (request, answer) {
+            (_, Answered::Fetch { partitions }) => {
+                for it in partitions.iter().filter(|it| it.last_stable_offset >= 0) {
+                    let is_behind = it.last_stable_offset < it.high_watermark;
+                    let offset = is_behind.then_some(it.last_stable_offset);
+                    self.behind.insert(it.at.clone(), offset);
+                }
+            }
+            (Some(Asked::Produce { id: Some(id), .. }), Answered::Produce { written }) => {
+                if written.iter().any(|it| refusal(it.error).is_some()) {
+                    self.refused.insert(id.clone());
+                }
+                let Some(begun) = self.begun.get_mut(id) else {
+                    return;
+                };
+                for it in written {
+                    // A rejected batch does not open a transaction.
+                    match begun.partitions.get_mut(&it.at) {
+                        Some(None) if it.error != 0 => drop(begun.partitions.remove(&it.at)),
+                        Some(from @ None) => *from = Some(it.offset),
+                        _ => {}
+                    }
+                }
+            }
+            (Some(Asked::EndTxn { id, .. }), _)
+                if self.refused.contains(id) && errors(answer) == [0] =>
+            {
+                self.kept.insert(id.clone());
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the transactions that are still open to the incident.
+    fn tell(self, incident: &mut Incident) {
+        for (id, begun) in self.begun {
+            let (producer, epoch) = begun.producer.unzip();
+            incident.is(Transaction {
+                id,
+                state: "Ongoing".to_owned(),
+                producer,
+                epoch: epoch.map(i64::from),
+                partitions: Some(begun.partitions.keys().map(named).collect()),
+                ..Transaction::default()
+            });
+            for (at, from) in begun.partitions {
+                incident.holds(Held {
+                    partition: named(&at),
+                    producer,
+                    epoch: epoch.map(i64::from),
+                    from,
+                    ..Held::default()
+                });
+            }
+        }
+    }
+}
+
+/// The name of a request in query syntax.
+fn word(request: &Asked) -> Option<&'static str> {
+    match request {
+        Asked::InitProducerId { .. } => Some("init_producer_id"),
+        Asked::AddPartitions { .. } => Some("add_partitions_to_txn"),
+        Asked::AddOffsets { .. } => Some("add_offsets_to_txn"),
+        Asked::EndTxn { .. } => Some("end_txn"),
+        Asked::Produce { .. } => Some("produce"),
+        Asked::TxnOffsetCommit { .. } => Some("txn_offset_commit"),
+        _ => None,
+    }
+}
+
+fn errors(answer: &Answered) -> Vec<i16> {
+    match answer {
+        Answered::Identity { error, .. } | Answered::Plain { error } => vec![*error],
+        Answered::Produce { written } => written.iter().map(|it| it.error).collect(),
+        Answered::Each { .. } | Answered::Offsets { .. } | Answered::Fetch { .. } => Vec::new(),
+    }
+}
+
+/// The non-retriable errors in a response.
+fn rejections(request: &Asked, word: &str, answer: &Answered, exchange: u64) -> Vec<Rejection> {
+    let id = match request {
+        Asked::InitProducerId { id, .. } | Asked::Produce { id, .. } => id.as_deref(),
+        Asked::AddPartitions { id, .. }
+        | Asked::AddOffsets { id, .. }
+        | Asked::EndTxn { id, .. }
+        | Asked::TxnOffsetCommit { id, .. } => Some(id.as_str()),
+        _ => None,
+    };
+    let rejection = |place: Option<&Place>, error: i16| {
+        let to = place.map(|at| format!(" to {}", printable(&named(at))));
+        let (to, error) = (to.unwrap_or_default(), refusal(error)?.name());
+        Some(Rejection {
+            id: id.map(printable),
+            request: format!("{word}{to}"),
+            error,
+            exchange,
+        })
+    };
+    match answer {
+        Answered::Produce { written } => {
+            let written = written.iter();
+            written
+                .filter_map(|it| rejection(Some(&it.at), it.error))
+                .collect()
+        }
+        _ => errors(answer)
+            .into_iter()
+            .filter_map(|it| rejection(None, it))
+            .collect(),
+    }
+}
+
+/// The coordinator reports fencing to older clients with a different error code (KIP-588); the model uses the newest versions.
+fn newest(word: &str, error: ErrorCode) -> ErrorCode {
+    match (word, error) {
+        ("produce" | "txn_offset_commit", _) => error,
+        (_, ErrorCode::InvalidProducerEpoch) => ErrorCode::ProducerFenced,
+        _ => error,
+    }
+}
+
+/// The error code, if it is not retriable.
+fn refusal(number: i16) -> Option<ErrorCode> {
+    let known = ErrorCode::ALL
+        .iter()
+        .find(|error| error.number() == number)?;
+    let told = [
+        ErrorCode::OutOfOrderSequenceNumber,
+        ErrorCode::InvalidProducerEpoch,
+        ErrorCode::InvalidTxnState,
+        ErrorCode::InvalidProducerIdMapping,
+        ErrorCode::ProducerFenced,
+    ];
+    told.contains(known).then_some(*known)
+}

@@ -1,0 +1,56 @@
+//! The `fencepost-model` binary: the commands of `fencepost` that need only the model, without its build time.
+
+use clap::{Parser, Subcommand};
+use fencepost_model::args::{OutputOptions, help};
+use fencepost_model::exit::{Failure, abbreviated};
+use fencepost_model::{commands, progress};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+/// A search makes millions of small allocations, which take half as long as with the system allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// A bounded model checker for Kafka transactions. `fencepost` adds the broker and the tools for real clusters.
+#[derive(Debug, Parser)]
+#[command(name = "fencepost-model", version, arg_required_else_help = true)]
+#[command(help_template = help::template::<Command>())]
+#[command(
+    after_help = "Exit codes: 0 everything as expected, 1 a finding, 2 usage or unreadable input, \
+                  4 internal error.\nResults go to stdout, progress to stderr."
+)]
+struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    output: OutputOptions,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Model(fencepost_model::args::Command),
+    #[command(flatten)]
+    Explorer(fencepost_explorer::Command),
+    /// Replay a trace on the model.
+    #[command(after_help = help::example("replay S1_leaderless_tv2.trace"))]
+    Replay {
+        /// The trace: a file, or the name of a built-in trace.
+        trace: PathBuf,
+    },
+}
+
+fn main() -> ExitCode {
+    let Arguments { command, output } = Arguments::parse();
+    let result = match &command {
+        Command::Model(command) => commands::run(command, output),
+        Command::Explorer(command) => fencepost_explorer::run(command, output.json),
+        Command::Replay { trace } => commands::replay::run(trace, output.json),
+    };
+    progress::clear();
+    let exit = result.unwrap_or_else(|failure| {
+        Failure::told(&abbreviated(&failure.to_string()));
+        failure.exit()
+    });
+    exit.into()
+}

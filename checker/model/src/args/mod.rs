@@ -1,0 +1,250 @@
+//! The arguments of the commands that need only the model. Both binaries flatten [`Command`] into their own.
+
+mod check;
+pub mod help;
+mod limits;
+mod shard;
+pub mod user_inputs;
+
+pub use check::{Check, CheckProfile, Mode, Switch};
+pub use limits::{Limits, time};
+pub use shard::Shard;
+pub use user_inputs::Own;
+
+use clap::{Args, Subcommand, ValueEnum};
+use fencepost_spec::scenario::{Entry, RuleSet};
+use help::example;
+use std::path::PathBuf;
+
+/// The options of every command.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct OutputOptions {
+    /// Print the result as JSON.
+    #[arg(long, global = true)]
+    pub json: bool,
+    /// Show progress on stderr even if it is not a terminal.
+    #[arg(long, global = true)]
+    pub progress: bool,
+}
+
+/// The commands.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Model-check scenarios against every property, within their bounds.
+    #[command(after_help = example("check leaderless --rules tv2"))]
+    Check(Check),
+    /// List the scenarios and their bounds, or print one as a file.
+    #[command(after_help = example("scenarios timer-once"))]
+    Scenarios(Scenarios),
+    /// List the protocol's rules, their possible values and their sources.
+    #[command(after_help = example("rules verification"))]
+    Rules(RulesShown),
+    /// Find a short trace with few faults that satisfies a condition.
+    #[command(after_help = example("find \"EndTxn returns PRODUCER_FENCED\" zombie"))]
+    Find(Find),
+    /// List the invariants and liveness properties.
+    #[command(after_help = example("properties S5"))]
+    Properties(Properties),
+    /// Check that the properties detect each bug injected into the model.
+    #[command(after_help = example("mutants M08"))]
+    Mutants(Mutants),
+    /// Print the model's decision table for a request.
+    #[command(after_help = example("table EndTxn --rules tv2"))]
+    Table(Table),
+    /// Report which decision-table cells the scenarios reach.
+    #[command(after_help = example("coverage timer-once"))]
+    Coverage(Coverage),
+    /// Convert a trace to an HTML page, a chart or another tool's format.
+    #[command(
+        after_help = example("export S1_leaderless_tv2.trace --format html > trace.html")
+    )]
+    Export(Export),
+}
+
+/// Which rules to run under.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum RulesArg {
+    /// `transaction.version` 0 and 1.
+    Tv1,
+    /// `transaction.version` 2.
+    Tv2,
+    /// TV2 with the fixes for its known violations.
+    Tv2Fixed,
+    /// From TV1 to TV2 inside the run.
+    Upgrade,
+    /// All of Kafka's: tv1, tv2 and upgrade.
+    All,
+}
+
+impl RulesArg {
+    /// The scenario with the fixes applied, if they are selected.
+    pub fn applied_to(self, entry: &'static Entry) -> &'static Entry {
+        if self == Self::Tv2Fixed {
+            entry.fixed()
+        } else {
+            entry
+        }
+    }
+
+    /// The rule sets meant.
+    pub fn sets(self) -> Vec<RuleSet> {
+        match self {
+            Self::Tv1 => vec![RuleSet::Tv1],
+            Self::Tv2 | Self::Tv2Fixed => vec![RuleSet::Tv2],
+            Self::Upgrade => vec![RuleSet::Upgrade],
+            Self::All => RuleSet::ALL.to_vec(),
+        }
+    }
+}
+
+/// `fencepost scenarios`.
+#[derive(Debug, Args)]
+pub struct Scenarios {
+    /// Print these in the format of `--scenario FILE`. Journal and offsets scenarios have none: their bounds are printed.
+    #[arg(value_name = "SCENARIO")]
+    pub names: Vec<String>,
+}
+
+/// `fencepost rules`.
+#[derive(Debug, Args)]
+pub struct RulesShown {
+    /// Only rules with these words in their names, as in `verification` or `end_txn`; by default all of them.
+    #[arg(value_name = "WORD")]
+    pub words: Vec<String>,
+}
+
+/// `fencepost find`.
+#[derive(Debug, Args)]
+pub struct Find {
+    /// The condition, such as "p0 last stable offset < high watermark forever and id 0 CompleteCommit".
+    #[arg(required_unless_present = "list")]
+    pub condition: Option<String>,
+    /// The scenarios to search; by default those of the default profile.
+    #[arg(value_name = "SCENARIO")]
+    pub scenarios: Vec<String>,
+    /// Save the trace in this directory.
+    #[arg(long, value_name = "DIR")]
+    pub traces: Option<PathBuf>,
+    /// List the forms of conditions, with examples.
+    #[arg(long)]
+    pub list: bool,
+    /// The rule set.
+    #[arg(long, ignore_case = true, default_value = "tv2")]
+    pub rules: RulesArg,
+    /// Custom scenarios and rules.
+    #[command(flatten)]
+    pub own: Own,
+    /// The bounds.
+    #[command(flatten)]
+    pub limits: Limits,
+    /// Print every step.
+    #[arg(long, short)]
+    pub verbose: bool,
+}
+
+/// `fencepost properties`.
+#[derive(Debug, Args)]
+pub struct Properties {
+    /// Only these, by id, as in S2; by default all of them.
+    #[arg(value_name = "PROPERTY")]
+    pub ids: Vec<String>,
+    /// Save the shortest witness of each as a trace.
+    #[arg(long, value_name = "DIR")]
+    pub traces: Option<PathBuf>,
+}
+
+/// `fencepost mutants`.
+#[derive(Debug, Args)]
+pub struct Mutants {
+    /// Mutants by id; by default all of them.
+    #[arg(value_name = "ID")]
+    pub ids: Vec<String>,
+    /// Only list them.
+    #[arg(long)]
+    pub list: bool,
+    /// Try every alternative value of every rule instead; IDs then select rules by prefix.
+    #[arg(long, conflicts_with_all = ["list", "traces"])]
+    pub values: bool,
+    /// The bounds.
+    #[command(flatten)]
+    pub limits: Limits,
+    /// Save the shortest counterexamples as traces.
+    #[arg(long, value_name = "DIR")]
+    pub traces: Option<PathBuf>,
+}
+
+/// `fencepost table`.
+#[derive(Debug, Args)]
+pub struct Table {
+    /// The request, by Kafka's name or as a trace writes it: EndTxn or end_txn.
+    #[arg(value_name = "REQUEST")]
+    pub request: String,
+    /// The rule set.
+    #[arg(long, ignore_case = true, default_value = "all")]
+    pub rules: RulesArg,
+    /// Rule overrides, from a scenario or from `--rule`.
+    #[command(flatten)]
+    pub own: Own,
+}
+
+/// `fencepost coverage`.
+#[derive(Debug, Args)]
+pub struct Coverage {
+    /// Scenarios by name; by default those of the default profile and those that mutants name.
+    #[arg(value_name = "SCENARIO")]
+    pub scenarios: Vec<String>,
+    /// Custom scenarios and rules whose coverage to report.
+    #[command(flatten)]
+    pub own: Own,
+    /// Print the grid of fault pairs without searching.
+    #[arg(long, conflicts_with_all = ["scenarios", "files", "changes"])]
+    pub pairs: bool,
+    /// The bounds.
+    #[command(flatten)]
+    pub limits: Limits,
+}
+
+impl Coverage {
+    /// Whether nothing is chosen or changed, so that every cell has to be reached.
+    pub fn is_of_all(&self) -> bool {
+        self.scenarios.is_empty() && self.own.files.is_empty() && self.own.changes.is_empty()
+    }
+}
+
+/// What to export to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    /// A self-contained page to step through in a browser.
+    Html,
+    /// A Mermaid sequence diagram.
+    Mermaid,
+    /// An SVG sequence chart.
+    Svg,
+    /// Apalache's Informal Trace Format.
+    Itf,
+    /// Graphviz.
+    Dot,
+    /// Steps, states and changes as JSON.
+    Json,
+}
+
+/// `fencepost export`.
+#[derive(Debug, Args)]
+pub struct Export {
+    /// The trace: a file, or one of those that `fencepost replay --list` names.
+    pub trace: PathBuf,
+    /// The output format.
+    #[arg(long, ignore_case = true)]
+    pub format: Format,
+}
+
+#[cfg(test)]
+impl Check {
+    /// Parses the words that follow `check`.
+    pub(crate) fn from_flags(flags: &str) -> Self {
+        use clap::FromArgMatches;
+        let command = Self::augment_args(clap::Command::new("check").no_binary_name(true));
+        let matches = command.try_get_matches_from(flags.split(' '));
+        Self::from_arg_matches(&matches.expect(flags)).expect(flags)
+    }
+}

@@ -1,0 +1,60 @@
+//! Random walks that each sample a few of a scenario's faults.
+
+use crate::numbers::several;
+use crate::select::{self, Run};
+use fencepost_runs::Together;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::pairs::{Faults, reasons};
+use serde::Serialize;
+use std::fmt::Write;
+
+/// The coverage of fault combinations of one size.
+#[derive(Debug, Serialize)]
+pub(super) struct Sets {
+    /// How many faults each has.
+    pub faults: usize,
+    /// The number of combinations injected within a single walk.
+    pub struck: usize,
+    /// How many there are.
+    pub of: usize,
+}
+
+impl Sets {
+    /// The coverage of each combination size from two upwards.
+    pub(super) fn of(together: &Together) -> Vec<Self> {
+        let sizes = 2..=fencepost_runs::AT_ONCE;
+        let of_size = sizes.map(|faults| {
+            let (struck, of) = together.count(faults);
+            Self { faults, struck, of }
+        });
+        of_size.collect()
+    }
+}
+
+/// Formats the coverage as one line.
+pub(super) fn told(sets: &[Sets]) -> String {
+    let parts = sets.iter().map(|it| {
+        let sets = several(it.of, "set");
+        format!("{} of {sets} of {} faults", it.struck, it.faults)
+    });
+    let mut text = String::new();
+    if !sets.is_empty() {
+        // Writing to a string does not fail.
+        let _ = writeln!(
+            text,
+            "  Fault combinations injected in one walk: {}",
+            parts.collect::<Vec<_>>().join(", ")
+        );
+    }
+    text
+}
+
+/// Whether the sampled faults are known to violate a property.
+pub(super) fn is_known(run: Run, faults: Faults, property: Id) -> bool {
+    // In a scenario with arbitrary clients, those clients cause the known violations.
+    let budgets = run.0.scenario(run.1).budgets;
+    let inherits = budgets.left(Fault::Stranger) == 0 || faults.contains(Fault::Stranger);
+    reasons::breaks(faults, run.1).contains(&property)
+        || inherits && select::known_broken(run).contains(&property)
+}

@@ -1,0 +1,43 @@
+//! Whether the faults of a run interacted, and whether that was expected.
+
+use crate::select::Run;
+use fencepost_runs::Met;
+use fencepost_spec::scenario::pairs::found;
+use fencepost_spec::trace::Line;
+use serde::Serialize;
+
+/// Whether the faults of a pair interacted.
+#[derive(Debug, Serialize)]
+pub(super) struct Meeting {
+    /// The number of states that are reachable only with both faults.
+    pub states: u64,
+    /// Whether any such states are expected.
+    pub expected: bool,
+    /// The shortest path to one, if the scenario was selected by name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub way: Vec<String>,
+}
+
+impl Meeting {
+    /// There is no expectation under rules other than Kafka's.
+    pub(super) fn of((entry, rules): Run, changed: bool, met: &Met) -> Option<Self> {
+        let known = found::of(entry.strike()?, rules);
+        let states = met.mattered;
+        let expected = match known.filter(|_| !changed) {
+            Some(known) => known.meet,
+            None => states > 0,
+        };
+        let actions = met.way.iter().flat_map(|way| &way.actions);
+        let way = actions.map(|it| Line::from(it).to_string()).collect();
+        Some(Self {
+            states,
+            expected,
+            way,
+        })
+    }
+
+    /// Whether it is as expected.
+    pub(super) fn is_ok(&self) -> bool {
+        (self.states > 0) == self.expected
+    }
+}

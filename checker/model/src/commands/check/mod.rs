@@ -1,0 +1,124 @@
+//! `fencepost check`: searches targets and compares their violations with the known ones.
+
+mod few;
+mod meeting;
+mod repair;
+mod report;
+mod sharing;
+mod struck;
+mod summary;
+mod text;
+
+use crate::args::{Check, CheckProfile, Mode};
+use crate::exit::{Exit, Failure};
+use crate::model::{self, SCENARIOS, Scenario, Source, Target};
+use crate::modes::Plan;
+use crate::output::{say, say_json};
+use crate::parallel::in_order;
+use crate::search::search;
+use crate::{run, traces};
+use fencepost_junit as junit;
+use fencepost_spec::scenario::{Profile, pairs};
+use report::{Report, RunReport};
+use sharing::Sharing;
+use std::time::Instant;
+
+pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
+    let started = Instant::now();
+    let mut selected = select(args)?;
+    if let Some(shard) = args.shard {
+        selected = shard.select(selected)?;
+    }
+    let titles: Vec<_> = selected.iter().map(|target| target.title()).collect();
+    let plan = Plan::of(args, &titles)?;
+    let sharing = Sharing::of(args, &selected);
+    let with_liveness = |it: Target| {
+        [
+            Some(it),
+            it.on_fair_cycles().filter(|_| plan.judges_liveness()),
+        ]
+    };
+    let targets: Vec<_> = selected
+        .into_iter()
+        .flat_map(with_liveness)
+        .flatten()
+        .collect();
+    let check = |at: usize| {
+        let target = targets[at];
+        if let Some(run) = target
+            .protocol()
+            .filter(|_| !target.fair && args.mode() != Mode::Simulate)
+        {
+            run::warn_if_large(run, &args.limits);
+        }
+        let options = run::options(
+            &target.title(),
+            &args.limits,
+            sharing.threads_each,
+            progress,
+        );
+        let report = RunReport::of(args, &plan, target, search(target, Some(&plan), &options)?)?;
+        Ok(repair::judged(args, report))
+    };
+    let print = |run: &RunReport| match args.verbose && !json {
+        true => say(&text::of_run(run, !args.is_of_all())?),
+        false => Ok(()),
+    };
+    let runs = in_order(sharing.at_once, targets.len(), check, print)?;
+    let report = Report::of(runs, started.elapsed());
+    if let Some(path) = &args.junit {
+        let cases: Vec<_> = report.runs.iter().map(RunReport::junit_case).collect();
+        traces::write(path, &junit::report("fencepost check", &cases, None))?;
+    }
+    if json {
+        say_json(report.is_ok(), &report)?;
+    } else {
+        if let Some(never) = report
+            .never
+            .as_ref()
+            .filter(|_| args.verbose && args.is_of_all() && args.shard.is_none())
+        {
+            say(&text::uncovered(never))?;
+        }
+        say(&summary::of(args, &report)?)?;
+    }
+    Ok(Exit::of_report(report.is_ok()))
+}
+
+/// The named targets, or those of the profile to which the mutant and the rule changes apply.
+fn select(args: &Check) -> Result<Vec<Target>, Failure> {
+    let named = model::named_targets(&args.scenarios, &args.own.entries()?, args.rules)?;
+    let settings = args.own.settings()?;
+    let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
+    let modify = |target: Target| target.with_settings(&settings)?.with_mutant(mutant);
+    if !args.is_of_all() {
+        return named.into_iter().map(modify).collect();
+    }
+    let targets = profile(args.profile)
+        .into_iter()
+        .flat_map(|it| Target::all(it, args.rules));
+    let targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
+    if targets.is_empty() {
+        return Err(Failure::Usage(
+            "no scenario of this profile runs under these rules".to_owned(),
+        ));
+    }
+    Ok(targets)
+}
+
+fn profile(profile: CheckProfile) -> Vec<Scenario> {
+    let up_to = |largest| {
+        SCENARIOS
+            .iter()
+            .copied()
+            .filter(|it| it.profile <= largest)
+            .collect()
+    };
+    let generated = |entry| Source::Protocol(entry).into();
+    match profile {
+        CheckProfile::Default => up_to(Profile::Default),
+        CheckProfile::Nightly => up_to(Profile::Nightly),
+        CheckProfile::Pairs => pairs::all().iter().map(generated).collect(),
+        CheckProfile::Triples => pairs::sets(3).into_iter().map(generated).collect(),
+    }
+}

@@ -1,0 +1,54 @@
+//! Detects rule changes that fix known violations of Kafka's rules.
+
+use super::report::RunReport;
+use crate::args::Check;
+use fencepost_spec::properties::Id;
+use std::fmt::Write;
+
+/// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property
+/// holds. A scenario's own declared violations apply to its own rules.
+pub(super) fn judged(args: &Check, mut report: RunReport) -> RunReport {
+    let Some(entry) = report.target.scenario.protocol() else {
+        return report;
+    };
+    let mut lines = entry.word().split(';').map(str::trim_start);
+    let says = !entry.is_built_in() && lines.any(|line| line.starts_with("breaks"));
+    let changed = !args.own.changes.is_empty() || !entry.settings().is_empty() && !says;
+    if !changed || report.mutant.is_some() || report.stats.incomplete.is_some() {
+        return report;
+    }
+    report.repaired = std::mem::take(&mut report.missing);
+    report.ok = report.unexpected.is_empty();
+    report
+}
+
+/// Lists the properties that the changed rules repair, one line per run.
+pub(super) fn told(text: &mut String, runs: &[RunReport]) {
+    let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
+    for run in runs.iter().filter(|run| !run.repaired.is_empty()) {
+        let name = (run.scenario, run.rules);
+        match rows.iter_mut().find(|(known, _)| *known == name) {
+            // A run is checked twice: for safety and for liveness.
+            Some((_, ids)) => ids.extend(&run.repaired),
+            None => rows.push((name, run.repaired.clone())),
+        }
+    }
+    if !rows.is_empty() {
+        text.push_str("\nKnown violations that the change repairs:\n");
+    }
+    for ((scenario, rules), ids) in rows {
+        let _ = writeln!(text, "  {scenario:<18} {rules:<8} {}", once(ids).join(" "));
+    }
+}
+
+/// The properties that the runs have repaired.
+pub(super) fn ids(runs: &[RunReport]) -> Vec<&'static str> {
+    once(runs.iter().flat_map(|run| run.repaired.clone()).collect())
+}
+
+/// Deduplicates the IDs and sorts them in property order.
+fn once(mut ids: Vec<&str>) -> Vec<&str> {
+    ids.sort_by_key(|id| Id::parse(id));
+    ids.dedup();
+    ids
+}

@@ -1,0 +1,283 @@
+//! The result of `fencepost check`. The serialized fields are its JSON interface.
+
+use super::few::{self, Sets};
+use super::meeting::Meeting;
+use crate::address;
+use crate::args::Check;
+use crate::bounds::Bounds;
+use crate::exit::Failure;
+use crate::model::{Model, Target, with_model};
+use crate::modes::{How, Never, Observed, Plan, Seen, Symmetry};
+use crate::program;
+use crate::search::{Counterexample, Searched, Stats};
+use crate::traces::replay;
+use fencepost_junit as junit;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::properties::Id;
+use serde::Serialize;
+use std::time::Duration;
+
+#[derive(Serialize)]
+pub(super) struct Report {
+    pub distinct: u64,
+    /// Wall-clock time; runs overlap.
+    pub seconds: f64,
+    /// The actions and cells that no run covered; `None` if a run was resumed.
+    pub never: Option<Never>,
+    pub runs: Vec<RunReport>,
+}
+
+#[derive(Serialize)]
+pub(super) struct RunReport {
+    /// `safety` for a search of states, `liveness` for one of fair cycles.
+    kind: &'static str,
+    pub scenario: &'static str,
+    pub rules: &'static str,
+    pub mutant: Option<&'static str>,
+    changed_rules: Vec<String>,
+    pub ok: bool,
+    pub mode: &'static str,
+    pub seed: Option<u64>,
+    pub symmetry: Option<Symmetry>,
+    pub bounds: Bounds,
+    #[serde(flatten)]
+    pub stats: Stats,
+    expected: &'static str,
+    expected_violations: Vec<&'static str>,
+    /// Known violations that were not found.
+    pub missing: Vec<&'static str>,
+    /// Known violations that the changed rules remove.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub repaired: Vec<&'static str>,
+    pub unexpected: Vec<&'static str>,
+    pub violations: Vec<Violation>,
+    /// Actions that the scenario allows but that were never taken.
+    pub never: Option<Vec<String>>,
+    /// How many decision-table cells were covered.
+    cells: Option<usize>,
+    /// For a fault combination: whether the faults interacted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub met: Option<Meeting>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub together: Vec<Sets>,
+    #[serde(skip)]
+    pub target: Target,
+    #[serde(skip)]
+    pub observed: Observed,
+}
+
+#[derive(Serialize)]
+pub(super) struct Violation {
+    pub property: &'static str,
+    /// The faults that it needs, if each walk sampled a few.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<&'static str>,
+    #[serde(flatten)]
+    pub path: Path,
+    loop_start: Option<usize>,
+    saved: Option<String>,
+    /// The command that opens it in the Explorer.
+    pub explore: String,
+    /// Its URL while `fencepost explore` runs.
+    pub url: String,
+    /// The shortest counterexample for each last action.
+    pub ways: Vec<Path>,
+    #[serde(skip)]
+    pub known: bool,
+    /// The command that finds it again.
+    #[serde(skip)]
+    pub check: String,
+    #[serde(skip)]
+    pub found: Counterexample,
+}
+
+#[derive(Serialize)]
+pub(super) struct Path {
+    pub steps: usize,
+    terminal: bool,
+    pub last_action: Option<String>,
+    trace: Vec<String>,
+}
+
+impl Report {
+    pub(super) fn of(runs: Vec<RunReport>, elapsed: Duration) -> Self {
+        let mut seen = Seen::default();
+        runs.iter()
+            .flat_map(|run| &run.observed.seen)
+            .for_each(|it| seen.join(it));
+        let resumed = runs.iter().any(|run| run.observed.resumed);
+        Self {
+            distinct: runs.iter().map(|run| run.stats.distinct).sum(),
+            seconds: elapsed.as_secs_f64(),
+            never: (!resumed).then(|| Never::of(&seen)),
+            runs,
+        }
+    }
+
+    pub(super) fn is_ok(&self) -> bool {
+        self.runs.iter().all(|run| run.ok)
+    }
+
+    pub(super) fn violations(&self) -> impl Iterator<Item = &Violation> {
+        self.runs.iter().flat_map(|run| &run.violations)
+    }
+}
+
+impl RunReport {
+    pub(super) fn of(
+        args: &Check,
+        plan: &Plan,
+        target: Target,
+        searched: Searched,
+    ) -> Result<Self, Failure> {
+        let (known, violated) = (target.known_violations(), searched.violated());
+        let (stats, mut observed) = (searched.stats, searched.observed);
+        let mut check = format!("{} check {}", program::name(), target.arguments());
+        let mut seed = None;
+        if let How::Simulate(it) = plan.how {
+            check += &format!(" --mode simulate --seed {} --walks {}", it.seed, it.walks);
+            seed = Some(it.seed);
+        }
+        let violations = searched
+            .counterexamples
+            .into_iter()
+            .map(|it| Violation::of(args, target, &check, it));
+        let violations = violations.collect::<Result<Vec<_>, _>>()?;
+        let unexpected = violations.iter().filter(|it| !it.known);
+        let unexpected: Vec<_> = unexpected.map(|it| it.property).collect();
+        // Random walks are never complete, and need not find the known violations.
+        let sampled = seed.is_some();
+        let missing = known.iter().filter(|id| !sampled && !violated.contains(id));
+        let missing: Vec<_> = missing.map(|id| id.name()).collect();
+        let met = target.protocol().zip(observed.met.as_ref());
+        let met = met.and_then(|(run, met)| Meeting::of(run, target.modification().is_some(), met));
+        Ok(Self {
+            kind: if target.fair { "liveness" } else { "safety" },
+            scenario: target.scenario.name,
+            rules: target.rules_name(),
+            mutant: target.mutant_id(),
+            changed_rules: target.changed_rules(),
+            ok: missing.is_empty()
+                && unexpected.is_empty()
+                && (sampled || stats.incomplete.is_none())
+                && met.as_ref().is_none_or(Meeting::is_ok),
+            mode: args.mode().name(),
+            seed,
+            symmetry: observed.symmetry.take(),
+            bounds: with_model!(target, |model| model.bounds()),
+            stats,
+            expected: match (known.is_empty(), sampled) {
+                (true, false) => "holds",
+                (true, true) => "incomplete",
+                (false, _) => "violated",
+            },
+            expected_violations: known.into_iter().map(Id::name).collect(),
+            missing,
+            repaired: Vec::new(),
+            unexpected,
+            violations,
+            never: observed.never.take(),
+            cells: observed.seen.as_ref().map(|seen| seen.cells.len()),
+            met,
+            together: observed.together.iter().flat_map(Sets::of).collect(),
+            target,
+            observed,
+        })
+    }
+
+    /// The run's problems, other than unexpected violations.
+    pub(super) fn problems(&self) -> Vec<String> {
+        let incomplete = self
+            .stats
+            .incomplete
+            .iter()
+            .map(|why| format!("the search is incomplete: {why}"));
+        let missing = self
+            .missing
+            .iter()
+            .map(|id| format!("the known violation of {id} was not found"));
+        let met = self
+            .met
+            .iter()
+            .filter(|met| !met.is_ok())
+            .map(|met| match met.expected {
+                true => "the faults were expected to interact and did not".to_owned(),
+                false => "the faults interacted unexpectedly".to_owned(),
+            });
+        incomplete.chain(missing).chain(met).collect()
+    }
+
+    pub(super) fn junit_case(&self) -> junit::Case {
+        let violated = self.unexpected.iter().map(|id| format!("{id} is violated"));
+        let reasons: Vec<_> = violated.chain(self.problems()).collect();
+        let kind = if self.target.fair { " liveness" } else { "" };
+        let name = format!("{} {}{kind}", self.scenario, self.rules);
+        junit::Case::new(
+            name,
+            self.stats.seconds,
+            (!self.ok).then(|| reasons.join("; ")),
+        )
+    }
+}
+
+impl Violation {
+    fn of(
+        args: &Check,
+        target: Target,
+        check: &str,
+        found: Counterexample,
+    ) -> Result<Self, Failure> {
+        let (trace, id) = (&found.trace, found.property);
+        let program = program::name();
+        let (known, explore, page) = match target.protocol().zip(found.sampled_faults) {
+            // The Explorer's breadth-first search would take too long to find it again.
+            Some((run, faults)) => (
+                few::is_known(run, faults, id),
+                format!("{check} --traces DIR, then {program} explore the trace in it"),
+                address::end_of(trace.target, &replay(trace)?.choices),
+            ),
+            None => (
+                target.known_violations().contains(&id),
+                format!(
+                    "{program} explore {} --at {}",
+                    target.arguments(),
+                    id.name()
+                ),
+                address::counterexample(target, id),
+            ),
+        };
+        let saved = trace.save(args.traces.as_deref())?;
+        let faults = found.sampled_faults.iter().flat_map(|it| it.iter());
+        let variants = found.variants.iter().filter(|it| it.last_action.is_some());
+        Ok(Self {
+            property: id.name(),
+            faults: faults.map(Fault::name).collect(),
+            path: Path::of(&found),
+            loop_start: trace.loop_start(),
+            explore: saved
+                .as_ref()
+                .map_or(explore, |path| format!("{program} explore {path}")),
+            saved,
+            url: address::url(&page),
+            ways: variants.map(Path::of).collect(),
+            known,
+            check: check.to_owned(),
+            found,
+        })
+    }
+
+    pub(super) fn target(&self) -> Target {
+        self.found.trace.target
+    }
+}
+
+impl Path {
+    fn of(found: &Counterexample) -> Self {
+        Self {
+            steps: found.trace.lines.len(),
+            terminal: found.terminal,
+            last_action: found.last_action.clone(),
+            trace: found.trace.actions(),
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! How the threads of a command are shared between its runs.
+
+use crate::args::Check;
+use crate::model::Target;
+use fencepost_spec::scenario::Profile;
+
+/// Runs per concurrent search: enough that little time is lost waiting for the last ones.
+const RUNS_EACH: usize = 4;
+
+/// Concurrent runs share nothing, so they scale better than one multi-threaded search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Sharing {
+    /// The number of concurrent runs.
+    pub at_once: usize,
+    /// The threads per run.
+    pub threads_each: usize,
+}
+
+impl Sharing {
+    /// Divides the threads between this command's runs. Runs are sequential if one may need all the memory or time.
+    pub(super) fn of(args: &Check, runs: &[Target]) -> Self {
+        let threads = args.limits.thread_count();
+        let nightly = runs
+            .iter()
+            .any(|target| target.scenario.profile == Profile::Nightly);
+        let large = nightly || args.spill.is_some() || args.visited_memory.is_some();
+        let at_once = if large || args.limits.bound_anything() {
+            1
+        } else {
+            threads.min(runs.len() / RUNS_EACH).max(1)
+        };
+        Self {
+            at_once,
+            threads_each: threads / at_once,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use fencepost_spec::scenario::{CATALOGUE, RuleSet};
+
+    fn sharing(flags: &str, profile: Profile, runs: usize) -> (usize, usize) {
+        let args = Check::from_flags(flags);
+        let entry = CATALOGUE.iter().find(|entry| entry.profile == profile);
+        let run = (entry.expect("each profile has a scenario"), RuleSet::Tv2);
+        let sharing = Sharing::of(&args, &vec![run.into(); runs]);
+        (sharing.at_once, sharing.threads_each)
+    }
+
+    #[test]
+    fn runs_execute_concurrently_only_if_there_are_many() {
+        assert_eq!(sharing("--threads 1", Profile::Default, 100), (1, 1));
+        assert_eq!(sharing("--threads 2", Profile::Default, 100), (2, 1));
+        assert_eq!(sharing("--threads 2", Profile::Default, 7), (1, 2));
+        assert_eq!(sharing("--threads 8", Profile::Default, 8), (2, 4));
+        assert_eq!(sharing("--threads 8", Profile::Default, 0), (1, 8));
+    }
+
+    #[test]
+    fn nightly_and_resource_limited_runs_execute_sequentially() {
+        assert_eq!(sharing("--threads 2", Profile::Nightly, 100), (1, 2));
+        for flags in [
+            "--spill 9",
+            "--visited-memory 9GB",
+            "--max-states 9",
+            "--max-memory 9GB",
+            "--time-limit 9s",
+        ] {
+            let flags = format!("--threads 2 {flags}");
+            assert_eq!(sharing(&flags, Profile::Default, 100), (1, 2));
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! The summary that ends `fencepost check`: counts, known violations, one counterexample, the verdict.
+
+use super::report::{Report, RunReport, Violation};
+use super::{few, repair, struck, text};
+use crate::args::{Check, CheckProfile, Mode, RulesArg};
+use crate::exit::Failure;
+use crate::model::Mutant;
+use crate::numbers::{count, seconds, several};
+use crate::output::bold;
+use crate::traces::Cause;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::RuleSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How many further violations are listed after the one that is shown.
+const LISTED: usize = 6;
+
+pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
+    let mutant = report.runs.first().and_then(|run| run.target.mutant);
+    let mut out = format!("{}\n\n", bold(&title(args, mutant, report)));
+    out.extend(
+        RuleSet::ALL
+            .into_iter()
+            .filter_map(|rules| tally(report, rules)),
+    );
+    out += &struck::met(report);
+    out.extend(report.runs.iter().map(|run| few::told(&run.together)));
+    let known: Vec<_> = report.violations().filter(|it| it.known).collect();
+    if args.is_of_all() && mutant.is_none() && !known.is_empty() {
+        out += &match args.profile {
+            CheckProfile::Default | CheckProfile::Nightly => by_scenario(&known),
+            CheckProfile::Pairs | CheckProfile::Triples => by_cause(&known),
+        };
+    }
+    let mut shown: Vec<_> = report
+        .violations()
+        .filter(|it| !it.known || !args.is_of_all())
+        .collect();
+    shown.sort_by_key(|it| (it.known, !kills_mutant(it), it.path.steps));
+    let mut seen = BTreeSet::new();
+    shown.retain(|it| seen.insert((it.property, it.target().title())));
+    if let Some((first, others)) = shown.split_first() {
+        out += &format!("\n{}{}", text::counterexample(first, false)?, list(others));
+    }
+    repair::told(&mut out, &report.runs);
+    for run in report.runs.iter().filter(|run| !run.ok) {
+        for problem in run.problems() {
+            out += &format!("\n{} {}: {problem}\n", run.scenario, run.rules);
+        }
+    }
+    let modification = mutant
+        .map(|it| it.id.to_owned())
+        .or_else(|| args.own.title());
+    let verdict = verdict(modification, report, &shown);
+    let (states, time) = (count(report.distinct), seconds(report.seconds));
+    out += &format!(
+        "\n{}\n",
+        bold(&format!("{verdict}. {states} states in {time}"))
+    );
+    let example = known.iter().find(|it| it.target().rules != RuleSet::Tv1);
+    if let Some(example) = example.filter(|_| shown.is_empty()) {
+        out += &format!("See one:  {}\n", example.explore);
+    }
+    Ok(out)
+}
+
+fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
+    let mut runs = several(report.runs.len(), "run");
+    runs.extend(args.shard.map(|shard| format!(" (shard {shard})")));
+    let incomplete = report
+        .runs
+        .iter()
+        .filter(|it| it.stats.incomplete.is_some());
+    let scope = match (args.mode(), incomplete.count()) {
+        (Mode::Simulate, _) => format!("random walks of {runs}"),
+        (Mode::Bfs | Mode::Dfs, 0) => format!("every reachable state of {runs}"),
+        (Mode::Bfs | Mode::Dfs, stopped) => format!("{stopped} of {runs} stopped early"),
+    };
+    if let Some(mutant) = mutant {
+        return format!(
+            "{}: {}\nWith this mutant: {scope}",
+            mutant.id,
+            Cause::from(mutant)
+        );
+    }
+    let files = args.own.files.iter().map(|file| file.display().to_string());
+    let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
+    let subject = match names.is_empty() {
+        true => "Kafka 4.4.0 transactions".to_owned(),
+        false => names.join(", "),
+    };
+    let changes = args.own.title().map(|it| format!(" with {it}"));
+    let fixed = if args.rules == RulesArg::Tv2Fixed {
+        " under tv2-fixed"
+    } else {
+        ""
+    };
+    format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
+}
+
+fn tally(report: &Report, rules: RuleSet) -> Option<String> {
+    let runs = report.runs.iter().filter(|run| run.target.rules == rules);
+    let part = |label: &str, test: fn(&&RunReport) -> bool| match runs.clone().filter(test).count()
+    {
+        0 => String::new(),
+        n => format!(" {n:>4} {label}"),
+    };
+    let parts = part("passed", |run| run.stats.verdict == "holds")
+        + &part("with known violations", |run| {
+            !run.violations.is_empty() && run.unexpected.is_empty()
+        })
+        + &part("with new violations", |run| !run.unexpected.is_empty())
+        + &part("incomplete", |run| run.stats.incomplete.is_some());
+    (!parts.is_empty()).then(|| format!("  {:<21}{parts}\n", long_name(rules)))
+}
+
+fn long_name(rules: RuleSet) -> &'static str {
+    match rules {
+        RuleSet::Tv1 => "transaction.version 1",
+        RuleSet::Tv2 => "transaction.version 2",
+        RuleSet::Upgrade => "upgrade from 1 to 2",
+    }
+}
+
+/// The known violations of the newest rule set that has any: TV1 has too many to list by default.
+fn by_scenario(known: &[&Violation]) -> String {
+    let under = |rules| {
+        known
+            .iter()
+            .copied()
+            .filter(move |it| it.target().rules == rules)
+    };
+    let newest = [RuleSet::Tv2, RuleSet::Upgrade]
+        .into_iter()
+        .find(|it| under(*it).next().is_some());
+    let rules = newest.unwrap_or(RuleSet::Tv1);
+    let known: Vec<_> = under(rules).collect();
+    let name = |it: &Violation| it.target().scenario.name;
+    let width = known.iter().map(|it| name(it).len()).max().unwrap_or(0);
+    let mut out = format!("\nKnown violations under {}:\n", long_name(rules));
+    for group in known.chunk_by(|a, b| name(a) == name(b)) {
+        out += &format!(
+            "  {:<width$} {:<14} {}\n",
+            name(group[0]),
+            ids(group, " "),
+            cause(group[0])
+        );
+    }
+    out
+}
+
+fn by_cause(known: &[&Violation]) -> String {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for violation in known {
+        groups.entry(cause(violation)).or_default().push(*violation);
+    }
+    let mut out = "\nKnown violations, by cause:\n".to_owned();
+    for (cause, group) in groups.iter().filter(|(cause, _)| !cause.is_empty()) {
+        out += &format!(
+            "  {cause}: {} in {}\n",
+            ids(group, " "),
+            several(group.len(), "counterexample")
+        );
+    }
+    out
+}
+
+fn cause(violation: &Violation) -> String {
+    let cause = Cause::known(violation.target(), violation.found.property);
+    cause.map(|it| it.to_string()).unwrap_or_default()
+}
+
+fn ids(violations: &[&Violation], separator: &str) -> String {
+    let ids: BTreeSet<_> = violations.iter().map(|it| it.found.property).collect();
+    Vec::from_iter(ids.into_iter().map(Id::name)).join(separator)
+}
+
+fn list(others: &[&Violation]) -> String {
+    let mut out = others
+        .first()
+        .map_or("", |_| "\nAlso violated:\n")
+        .to_owned();
+    for it in others.iter().take(LISTED) {
+        let (scenario, rules) = (it.target().scenario.name, it.target().rules_name());
+        out += &format!(
+            "  {:<4} {scenario:<18} {rules:<8} {:>3} steps\n",
+            it.property, it.path.steps
+        );
+    }
+    if others.len() > LISTED {
+        out += &format!("  and {} more (--verbose)\n", others.len() - LISTED);
+    }
+    out
+}
+
+fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {
+    let new: Vec<_> = shown.iter().copied().filter(|it| !it.known).collect();
+    let (violated, repaired) = (ids(&new, ", "), repair::ids(&report.runs).join(", "));
+    match (report.is_ok(), modification) {
+        (true, change) if !repaired.is_empty() => {
+            let change = change.as_deref().unwrap_or("the rule change");
+            format!("OK: {change} repairs {repaired} and causes no new violation here")
+        }
+        (true, Some(change)) => format!("OK: {change} causes no new violation here"),
+        (true, None) if shown.is_empty() => "OK: nothing unexpected".to_owned(),
+        (true, None) => "OK: only known violations".to_owned(),
+        (false, _) if new.is_empty() => "INCONCLUSIVE: see above".to_owned(),
+        (false, Some(mutant)) if new.iter().any(|it| kills_mutant(it)) => {
+            format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
+        }
+        (false, Some(change)) => format!("FOUND: {change} violates {violated}"),
+        (false, None) => format!("FOUND: unexpected violation of {violated}"),
+    }
+}
+
+/// Whether it is the violation that the mutant's plan expects.
+fn kills_mutant(violation: &Violation) -> bool {
+    let target = violation.target();
+    target.mutant.is_some()
+        && target
+            .expected_violations()
+            .contains(&violation.found.property)
+}

@@ -1,0 +1,159 @@
+//! Runs and counterexamples as text.
+
+use super::report::{RunReport, Violation};
+use crate::cells::Named;
+use crate::exit::Failure;
+use crate::modes::{Never, Symmetry};
+use crate::output::bold;
+use crate::program;
+use crate::traces::{Cause, Trace, replay, text};
+use fencepost_spec::trace::Expect;
+use fencepost_spec::world::World;
+
+/// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
+pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
+    let mut out = headline(run);
+    out.extend(run.problems().iter().map(|it| format!("  Note: {it}.\n")));
+    for id in &run.repaired {
+        out += &format!("  {id} holds: the changed rules repair it.\n");
+    }
+    let mut violations: Vec<_> = run.violations.iter().collect();
+    violations.sort_by_key(|it| it.path.steps);
+    for it in violations {
+        out += &match named || !it.known {
+            true => counterexample(it, true)?,
+            false => format!(
+                "  {}: known violation in {} steps. Open it: {}\n",
+                it.property, it.path.steps, it.explore
+            ),
+        };
+    }
+    if let Some(met) = &run.met {
+        out += &format!(
+            "  States reachable only with all the faults: {}.\n",
+            met.states
+        );
+    }
+    if let Some(way) = run.observed.met.as_ref().and_then(|met| met.way.as_ref()) {
+        let trace = Trace::new::<World>(run.target, Expect::Holds, &way.actions);
+        out += &text::full(&replay(&trace)?.execution, None);
+    }
+    out.extend(run.symmetry.as_ref().map(symmetry));
+    let stats = &run.stats;
+    if stats.deadlocks > 0 {
+        out += &format!(
+            "  {} of {} terminal states are deadlocks.\n",
+            stats.deadlocks, stats.terminal
+        );
+    }
+    if let Some(never) = run.never.as_ref().filter(|never| !never.is_empty()) {
+        out += &format!("  Actions never taken: {}.\n", never.join(", "));
+    }
+    Ok(format!(
+        "{out}  Bounds: {}.\n  Probability of a fingerprint collision: {:.1e}.\n\n",
+        run.bounds.text, stats.collision_probability
+    ))
+}
+
+fn headline(run: &RunReport) -> String {
+    let stats = &run.stats;
+    let kind = if run.target.fair {
+        ", on fair cycles"
+    } else {
+        ""
+    };
+    let unexpected = match run.unexpected.as_slice() {
+        [] if run.violations.is_empty() => String::new(),
+        [] => " (known)".to_owned(),
+        ids => format!(" (unexpected: {})", ids.join(", ")),
+    };
+    let seed = run.seed.map(|seed| format!(" with seed {seed}"));
+    format!(
+        "{}: {} distinct, {} generated, depth {}, {:.1} s, {}{}, digest {}\n",
+        bold(&format!(
+            "{}{kind}: {}{unexpected}",
+            run.target.title(),
+            stats.verdict
+        )),
+        stats.distinct,
+        stats.generated,
+        stats.depth,
+        stats.seconds,
+        run.mode,
+        seed.unwrap_or_default(),
+        stats.digest
+    )
+}
+
+fn symmetry(symmetry: &Symmetry) -> String {
+    let renamings = match symmetry.renamings.as_slice() {
+        [] => "no interchangeable actors".to_owned(),
+        renamings => renamings.join("; "),
+    };
+    let factor = symmetry
+        .factor
+        .map_or("unknown".to_owned(), |it| format!("{it:.2}"));
+    format!("  Symmetry reduction ({renamings}): factor {factor}.\n")
+}
+
+/// A counterexample with every step, or with its key steps.
+pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String, Failure> {
+    let (trace, id) = (&violation.found.trace, violation.found.property);
+    let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
+    let title = bold(&format!("{} is violated: {}", id.name(), row.name));
+    let mut out = format!("{title}\n  Property: {}\n", row.says);
+    out.extend(Cause::of(trace.target, id, &run).map(|it| format!("  Cause: {it}.\n")));
+    out += &match full {
+        true => format!(
+            "  Source: {}\n{}",
+            row.source,
+            text::full(&run, trace.loop_start())
+        ),
+        false => format!("\n{}", text::brief(&run, Some(id))),
+    };
+    out.extend(text::ending(trace, violation.found.terminal).map(|it| format!("  {it}\n")));
+    if !violation.faults.is_empty() {
+        out += &format!("  Faults needed: {}.\n", violation.faults.join(", "));
+    }
+    let (check, explore, url) = (&violation.check, &violation.explore, &violation.url);
+    if !full {
+        return Ok(format!(
+            "{out}\n{}\nAll {steps} steps:  {check} --verbose\nExplorer:      {explore}\n",
+            text::NAMES
+        ));
+    }
+    if violation.ways.len() > 1 {
+        let last = violation
+            .ways
+            .iter()
+            .filter_map(|it| Some(format!("{} ({} steps)", it.last_action.as_ref()?, it.steps)));
+        out += &format!(
+            "  Violating actions: {}.\n",
+            last.collect::<Vec<_>>().join(", ")
+        );
+    }
+    Ok(format!(
+        "{out}  Open it: {explore}\n  Or, while `{} explore` runs: {url}\n",
+        program::name()
+    ))
+}
+
+/// Lists the actions and cells that no run covered.
+pub(super) fn uncovered(never: &Never) -> String {
+    let mut out = String::new();
+    if !never.actions.is_empty() {
+        out += &format!("Actions that no run took: {}.\n", never.actions.join(", "));
+    }
+    if !never.cells.is_empty() {
+        out += &format!(
+            "{} decision-table cells that no run reached:\n",
+            never.cells.len()
+        );
+        out.extend(
+            Named::by_request(&never.cells)
+                .iter()
+                .map(|it| format!("  {it}\n")),
+        );
+    }
+    out + "\n"
+}

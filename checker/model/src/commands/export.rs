@@ -1,0 +1,36 @@
+//! `fencepost export`: converts a trace to a human-readable format or another tool's.
+
+use crate::args::{Export, Format};
+use crate::exit::{Exit, Failure};
+use crate::export::{Chart, dot, html, itf, json, mermaid, svg};
+use crate::output::say;
+use crate::traces::{Trace, replay};
+
+/// Runs the command. A step that is not enabled is a finding, reported on stderr.
+pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
+    let trace = Trace::read(&args.trace)?;
+    let replay = match replay(&trace) {
+        Ok(run) => run,
+        Err(refused) => {
+            Failure::told(&refused.to_string());
+            return Ok(Exit::Finding);
+        }
+    };
+    let (run, title) = (&replay.execution, &trace.description);
+    let text = match args.format {
+        Format::Html => html::page(&trace, &replay),
+        Format::Mermaid => mermaid(&Chart::of(run), title),
+        Format::Svg => svg(&Chart::of(run), title, "chart"),
+        Format::Dot => dot(run, title),
+        Format::Itf => pretty(&itf(&trace, run))?,
+        Format::Json => pretty(&json(&trace, run))?,
+    };
+    say(&text)?;
+    Ok(Exit::AsExpected)
+}
+
+fn pretty(value: &serde_json::Value) -> Result<String, Failure> {
+    serde_json::to_string_pretty(value)
+        .map(|text| text + "\n")
+        .map_err(|error| Failure::Internal(error.to_string()))
+}

@@ -1,0 +1,217 @@
+//! `fencepost find`: the likeliest run that satisfies a condition.
+
+use crate::args::Own;
+use crate::args::{Find, RulesArg};
+use crate::exit::{Exit, Failure};
+use crate::model::{self, SCENARIOS, Target};
+use crate::numbers::{count, several};
+use crate::output::{bold, say, say_json};
+use crate::program;
+use crate::reachability::{Found, Match, Report, applies, find};
+use crate::select::{self, Run};
+use crate::traces::text::{self, NAMES};
+use fencepost_spec::ask::{Condition, EXAMPLES};
+use fencepost_spec::scenario::{CATALOGUE, Profile};
+use serde::Serialize;
+use std::fmt::Write;
+
+/// Runs the command.
+pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
+    let Some(text) = args.condition.as_deref().filter(|_| !args.list) else {
+        return list(json);
+    };
+    let condition: Condition = text
+        .parse()
+        .map_err(|error: fencepost_spec::ask::NotUnderstood| Failure::Usage(error.to_string()))?;
+    let (report, found) = find(
+        &condition,
+        &targets(args, &condition)?,
+        &args.limits,
+        progress,
+    )?;
+    let saved = found
+        .as_ref()
+        .map(|it| it.trace.save(args.traces.as_deref()));
+    let saved = saved.transpose()?.flatten();
+    if json {
+        say_json(found.is_some(), &Output { report, saved })?;
+    } else {
+        let mut out = describe(&report, found.as_ref(), args.verbose);
+        out.extend(saved.map(|path| format!("Saved:      {path}\n")));
+        say(&(out + found.as_ref().map_or("", |_| NAMES)))?;
+    }
+    Ok(Exit::of_report(found.is_some()))
+}
+
+#[derive(Serialize)]
+struct Output {
+    #[serde(flatten)]
+    report: Report,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    saved: Option<String>,
+}
+
+/// The named targets, or the default profile of the first model that can evaluate the condition.
+fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
+    let mut targets = model::named_targets(&args.scenarios, &args.own.entries()?, args.rules)?;
+    let is_default = targets.is_empty();
+    if is_default {
+        let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
+        targets.extend(scenarios.flat_map(|it| Target::all(*it, args.rules)));
+    }
+    targets.retain(|target| applies(condition, *target));
+    let Some(kind) = targets.first().map(|it| it.scenario.kind) else {
+        return Err(Failure::Usage(format!(
+            "no selected scenario has everything that `{condition:#}` refers to; see `{0} scenarios` and `{0} find --list`",
+            program::name()
+        )));
+    };
+    targets.retain(|it| !is_default || it.scenario.kind == kind);
+    let settings = args.own.settings()?;
+    targets
+        .iter()
+        .map(|it| it.with_settings(&settings))
+        .collect()
+}
+
+/// The named runs of the protocol model, or its default profile.
+pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>, Failure> {
+    let files = own.entries()?;
+    let mut runs = select::runs(scenarios, rules)?;
+    for entry in &files {
+        runs.extend(select::some_runs_of(entry, rules)?);
+    }
+    if scenarios.is_empty() && files.is_empty() {
+        let entries = CATALOGUE
+            .iter()
+            .filter(|entry| entry.profile == Profile::Default);
+        runs.extend(entries.flat_map(|entry| select::runs_of(entry, rules)));
+    }
+    let settings = own.settings()?;
+    Ok(runs
+        .into_iter()
+        .map(|run| Own::changed(run, &settings))
+        .collect())
+}
+
+/// The maximum number of incomplete runs to list.
+const SHOWN: usize = 5;
+
+/// The result of a search of the protocol model, as text.
+pub fn told(report: &Report, found: Option<&Found>, verbose: bool) -> String {
+    describe(report, found.map(|it| &it.matched), verbose)
+}
+
+fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
+    let mut text = format!("{}\n", bold(&report.heading));
+    let within = format!(
+        "{} and {} states",
+        several(report.searched, "run"),
+        count(report.distinct)
+    );
+    let Some(Match { trace, replay }) = found else {
+        let never = match report.incomplete.as_slice() {
+            [] if report.searched == 0 => {
+                "No scenario has all the actors and faults in this condition.".to_owned()
+            }
+            [] => format!("Never, within these bounds: {within}, searched exhaustively."),
+            _ => format!("Inconclusive: not found in {within}, but the search is incomplete."),
+        };
+        let _ = writeln!(text, "  {never}");
+        for run in report.incomplete.iter().take(SHOWN) {
+            let _ = writeln!(text, "  {run}");
+        }
+        if let Some(more) = report
+            .incomplete
+            .len()
+            .checked_sub(SHOWN)
+            .filter(|n| *n > 0)
+        {
+            let _ = writeln!(text, "  and {more} more; --json lists all");
+        }
+        let _ = writeln!(text, "  `{} scenarios` lists the bounds.", program::name());
+        return text;
+    };
+    let (target, run) = (trace.target, &replay.execution);
+    let _ = writeln!(
+        text,
+        "  {} steps in {} under {}: {}\n",
+        run.steps.len(),
+        target.scenario.name,
+        target.rules_name(),
+        target.description()
+    );
+    text += &match verbose {
+        true => text::full(run, None),
+        false => format!(
+            "{}\nAll steps:  {} find \"{}\" {} --verbose\n",
+            text::brief(run, None),
+            program::name(),
+            report.heading,
+            target.arguments()
+        ),
+    };
+    if let Some(url) = &report.url {
+        let _ = writeln!(text, "Explorer:   {} explore, then {url}", program::name());
+    }
+    text
+}
+
+#[derive(Serialize)]
+struct Listed {
+    examples: Vec<Asks>,
+}
+
+#[derive(Serialize)]
+struct Asks {
+    condition: &'static str,
+    says: &'static str,
+    scenario: &'static str,
+    found: bool,
+}
+
+/// Lists the supported queries.
+fn list(json: bool) -> Result<Exit, Failure> {
+    if json {
+        let ask = |it: &fencepost_spec::ask::Example| Asks {
+            condition: it.asks,
+            says: it.says,
+            scenario: it.scenario,
+            found: it.found,
+        };
+        let examples = EXAMPLES.iter().map(ask).collect();
+        say_json(true, &Listed { examples })?;
+        return Ok(Exit::AsExpected);
+    }
+    let mut text = format!("{}\n", bold("Example conditions, each with a scenario"));
+    for it in EXAMPLES {
+        let answer = if it.found { "found in" } else { "never in" };
+        let _ = writeln!(
+            text,
+            "  {}\n      {}: {answer} {}",
+            it.asks, it.says, it.scenario
+        );
+    }
+    text += FORMS;
+    say(&text)?;
+    Ok(Exit::AsExpected)
+}
+
+const FORMS: &str = "
+Conditions are joined by and, or, not and ( ).
+  always X      X holds, and held in every state before
+  ever X        X holds, or held before
+  in the end X  X holds in a terminal state; also written X forever
+  never X       the run ends, and X did not hold at any point
+
+Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P epoch, reader/0 position,
+           group committed offset, group generation; with < <= = != >= >
+Faults     election happened, timer happened: any that `fencepost scenarios` and `fencepost explain` name
+Names      P to S are producers, P0 to P2 the transactions of P, p0, p1, ... the partitions, id 0, id 1, ... the
+           transactional IDs; `it` stands for any one transaction, the same throughout the condition
+Outcomes   P0's commit is requested, P0's abort is acknowledged, P0 has a definite error, its outcome is unknown
+Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED
+Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
+           cluster scenarios likewise add stale-request, rejected-proposal and absent-replica;
+           offsets scenarios have only properties (S6 violated), their faults, and group committed offset
+";

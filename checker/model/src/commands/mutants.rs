@@ -1,0 +1,189 @@
+//! `fencepost mutants`: checks each mutant against its plans, or lists them.
+
+use super::values;
+use crate::args::Mutants;
+use crate::exit::{Exit, Failure};
+use crate::model::{self, MUTANTS, Mutant, MutantPlan};
+use crate::mutation::guards::{self, GuardRow, Shown};
+use crate::mutation::mutants::{Row, Status, Subject, check};
+use crate::output::{bold, print_report, say, say_json};
+use crate::parallel::in_order;
+use serde::Serialize;
+
+#[derive(Serialize)]
+struct Report {
+    seconds: f64,
+    mutants: Vec<Row>,
+    /// Empty if only some mutants were selected.
+    guards: Vec<GuardRow>,
+}
+
+#[derive(Serialize)]
+struct Listing {
+    mutants: Vec<Listed>,
+}
+
+#[derive(Serialize)]
+struct Listed {
+    #[serde(flatten)]
+    subject: Subject,
+    expect: &'static str,
+    property: Option<&'static str>,
+}
+
+/// Runs the command.
+pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Failure> {
+    if args.values {
+        return values::run(args, json);
+    }
+    let mut mutants: Vec<_> = match args.ids.as_slice() {
+        [] => MUTANTS.iter().collect(),
+        ids => ids
+            .iter()
+            .map(|id| model::mutant(id))
+            .collect::<Result<_, _>>()?,
+    };
+    mutants.sort_by_key(|mutant| mutant.kind);
+    let plans = |mutant: &'static Mutant| mutant.plans.iter().map(move |plan| (mutant, plan));
+    let tasks: Vec<_> = mutants.into_iter().flat_map(plans).collect();
+    if args.list {
+        return list(&tasks, json);
+    }
+    let started = std::time::Instant::now();
+    let rows = in_order(
+        args.limits.thread_count(),
+        tasks.len(),
+        |at| check(tasks[at], &args.limits, args.traces.as_deref(), progress),
+        |row| if json { Ok(()) } else { say(&line(row)) },
+    )?;
+    let guards = match args.ids.as_slice() {
+        [] => guards::rows(show_guards(args, progress)?),
+        _ => Vec::new(),
+    };
+    let shown = guards
+        .iter()
+        .flat_map(|guard| &guard.cannot)
+        .all(Shown::holds);
+    let ok = shown && rows.iter().all(|row| row.status != Status::Survived);
+    let report = Report {
+        seconds: started.elapsed().as_secs_f64(),
+        mutants: rows,
+        guards,
+    };
+    print_report(json, ok, &report, summary)
+}
+
+/// Verifies by search the guard rows that claim no violation is possible.
+fn show_guards(args: &Mutants, progress: bool) -> Result<Vec<(&'static str, Shown)>, Failure> {
+    let searches = guards::searches();
+    let show = |at: usize| {
+        let (guard, kind, cannot) = searches[at];
+        let shown = guards::show(kind, cannot, &args.limits, progress)?;
+        Ok((guard.rule, shown))
+    };
+    in_order(args.limits.thread_count(), searches.len(), show, |_| Ok(()))
+}
+
+fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
+    let mutants = tasks.iter().map(|(mutant, plan)| Listed {
+        subject: Subject::of(mutant, plan),
+        expect: Status::from(plan.expected).name(),
+        property: plan.expected.property().map(|id| id.name()),
+    });
+    let mutants: Vec<_> = mutants.collect();
+    if json {
+        say_json(true, &Listing { mutants })?;
+    } else {
+        for it in &mutants {
+            let (columns, property) = (it.subject.columns(), it.property.unwrap_or("-"));
+            say(&format!(
+                "{columns} {} {property}: {}\n",
+                it.expect, it.subject.says
+            ))?;
+        }
+    }
+    Ok(Exit::AsExpected)
+}
+
+fn line(row: &Row) -> String {
+    let property = row.property.unwrap_or("-");
+    let steps = match (row.steps, row.loop_start) {
+        (Some(steps), Some(from)) if steps == from => {
+            format!(" after {from} steps, then stuttering")
+        }
+        (Some(steps), Some(from)) => format!(" after {from} steps, in a cycle of {}", steps - from),
+        (Some(steps), None) => format!(" in {steps} steps"),
+        (None, _) => String::new(),
+    };
+    let reason = row
+        .reason
+        .as_ref()
+        .map_or_else(String::new, |r| format!("  {r}"));
+    format!(
+        "{} {:<10} {property}{steps}, {} states, {:.2} s{reason}\n",
+        row.subject.columns(),
+        row.status.name(),
+        row.distinct,
+        row.seconds
+    )
+}
+
+fn summary(report: &Report) -> String {
+    let count = |status| {
+        report
+            .mutants
+            .iter()
+            .filter(|row| row.status == status)
+            .count()
+    };
+    let parts: Vec<_> = Status::ALL
+        .into_iter()
+        .map(|status| format!("{} {}", count(status), status.name()))
+        .collect();
+    let of_kind = |kind| report.mutants.iter().filter(|row| row.kind == kind).count();
+    let total = format!(
+        "{} in {:.0} s; {} safety, {} liveness",
+        parts.join(", "),
+        report.seconds,
+        of_kind("safety"),
+        of_kind("liveness")
+    );
+    format!("{}{}\n", guards_text(&report.guards), bold(&total))
+}
+
+/// Lists the guards that lack a safety or liveness mutant, with the searches that justify this.
+fn guards_text(guards: &[GuardRow]) -> String {
+    let mut text = String::new();
+    for guard in guards {
+        for shown in &guard.cannot {
+            let verdict = match (shown.complete, shown.breaks.as_slice()) {
+                (false, _) => "INCONCLUSIVE".to_owned(),
+                (true, []) => "holds".to_owned(),
+                (true, broken) => format!("VIOLATES {}", broken.join(", ")),
+            };
+            text += &format!(
+                "{:<36} {:<8} no mutant: {} ({} in {} under {} {verdict}, {} states, {:.2} s)\n",
+                guard.rule,
+                shown.kind,
+                shown.why,
+                shown.mutant,
+                shown.scenario,
+                shown.rules,
+                shown.distinct,
+                shown.seconds
+            );
+        }
+    }
+    if !guards.is_empty() {
+        let both = guards
+            .iter()
+            .filter(|guard| guard.cannot.is_empty())
+            .count();
+        text += &format!(
+            "{} guards: {both} with both a safety and a liveness mutant, {} with one kind ruled out by a bounded search above\n",
+            guards.len(),
+            guards.len() - both
+        );
+    }
+    text
+}

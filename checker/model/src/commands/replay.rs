@@ -1,0 +1,66 @@
+//! `fencepost replay`: runs a trace on the model and compares the result with its header.
+
+use crate::exit::{Exit, Failure};
+use crate::output::{bold, say, say_json};
+use crate::traces::{NotEnabled, Trace, replay, text};
+use serde::Serialize;
+use std::path::Path;
+
+#[derive(Serialize)]
+struct Report<'a> {
+    trace: String,
+    on: &'static str,
+    story: &'a str,
+    scenario: &'static str,
+    rules: &'static str,
+    mutant: Option<&'static str>,
+    expected: String,
+    steps: usize,
+    violations: Vec<&'static str>,
+    not_enabled: Option<&'a NotEnabled>,
+}
+
+pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
+    let trace = Trace::read(path)?;
+    let replayed = replay(&trace);
+    let ok = replayed.as_ref().is_ok_and(|it| it.as_expected);
+    let violated = replayed.iter().flat_map(|it| &it.execution.violated);
+    let report = Report {
+        trace: path.display().to_string(),
+        on: "spec",
+        story: &trace.description,
+        scenario: trace.target.scenario.name,
+        rules: trace.target.rules_name(),
+        mutant: trace.target.mutant_id(),
+        expected: trace.expect.to_string(),
+        steps: trace.lines.len(),
+        violations: violated.map(|id| id.name()).collect(),
+        not_enabled: replayed.as_ref().err(),
+    };
+    if json {
+        say_json(ok, &report)?;
+        return Ok(Exit::of_report(ok));
+    }
+    let body = match &replayed {
+        Err(error) => format!(
+            "{error}\n  Enabled there:\n    {}",
+            error.enabled.join("\n    ")
+        ),
+        Ok(run) => format!(
+            "{}  Violated at the end: {}. Expected: {}: {}.",
+            text::full(&run.execution, trace.loop_start()),
+            match report.violations.as_slice() {
+                [] => "nothing".to_owned(),
+                ids => ids.join(", "),
+            },
+            report.expected,
+            if ok { "as expected" } else { "NOT AS EXPECTED" }
+        ),
+    };
+    let (heading, title) = (bold(report.story), trace.target.title());
+    say(&format!(
+        "{heading}\n  {title}, {} steps\n{body}\n",
+        report.steps
+    ))?;
+    Ok(Exit::of_report(ok))
+}

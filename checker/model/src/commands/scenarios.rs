@@ -1,0 +1,131 @@
+//! `fencepost scenarios`: lists the scenarios, with their bounds and the expected violations under each rule set.
+
+use crate::args::Scenarios;
+use crate::bounds::Bounds;
+use crate::exit::{Exit, Failure};
+use crate::model::{self, Model, SCENARIOS, Target, with_model};
+use crate::output::{bold, say, say_json};
+use fencepost_spec::scenario::Profile;
+use serde::Serialize;
+use std::fmt::Write;
+
+#[derive(Serialize)]
+struct Report {
+    scenarios: Vec<Scenario>,
+}
+
+#[derive(Serialize)]
+struct Scenario {
+    name: &'static str,
+    says: &'static str,
+    profile: &'static str,
+    runs: Vec<Run>,
+}
+
+#[derive(Serialize)]
+struct Run {
+    rules: &'static str,
+    expected_violations: Vec<&'static str>,
+    bounds: Bounds,
+}
+
+/// Runs the command.
+pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
+    if !args.names.is_empty() {
+        return files(&args.names, json);
+    }
+    let report = Report {
+        scenarios: SCENARIOS.iter().copied().map(listed).collect(),
+    };
+    if json {
+        say_json(true, &report)?;
+    } else {
+        for scenario in &report.scenarios {
+            say(&text(scenario))?;
+        }
+    }
+    Ok(Exit::AsExpected)
+}
+
+/// A scenario selected by name.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Named {
+    /// As a file.
+    File { name: &'static str, file: String },
+    /// A scenario of a node with a disk or of group offsets, neither of which has a file format.
+    Listed(Scenario),
+}
+
+#[derive(Serialize)]
+struct AllNamed {
+    scenarios: Vec<Named>,
+}
+
+fn files(names: &[String], json: bool) -> Result<Exit, Failure> {
+    let scenarios: Vec<_> = names
+        .iter()
+        .map(|name| named(name))
+        .collect::<Result<_, _>>()?;
+    if json {
+        say_json(true, &AllNamed { scenarios })?;
+    } else {
+        let texts = scenarios.into_iter().map(|it| match it {
+            Named::File { file, .. } => file,
+            Named::Listed(scenario) => text(&scenario),
+        });
+        say(&texts.collect::<Vec<_>>().join("\n"))?;
+    }
+    Ok(Exit::AsExpected)
+}
+
+fn named(name: &str) -> Result<Named, Failure> {
+    let scenario = model::scenario(name)?;
+    Ok(match scenario.protocol() {
+        Some(entry) => Named::File {
+            name: entry.name,
+            file: entry.file(),
+        },
+        None => Named::Listed(listed(scenario)),
+    })
+}
+
+fn listed(scenario: model::Scenario) -> Scenario {
+    let runs = scenario.runs.iter().map(|(rules, violated)| Run {
+        rules: rules.name(),
+        expected_violations: violated.iter().map(|id| id.name()).collect(),
+        bounds: with_model!(Target::new(scenario, *rules), |model| model.bounds()),
+    });
+    Scenario {
+        name: scenario.name,
+        says: scenario.description,
+        profile: word(scenario.profile),
+        runs: runs.collect(),
+    }
+}
+
+fn word(profile: Profile) -> &'static str {
+    match profile {
+        Profile::Default => "default",
+        Profile::Nightly => "nightly",
+        Profile::Named => "named",
+    }
+}
+
+fn text(scenario: &Scenario) -> String {
+    let mut text = format!(
+        "{} ({})\n  {}\n",
+        bold(scenario.name),
+        scenario.profile,
+        scenario.says
+    );
+    for run in &scenario.runs {
+        let broken = match run.expected_violations.as_slice() {
+            [] => "holds".to_owned(),
+            ids => format!("violates {}", ids.join(", ")),
+        };
+        let _ = writeln!(text, "  {}: {broken}. {}.", run.rules, run.bounds.text);
+    }
+    text.push('\n');
+    text
+}

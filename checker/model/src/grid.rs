@@ -1,0 +1,155 @@
+//! The grid of pairs of faults, as `coverage` prints it and docs/results/fault-combinations.md shows it.
+
+use crate::numbers::several;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::scenario::pairs::{APART, News, Square, reasons};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+/// A pair of faults in the report.
+#[derive(Debug, Serialize)]
+pub(crate) struct Row {
+    /// The one or two faults.
+    faults: Vec<&'static str>,
+    /// The runs in which they interact: the clients and the rule set.
+    meet: Vec<String>,
+    /// Why they never interact.
+    apart: Option<&'static str>,
+    /// The properties that the pair violates and neither fault violates alone.
+    breaks: Vec<Broken>,
+}
+
+#[derive(Debug, Serialize)]
+struct Broken {
+    run: String,
+    properties: Vec<&'static str>,
+    why: Vec<&'static str>,
+}
+
+/// The grid as data: each fault alone, and each pair.
+pub(crate) fn rows() -> Vec<Row> {
+    Square::all().map(|square| Row::of(&square)).collect()
+}
+
+impl Row {
+    fn of(square: &Square) -> Self {
+        let run = |cast: &str, rules: RuleSet| format!("{cast}.{} {}", square.faults, rules.name());
+        let meet = square
+            .meets
+            .iter()
+            .map(|(cast, rules)| run(cast.name(), *rules));
+        let broken = |news: &News| Broken {
+            run: run(news.cast.name(), news.rules),
+            properties: news.breaks.iter().map(|id| id.name()).collect(),
+            why: why(square, news),
+        };
+        Self {
+            faults: square.faults.iter().map(Fault::name).collect(),
+            meet: meet.collect(),
+            apart: square.apart().map(|it| it.why),
+            breaks: square.news.iter().map(broken).collect(),
+        }
+    }
+}
+
+/// Each reason once.
+fn why(square: &Square, news: &News) -> Vec<&'static str> {
+    let ids = news.breaks.iter();
+    let reasons = ids.filter_map(|id| reasons::of(news.strike(square.faults), news.rules, *id));
+    let mut says: Vec<_> = reasons.map(|it| it.says).collect();
+    says.dedup();
+    says
+}
+
+/// The grid as human-readable text.
+pub(crate) fn text() -> String {
+    let squares: Vec<_> = Square::all().collect();
+    let (alone, pairs): (Vec<_>, Vec<_>) = squares.iter().partition(|it| it.faults.count() == 1);
+    let meet = pairs.iter().filter(|it| !it.meets.is_empty()).count();
+    let mut text = format!(
+        "{} of {}: {meet} interact, {} cannot\n\n",
+        several(pairs.len(), "pair"),
+        several(alone.len(), "fault"),
+        pairs.len() - meet
+    );
+    let width = Fault::ALL
+        .iter()
+        .map(|it| it.name().len())
+        .max()
+        .unwrap_or(0);
+    let numbers = 1..=Fault::ALL.len();
+    let tens = numbers.clone().map(|n| {
+        if n % 10 == 0 {
+            (n / 10).to_string()
+        } else {
+            " ".to_owned()
+        }
+    });
+    let ones = numbers.map(|n| (n % 10).to_string());
+    // Writing to a string does not fail.
+    let _ = writeln!(
+        text,
+        "{:width$}    {}",
+        "",
+        tens.collect::<String>().trim_end()
+    );
+    let _ = writeln!(text, "{:width$}    {}", "", ones.collect::<String>());
+    for (number, fault) in (1..).zip(Fault::ALL) {
+        let of_line = |square: &&Square| square.faults.iter().last() == Some(*fault);
+        let mut line: Vec<_> = squares.iter().filter(of_line).collect();
+        // The single fault comes last in its line.
+        line.sort_by_key(|square| square.faults.count() == 1);
+        let signs: String = line.into_iter().map(Square::sign).collect();
+        let _ = writeln!(text, "{number:>2} {:width$} {signs}", fault.name());
+    }
+    text += "\n. no new violation   1, 2 a new violation under that transaction.version   * under both\nu in an upgrade from 1 \
+     to 2   - the faults cannot interact   Last cell of a row: the fault alone\n";
+    text + &apart() + &broken(&squares)
+}
+
+fn apart() -> String {
+    let mut text = "\nFaults that cannot interact:\n".to_owned();
+    for row in APART {
+        let others: Vec<_> = row.others.iter().map(|it| it.name()).collect();
+        let except: Vec<_> = row.except.iter().map(|it| it.name()).collect();
+        let with = match (others.is_empty(), except.is_empty()) {
+            (false, _) => format!(" and {}", others.join(", ")),
+            (true, false) => format!(" and all but {}", except.join(", ")),
+            (true, true) => " and any other".to_owned(),
+        };
+        let _ = writeln!(text, "  {}{with}: {}", row.one.name(), row.why);
+    }
+    text
+}
+
+/// The violations caused by fault pairs, grouped by reason.
+fn broken(squares: &[Square]) -> String {
+    let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for square in squares.iter().filter(|it| it.faults.count() == 2) {
+        for news in &square.news {
+            let ids: Vec<_> = news.breaks.iter().map(|id| id.name()).collect();
+            let run = format!(
+                "{}.{} {}",
+                news.cast.name(),
+                square.faults,
+                news.rules.name()
+            );
+            for why in why(square, news) {
+                by_reason
+                    .entry(why)
+                    .or_default()
+                    .push(format!("{run} {}", ids.join(" ")));
+            }
+        }
+    }
+    if by_reason.is_empty() {
+        return String::new();
+    }
+    let mut text = "\nViolations that need both faults:\n".to_owned();
+    for (why, runs) in by_reason {
+        let _ = writeln!(text, "  {why}\n    {}", runs.join("\n    "));
+    }
+    text
+}

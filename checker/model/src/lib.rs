@@ -1,0 +1,35 @@
+//! The commands that need only the model, shared by the `fencepost` and `fencepost-model` binaries. Not a stable API.
+//!
+//! `model` puts the four models behind one trait. `search`, `reachability` and `traces` run them and return results that no
+//! longer depend on the model. `commands` and `export` present those results.
+//!
+//! The first verdict waits for this crate's build, so it must not depend on the implementation or the conformance suite.
+
+#![doc(hidden)]
+#![warn(unreachable_pub)]
+
+pub mod address;
+pub mod args;
+mod bounds;
+pub mod builtin_traces;
+mod cells;
+pub mod commands;
+pub mod exit;
+pub mod export;
+pub mod file_kind;
+mod grid;
+pub mod input;
+pub mod model;
+mod modes;
+mod mutation;
+pub mod numbers;
+pub mod output;
+pub mod parallel;
+pub mod program;
+pub mod progress;
+pub mod reachability;
+pub mod run;
+pub mod search;
+pub mod select;
+pub mod tables;
+pub mod traces;

@@ -1,0 +1,170 @@
+//! The interface that the commands require of a model.
+
+use super::catalogue::{Mutant, Source};
+use super::target::Target;
+use crate::bounds::Bounds;
+use crate::exit::Failure;
+use crate::modes::{Codec, How, Kept, Observed, Plan};
+use fencepost_runs::Answer;
+use fencepost_search::{
+    Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
+};
+use fencepost_spec::ask::{Asked, Observable};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::properties::{Id, NAMES, Place};
+use fencepost_spec::trace::{Expect, Fact, Line};
+use std::fmt::Debug;
+
+pub(super) type SearchResult<S, A> = Result<(Outcome<S, A>, Observed), Failure>;
+
+/// A model with one initial state, its catalogue, its properties and its text forms.
+pub trait Model:
+    SearchModel<Action: Copy + Debug + PartialEq + Sync> + Observable + Send + 'static
+{
+    /// The type of its catalogue entries.
+    type Entry;
+
+    /// How states are stored in checkpoints; `None` for a model too small to need them.
+    const CODEC: Option<Codec<Self::State>> = None;
+
+    fn scenarios() -> Vec<Source>;
+
+    fn mutants() -> Vec<Mutant>;
+
+    fn build(entry: &'static Self::Entry, target: Target) -> Self;
+
+    /// The same model without the target's mutant and rule changes.
+    fn unmodified(entry: &'static Self::Entry, target: Target) -> Self {
+        Self::build(
+            entry,
+            Target {
+                mutant: None,
+                ..target
+            },
+        )
+    }
+
+    fn bounds(&self) -> Bounds;
+
+    /// The invariants that a state violates, as a mask of [`Id::bit`]s.
+    fn violations(&self, state: &Self::State) -> u32;
+
+    /// The properties that a state violates if it has no successor.
+    fn terminal_violations(&self, _: &Self::State) -> u32 {
+        0
+    }
+
+    /// An action as a line of a trace file.
+    fn line(action: &Self::Action) -> Line;
+
+    /// An action in prose; `brief` omits the minor fields.
+    fn sentence(action: &Self::Action, brief: bool) -> String;
+
+    fn facts(state: &Self::State) -> Vec<Fact>;
+
+    /// The total of the remaining fault budgets. A step that lowers it is a fault.
+    fn faults_left(state: &Self::State) -> u32;
+
+    /// The name under which a search groups counterexamples by their last action, if it does.
+    fn action_name(_: &Self::Action) -> Option<String> {
+        None
+    }
+
+    /// The result of the request that an action handles, if it handles one.
+    fn result(&self, _: &Self::State, _: &Self::Action) -> Option<ErrorCode> {
+        None
+    }
+
+    /// The responses that an action sends, each as the line that delivers it.
+    fn responses(&self, _: &Self::State, _: &Self::Action) -> Vec<Line> {
+        Vec::new()
+    }
+
+    /// The records for which a violated property fails.
+    fn blamed(&self, _: &Self::State, _: Id) -> Vec<Place> {
+        Vec::new()
+    }
+
+    /// Whether a run is the witness or the lasso that a trace header claims.
+    fn confirms(&self, _: &Expect, _: &[Self::Action], _: &[Self::State]) -> bool {
+        false
+    }
+
+    /// Checks every property; without a plan, breadth first and in memory.
+    fn search(
+        &self,
+        target: Target,
+        plan: Option<&Plan>,
+        options: &Options,
+    ) -> SearchResult<Self::State, Self::Action> {
+        let checks = Checks::new(
+            NAMES.iter().copied(),
+            |model: &Self, state| u64::from(model.violations(state)),
+            |model: &Self, state| u64::from(model.terminal_violations(state)),
+        )?
+        .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None));
+        let checkpoint = match plan.zip(Self::CODEC) {
+            Some((plan, codec)) => Kept::of(plan, &target.title(), target.title(), codec)?,
+            None => None,
+        };
+        let minimised = |mut outcome: Outcome<_, _>| {
+            for hit in &mut outcome.violations {
+                *hit = hit.minimised(self, &checks);
+            }
+            outcome
+        };
+        let outcome = match (plan.map(|plan| &plan.how), checkpoint) {
+            (Some(How::Dfs), _) => minimised(run_dfs(self, &checks, options)),
+            (Some(How::Simulate(walks)), _) => {
+                minimised(run_simulation(self, &checks, options, *walks))
+            }
+            (Some(How::Bfs(_)) | None, None) => run_bfs(self, &checks, options),
+            (Some(How::Bfs(_)) | None, Some(kept)) => {
+                run_bfs_within(self, &checks, options, &kept.storage, kept.visited_memory)
+                    .map_err(|source| kept.failed(source))?
+            }
+        };
+        Ok((outcome, Observed::default()))
+    }
+
+    /// Searches for the shortest run that satisfies a condition.
+    fn find(
+        query: &Asked<Self>,
+        options: &Options,
+    ) -> Result<Answer<Self::State, Self::Action>, Failure> {
+        Ok(fencepost_runs::find_in(query, options)?)
+    }
+
+    /// The enabled actions with their successors. Explorer URLs are indexes into this list.
+    fn successors(&self, state: &Self::State) -> Vec<(Self::Action, Self::State)> {
+        let mut actions = Vec::new();
+        self.actions(state, &mut actions);
+        let take = |action| Some((action, self.next_state(state, action)?));
+        actions.into_iter().filter_map(take).collect()
+    }
+
+    /// The properties that a run's last state violates, including terminal properties if it has no successor.
+    fn final_violations(&self, state: &Self::State) -> u32 {
+        let mut actions = Vec::new();
+        self.actions(state, &mut actions);
+        let is_disabled = |action| self.next_state(state, action).is_none();
+        match actions.into_iter().all(is_disabled) {
+            true => self.violations(state) | self.terminal_violations(state),
+            false => self.violations(state),
+        }
+    }
+}
+
+/// Splits a printed action, `ACTOR VERB KEY=VALUE...`.
+pub(super) fn split_line(text: &str) -> Line {
+    let mut words = text.split(' ');
+    let field = |(key, value): (&str, &str)| (key.to_owned(), value.to_owned());
+    Line {
+        actor: words.next().unwrap_or_default().to_owned(),
+        verb: words.next().unwrap_or_default().to_owned(),
+        fields: words
+            .filter_map(|it| it.split_once('='))
+            .map(field)
+            .collect(),
+    }
+}

@@ -1,0 +1,129 @@
+//! The list of models, and lookup by name across all of them.
+
+use super::catalogue::{Mutant, MutantPlan, Scenario, Source};
+use super::interface::Model;
+use super::target::Target;
+use crate::args::RulesArg;
+use crate::exit::Failure;
+use crate::select;
+use fencepost_spec::cluster::Cluster;
+use fencepost_spec::journal::Node;
+use fencepost_spec::offsets::Group;
+use fencepost_spec::scenario::Entry;
+use fencepost_spec::world::World;
+use std::sync::LazyLock;
+
+/// Builds a target's model and evaluates an expression that is generic in it. A second name binds the catalogue entry.
+#[macro_export]
+macro_rules! with_model {
+    ($target:expr, |$model:ident| $body:expr) => {
+        $crate::with_model!($target, |$model, entry| $body)
+    };
+    ($target:expr, |$model:ident, $entry:ident| $body:expr) => {
+        match $target.scenario.source {
+            $crate::model::Source::Protocol($entry) => {
+                let $model = fencepost_spec::world::World::build($entry, $target);
+                $body
+            }
+            $crate::model::Source::Journal($entry) => {
+                let $model = fencepost_spec::journal::Node::build($entry, $target);
+                $body
+            }
+            $crate::model::Source::Cluster($entry) => {
+                let $model = fencepost_spec::cluster::Cluster::build($entry, $target);
+                $body
+            }
+            $crate::model::Source::Offsets($entry) => {
+                let $model = fencepost_spec::offsets::Group::build($entry, $target);
+                $body
+            }
+        }
+    };
+}
+
+pub use with_model;
+
+pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {
+    let all = [
+        World::scenarios(),
+        Node::scenarios(),
+        Group::scenarios(),
+        Cluster::scenarios(),
+    ];
+    all.into_iter().flatten().map(Scenario::from).collect()
+});
+
+pub static MUTANTS: LazyLock<Vec<Mutant>> = LazyLock::new(|| {
+    let all = [
+        World::mutants(),
+        Node::mutants(),
+        Group::mutants(),
+        Cluster::mutants(),
+    ];
+    all.into_iter().flatten().collect()
+});
+
+pub fn built_in(name: &str) -> Option<Scenario> {
+    SCENARIOS
+        .iter()
+        .copied()
+        .find(|it| it.name.eq_ignore_ascii_case(name))
+}
+
+/// A built-in scenario, a fault combination, or a scenario defined inline.
+pub fn scenario(name: &str) -> Result<Scenario, Failure> {
+    match built_in(name) {
+        Some(scenario) => Ok(scenario),
+        None if name.contains(':') || select::is_known(name) => {
+            Ok(Source::Protocol(select::scenario(name)?).into())
+        }
+        None => Err(select::no_scenario(
+            name,
+            SCENARIOS.iter().map(|it| it.name),
+        )),
+    }
+}
+
+pub fn mutant(id: &str) -> Result<&'static Mutant, Failure> {
+    let found = MUTANTS.iter().find(|it| it.id.eq_ignore_ascii_case(id));
+    found.ok_or_else(|| Failure::unknown("mutant", id, MUTANTS.iter().map(|it| it.id)))
+}
+
+/// The targets of named scenarios and of scenario files. Each must run under one of the selected rule sets.
+pub fn named_targets(
+    names: &[String],
+    files: &[&'static Entry],
+    rules: RulesArg,
+) -> Result<Vec<Target>, Failure> {
+    let mut targets = Vec::new();
+    for name in names {
+        if select::is_known(name) {
+            // A fault combination can stand for several scenarios.
+            let runs = select::runs(std::slice::from_ref(name), rules)?;
+            targets.extend(runs.into_iter().map(Target::from));
+            continue;
+        }
+        let scenario = scenario(name)?;
+        if Target::all(scenario, rules).next().is_none() {
+            return Err(select::not_under_these(scenario.name, scenario.rule_sets()));
+        }
+        targets.extend(Target::all(scenario, rules));
+    }
+    for entry in files {
+        targets.extend(
+            select::some_runs_of(entry, rules)?
+                .into_iter()
+                .map(Target::from),
+        );
+    }
+    targets.sort_by_key(|target| target.scenario.kind);
+    Ok(targets)
+}
+
+impl MutantPlan {
+    pub fn target(&self, mutant: &'static Mutant) -> Result<Target, Failure> {
+        let mut target = Target::new(scenario(self.scenario)?, self.rules);
+        target.fair = self.fair;
+        target.with_mutant(Some(mutant))
+    }
+}

@@ -1,0 +1,190 @@
+//! Everything that determines one state space.
+
+use super::catalogue::{Expected, Mutant, Scenario, Source};
+use crate::args::RulesArg;
+use crate::args::user_inputs;
+use crate::exit::Failure;
+use crate::run;
+use crate::select::Run;
+use fencepost_spec::fault::Budgets;
+use fencepost_spec::properties::Id;
+use fencepost_spec::properties::fair::{FAIR_SCENARIOS, ON_CYCLES};
+use fencepost_spec::rules::Setting;
+use fencepost_spec::scenario::{Entry, RuleSet};
+
+/// A scenario under a rule set, optionally with a mutant.
+#[derive(Clone, Copy, Debug)]
+pub struct Target {
+    pub scenario: Scenario,
+    pub rules: RuleSet,
+    pub mutant: Option<&'static Mutant>,
+    /// The guard that masks an equivalent mutant, if it is disabled too.
+    pub disabled_guard: Option<&'static str>,
+    /// Whether liveness is checked on fair cycles. Retriable errors are then sent instead of delaying the request.
+    pub fair: bool,
+}
+
+impl From<Run> for Target {
+    fn from((entry, rules): Run) -> Self {
+        Self::new(Source::Protocol(entry).into(), rules)
+    }
+}
+
+impl Target {
+    pub fn new(scenario: Scenario, rules: RuleSet) -> Self {
+        Self {
+            scenario,
+            rules,
+            mutant: None,
+            disabled_guard: None,
+            fair: false,
+        }
+    }
+
+    /// A scenario under each of the selected rule sets that it supports.
+    pub fn all(scenario: Scenario, selected: RulesArg) -> impl Iterator<Item = Self> {
+        let sets = scenario
+            .rule_sets()
+            .filter(move |rules| selected.sets().contains(rules));
+        sets.map(move |rules| Self::new(scenario, rules).edited(|it| selected.applied_to(it)))
+    }
+
+    /// Fails if the mutant belongs to another model.
+    pub fn with_mutant(self, mutant: Option<&'static Mutant>) -> Result<Self, Failure> {
+        match mutant {
+            Some(mutant) if mutant.kind != self.scenario.kind => Err(Failure::Usage(format!(
+                "mutant {} belongs to the {} model, but scenario `{}` to the {} model",
+                mutant.id,
+                mutant.kind.name(),
+                self.scenario.name,
+                self.scenario.kind.name()
+            ))),
+            _ => Ok(Self { mutant, ..self }),
+        }
+    }
+
+    /// Fails if the model's rules cannot be changed.
+    pub fn with_settings(self, settings: &[Setting]) -> Result<Self, Failure> {
+        if self.protocol().is_none() && !settings.is_empty() {
+            return Err(Failure::Usage(format!(
+                "--rule applies to the protocol model, but scenario `{}` belongs to the {} model",
+                self.scenario.name,
+                self.scenario.kind.name()
+            )));
+        }
+        Ok(self.edited(|entry| entry.with_settings(settings)))
+    }
+
+    pub fn with_faults(self, budgets: Budgets) -> Self {
+        self.edited(|entry| entry.with_faults(budgets))
+    }
+
+    fn edited(mut self, edit: impl FnOnce(&'static Entry) -> &'static Entry) -> Self {
+        if let Some(entry) = self.scenario.protocol() {
+            self.scenario = Source::Protocol(edit(entry)).into();
+        }
+        self
+    }
+
+    /// Its counterpart for the liveness check, if the scenario has one.
+    pub fn on_fair_cycles(self) -> Option<Self> {
+        FAIR_SCENARIOS
+            .contains(&self.scenario.name)
+            .then_some(Self { fair: true, ..self })
+    }
+
+    /// Whether it disables the guard that a mutant's plan for this scenario and rule set names.
+    pub fn disables(self, guard: &str, scenario: &str, rules: RuleSet) -> bool {
+        self.disabled_guard == Some(guard) && self.scenario.name == scenario && self.rules == rules
+    }
+
+    pub fn protocol(self) -> Option<Run> {
+        Some((self.scenario.protocol()?, self.rules))
+    }
+
+    /// The value of `--rules` that selects it.
+    pub fn rules_name(self) -> &'static str {
+        let entry = self.scenario.protocol();
+        entry.map_or(self.rules.name(), |it| it.rules_name(self.rules))
+    }
+
+    pub fn mutant_id(self) -> Option<&'static str> {
+        self.mutant.map(|mutant| mutant.id)
+    }
+
+    /// The changed rules, as `KEY=VALUE`.
+    pub fn changed_rules(self) -> Vec<String> {
+        let settings = self
+            .scenario
+            .protocol()
+            .into_iter()
+            .flat_map(Entry::settings);
+        settings.map(ToString::to_string).collect()
+    }
+
+    /// The mutant's id, or else the changed rules; `None` under the unmodified rules.
+    pub fn modification(self) -> Option<String> {
+        self.mutant_id()
+            .map(str::to_owned)
+            .or_else(|| run::changes(self.scenario.protocol()?))
+    }
+
+    pub fn description(self) -> &'static str {
+        self.mutant
+            .map_or(self.scenario.description, |it| it.description)
+    }
+
+    /// Its name in titles, progress lines and checkpoints.
+    pub fn title(self) -> String {
+        let changed = self.changed_rules();
+        let words = self
+            .mutant_id()
+            .into_iter()
+            .chain([self.scenario.name, self.rules_name()]);
+        let mut words: Vec<&str> = words.collect();
+        words.extend(changed.iter().map(String::as_str));
+        words.join(" ")
+    }
+
+    /// The command-line arguments that select it.
+    pub fn arguments(self) -> String {
+        let scenario = self
+            .scenario
+            .protocol()
+            .map_or_else(|| self.scenario.name.to_owned(), user_inputs::argument);
+        let mutant = self.mutant_id().map(|id| format!(" --mutant {id}"));
+        format!(
+            "{scenario} --rules {}{}",
+            self.rules_name(),
+            mutant.unwrap_or_default()
+        )
+    }
+
+    /// The properties that the unmodified rules are known to violate.
+    pub fn known_violations(self) -> Vec<Id> {
+        let runs = self
+            .scenario
+            .runs
+            .iter()
+            .filter(|(rules, _)| *rules == self.rules);
+        let ids = runs.flat_map(|(_, ids)| ids.iter().copied());
+        ids.filter(|id| !self.fair || ON_CYCLES.contains(id))
+            .collect()
+    }
+
+    /// The properties that the mutant is expected to violate here; without one, the known violations.
+    pub fn expected_violations(self) -> Vec<Id> {
+        let Some(mutant) = self.mutant else {
+            return self.known_violations();
+        };
+        let here = (self.scenario.name, self.rules, self.fair);
+        let plans = mutant
+            .plans
+            .iter()
+            .filter(|plan| (plan.scenario, plan.rules, plan.fair) == here);
+        let violating = plans.filter(|plan| !matches!(plan.expected, Expected::Equivalent(..)));
+        violating
+            .filter_map(|plan| plan.expected.property())
+            .collect()
+    }
+}

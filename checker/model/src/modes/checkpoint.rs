@@ -1,0 +1,77 @@
+//! The on-disk storage of a search.
+
+use super::plan::{How, Plan};
+use crate::exit::Failure;
+use fencepost_search::{Spill, Storage, StorageError};
+use tempfile::TempDir;
+
+/// The functions that serialise and deserialise a state.
+pub(crate) type Codec<S> = (fn(&S, &mut Vec<u8>), fn(&[u8]) -> Option<S>);
+
+/// The on-disk storage of a search.
+pub(crate) struct Kept<S> {
+    /// The storage configuration for the engine.
+    pub storage: Storage<S>,
+    /// The budget of the visited set, in bytes.
+    pub visited_memory: Option<usize>,
+    /// Without checkpoints, a temporary directory that is deleted after the search.
+    _temporary: Option<TempDir>,
+}
+
+impl<S> Kept<S> {
+    /// The storage for the named run; `None` if everything stays in memory. `label` identifies what is searched. A run without a
+    /// checkpoint starts from scratch.
+    pub(crate) fn of(
+        plan: &Plan,
+        name: &str,
+        label: String,
+        (encode, decode): Codec<S>,
+    ) -> Result<Option<Self>, Failure> {
+        let (directory, resume, temporary) = match &plan.how {
+            How::Bfs(Some(store)) => {
+                let directory = store.folder(name);
+                let resume = store.resume && directory.is_dir();
+                (directory, resume, None)
+            }
+            How::Bfs(None) if plan.spill.is_some() || plan.visited_memory.is_some() => {
+                let folder = tempfile::tempdir().map_err(|source| Failure::File {
+                    verb: "write",
+                    path: std::env::temp_dir().display().to_string(),
+                    source,
+                })?;
+                (folder.path().to_owned(), false, Some(folder))
+            }
+            How::Bfs(None) | How::Dfs | How::Simulate(_) => return Ok(None),
+        };
+        let spill = plan.spill.map(|keep| Spill {
+            keep,
+            encode,
+            decode,
+        });
+        Ok(Some(Self {
+            storage: Storage {
+                directory,
+                label,
+                resume,
+                spill,
+            },
+            visited_memory: plan.visited_memory,
+            _temporary: temporary,
+        }))
+    }
+
+    /// Converts a storage error to a command failure.
+    pub(crate) fn failed(&self, source: StorageError) -> Failure {
+        match source {
+            StorageError::Io { path, source } if !self.storage.resume => Failure::File {
+                verb: "write",
+                path: path.display().to_string(),
+                source,
+            },
+            source => Failure::Checkpoint {
+                run: self.storage.label.clone(),
+                source,
+            },
+        }
+    }
+}

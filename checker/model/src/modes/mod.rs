@@ -1,0 +1,128 @@
+//! The search modes of `fencepost check`: breadth first, depth first or random walks, with optional checkpoints and symmetry
+//! reduction.
+
+mod checkpoint;
+mod never;
+mod orbits;
+mod plan;
+
+pub(crate) use checkpoint::{Codec, Kept};
+pub(crate) use fencepost_runs::watched::Seen;
+pub(crate) use never::Never;
+pub(crate) use orbits::Symmetry;
+pub(crate) use plan::{How, Plan};
+
+use crate::exit::Failure;
+use crate::run::Found;
+use crate::select::Run;
+use fencepost_runs::watched::{self, Watched};
+use fencepost_runs::{Met, Together};
+use fencepost_search::Options;
+use fencepost_spec::fault::Budgets;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::pairs::reasons;
+use fencepost_spec::world::{State, World};
+use orbits::Orbits;
+
+/// The data that an instrumented search of the protocol model records besides its verdict.
+#[derive(Default)]
+pub struct Observed {
+    /// Whether the search resumed from a checkpoint, and so covered only the remaining states.
+    pub resumed: bool,
+    /// The actions and decision-table cells that were covered.
+    pub seen: Option<Seen>,
+    /// Actions that the scenario allows but that were never taken.
+    pub never: Option<Vec<String>>,
+    /// With fault sampling, the fault budgets of each counterexample.
+    pub sampled_faults: Vec<Budgets>,
+    /// The effect of symmetry reduction, if enabled.
+    pub symmetry: Option<Symmetry>,
+    /// The interaction of a fault pair. `None` for other runs, and unless the search was a simulation or a complete in-memory
+    /// breadth-first search without symmetry reduction.
+    pub met: Option<Met>,
+    /// With fault sampling, the fault combinations that were covered.
+    pub together: Option<Together>,
+}
+
+/// Searches a run as planned.
+///
+/// # Errors
+/// [`Failure`] for a checkpoint that cannot be used.
+pub(crate) fn search(
+    plan: &Plan,
+    run: Run,
+    name: &str,
+    world: World,
+    options: &Options,
+) -> Result<(Found, Observed), Failure> {
+    let orbits = plan.symmetry.then(|| Orbits::of(&world));
+    let mut checks = watched::checks()?;
+    if let Some(orbits) = &orbits {
+        checks = orbits.reduce(checks)?;
+    }
+    let watched = Watched::new(world);
+    let (mut resumed, mut met, mut together) = (false, None, None);
+    let codec = (State::encode as _, State::decode as _);
+    let kept = Kept::of(plan, name, label(plan, run, name), codec)?;
+    let found = match (&plan.how, &kept) {
+        (How::Bfs(_), Some(kept)) => {
+            resumed = kept.storage.resume;
+            let found = watched.search_within(&checks, options, &kept.storage, kept.visited_memory);
+            found.map_err(|source| kept.failed(source))?
+        }
+        (How::Bfs(_), None) => match run.0.strike().filter(|_| !plan.symmetry) {
+            Some(pair) => {
+                let asked = (pair.faults, plan.tells);
+                let (found, together) = watched.search_meeting(&checks, options, asked)?;
+                met = Some(together);
+                found
+            }
+            None => watched.search(&checks, options),
+        },
+        (How::Dfs, _) => watched.search_depth_first(&checks, options),
+        (How::Simulate(walks), _) => match run.0.strike() {
+            Some(strike) => {
+                let (found, together) = watched.walk_until_met(options, *walks, strike.faults)?;
+                met = Some(together);
+                found
+            }
+            None if watched.has_many_faults() => {
+                let known = |faults| mask(&reasons::breaks(faults, run.1));
+                let (found, struck) = watched.walk_with_few_faults(options, *walks, known)?;
+                together = Some(struck);
+                found
+            }
+            None => watched.simulate(&checks, options, *walks),
+        },
+    };
+    let seen = (!resumed).then(|| watched.seen());
+    let sampled_hits = found.violations.iter().filter(|_| together.is_some());
+    let sampled = matches!(plan.how, How::Simulate(_));
+    let observed = Observed {
+        resumed,
+        never: seen
+            .as_ref()
+            .map(|seen| never::never(&watched.world.scenario, seen)),
+        seen,
+        sampled_faults: sampled_hits
+            .map(|hit| hit.trace.states[0].budgets)
+            .collect(),
+        met: met.filter(|_| sampled || found.incomplete.is_none()),
+        together,
+        symmetry: orbits.map(|orbits| orbits.report(found.distinct, !sampled && !resumed)),
+    };
+    Ok((found, observed))
+}
+
+fn mask(ids: &[Id]) -> u32 {
+    ids.iter().fold(0, |mask, id| mask | id.bit())
+}
+
+/// Identifies a checkpoint's run. For a user-defined scenario it includes the whole definition, which the user may edit.
+fn label(plan: &Plan, run: Run, name: &str) -> String {
+    let symmetry = if plan.symmetry { " with symmetry" } else { "" };
+    match run.0.is_built_in() {
+        true => format!("{name}{symmetry}"),
+        false => format!("{name}: {}{symmetry}", run.0.word()),
+    }
+}

@@ -1,0 +1,52 @@
+//! Coverage gaps of one run or of all runs: actions never taken, and decision-table cells never hit.
+
+use super::watched::Seen;
+use crate::cells::Named;
+use crate::tables;
+use fencepost_spec::scenario::Scenario;
+use fencepost_spec::trace::fault_verb;
+use fencepost_spec::trace::vocabulary::VERBS;
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// The coverage gaps of all runs combined.
+#[derive(Debug, Serialize)]
+pub(crate) struct Never {
+    /// Verbs of the vocabulary.
+    pub actions: Vec<String>,
+    /// Cells that `fencepost table` prints.
+    pub cells: Vec<Named>,
+}
+
+impl Never {
+    /// The gaps in this coverage.
+    pub(crate) fn of(seen: &Seen) -> Self {
+        let printed = tables::printed();
+        let cells = printed.iter().filter(|cell| !seen.cells.contains(cell));
+        Self {
+            actions: names((0..VERBS.len()).filter(|verb| !seen.taken.contains(verb))),
+            cells: cells.map(Named::from).collect(),
+        }
+    }
+}
+
+/// The possible actions that a run never took: those tried in some state but enabled in none, and faults with an unused budget.
+pub(super) fn never(scenario: &Scenario, seen: &Seen) -> Vec<String> {
+    let faults = scenario
+        .budgets
+        .iter()
+        .filter_map(|(fault, _)| fault_verb(fault));
+    let possible: BTreeSet<_> = seen.tried.iter().copied().chain(faults).collect();
+    // The `prepare` action is tried even if no producer uses two-phase commit.
+    let two_phase = scenario.workloads.iter().any(|w| w.two_phase);
+    let may = |verb: &usize| two_phase || VERBS[*verb].word != "prepare";
+    names(
+        possible
+            .into_iter()
+            .filter(|verb| may(verb) && !seen.taken.contains(verb)),
+    )
+}
+
+fn names(verbs: impl Iterator<Item = usize>) -> Vec<String> {
+    verbs.map(|verb| VERBS[verb].name()).collect()
+}

@@ -1,0 +1,172 @@
+//! The runs in which rule values are tested, and which of them can distinguish a value from Kafka's.
+
+use super::value::Value;
+use crate::args::Limits;
+use crate::exit::Failure;
+use crate::run;
+use crate::select::Run;
+use fencepost_search::Digest;
+use fencepost_spec::coordinator::{EndTxnCell, EndTxnRow};
+use fencepost_spec::coverage::{Cell, CellState};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::mutants::{MUTANTS, Mutant};
+use fencepost_spec::precedence::Precedence;
+use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
+use fencepost_spec::types::TransactionVersion;
+use std::collections::{BTreeSet, HashSet};
+
+/// Scenarios that cover what the default set does not: cells of the EndTxn tables, group members whose transaction has timed out
+/// after they lost their input, and an abort under a new producer ID before the previous transaction has completed.
+const MORE: [&str; 6] = [
+    "rotation-deleted-topic",
+    "alone.resent-request.election",
+    "two.election.upgrade",
+    "group.timer.rebalance",
+    "group.timer.member-expiry",
+    "group.timer.static-replacement",
+];
+
+/// The runs in which values are tried.
+#[derive(Default)]
+pub(crate) struct Grounds {
+    runs: Vec<Ground>,
+}
+
+/// A run under Kafka's rules.
+#[derive(Clone)]
+pub(crate) struct Ground {
+    /// The run.
+    pub run: Run,
+    /// The digest of its states. `None` for a run that is used only if a catalogued mutant changes the same rule.
+    pub digest: Option<Digest>,
+    /// Whether its search was exhaustive.
+    complete: bool,
+    /// The decision-table cells that it hits.
+    cells: BTreeSet<Cell>,
+    /// The guard orders under which some request gets a different response.
+    contested: HashSet<Precedence>,
+}
+
+impl Grounds {
+    /// The default set, a few [`MORE`], and the runs that only mutants use, most of which have no violation without a mutant.
+    pub(crate) fn new(values: &[Value], limits: &Limits) -> Result<Self, Failure> {
+        let default = CATALOGUE.iter().filter(|it| it.profile == Profile::Default);
+        let more = MORE.into_iter().filter_map(find);
+        let mut runs: Vec<Run> = default.chain(more).flat_map(runs_of).collect();
+        let searched = runs.len();
+        runs.extend(of_mutants());
+        let orders: Vec<_> = values.iter().filter_map(Value::order).collect();
+        let has_rules = orders.len() < values.len();
+        let ground = |at: usize| -> Result<_, Failure> {
+            let run = runs[at];
+            let options = run::options(&run::name(run, None), limits, 1, false);
+            let world = run::world(run, None);
+            let mut ground = Ground {
+                run,
+                digest: None,
+                complete: true,
+                cells: BTreeSet::new(),
+                contested: HashSet::new(),
+            };
+            if has_rules && at < searched {
+                let (found, cells) = fencepost_runs::cells(&world, &options);
+                ground.digest = Some(found.digest);
+                ground.complete &= found.incomplete.is_none();
+                ground.cells = cells.into_keys().collect();
+            }
+            if !orders.is_empty() {
+                let (found, contested) = fencepost_runs::contested(&world, &orders, &options);
+                ground.digest = Some(found.digest).filter(|_| at < searched);
+                ground.complete &= found.incomplete.is_none();
+                ground.contested = contested;
+            }
+            Ok(ground)
+        };
+        let threads = limits.thread_count();
+        let runs = crate::parallel::in_order(threads, runs.len(), ground, |_| Ok(()))?;
+        Ok(Self { runs })
+    }
+
+    /// Whether every search was exhaustive, so that no difference between a value and Kafka's can have been missed.
+    pub(crate) fn are_complete(&self) -> bool {
+        self.runs.iter().all(|ground| ground.complete)
+    }
+
+    /// The runs that this value can affect. A single cell's value is tested only in runs that hit the cell, and a guard order
+    /// only in runs where it changes some response.
+    pub(crate) fn of(&self, value: &Value) -> Vec<&Ground> {
+        match value {
+            Value::Rule(setting) => self.of_rule(setting),
+            Value::Order(swap) => {
+                let tells = |it: &&Ground| it.contested.contains(&swap.precedence);
+                self.runs.iter().filter(tells).collect()
+            }
+        }
+    }
+
+    /// Runs in which a catalogued mutant changes the same rule come first.
+    fn of_rule(&self, setting: &Setting) -> Vec<&Ground> {
+        let wanted = cell(setting);
+        let decides = |seen: &BTreeSet<Cell>| {
+            let Some((request, state, answer)) = &wanted else {
+                return true;
+            };
+            let is_it = |it: &Cell| {
+                let of_request = format!("{:?}", it.request).starts_with(request);
+                of_request && it.state == *state && it.answer == *answer
+            };
+            seen.iter().any(is_it)
+        };
+        let near = near(setting);
+        let matters = |ground: &&Ground| match ground.digest {
+            Some(_) => decides(&ground.cells),
+            None => near.contains(ground.run.0.name),
+        };
+        let mut runs: Vec<_> = self.runs.iter().filter(matters).collect();
+        runs.sort_by_key(|ground| !near.contains(&ground.run.0.name));
+        runs
+    }
+}
+
+fn runs_of(entry: &'static Entry) -> impl Iterator<Item = Run> {
+    entry.runs.iter().map(move |(rules, _)| (entry, *rules))
+}
+
+/// The runs that only catalogued mutants use.
+fn of_mutants() -> impl Iterator<Item = Run> {
+    let plans = MUTANTS.iter().flat_map(|mutant| mutant.plans);
+    let names: BTreeSet<_> = plans.map(|plan| plan.scenario).collect();
+    let entries = CATALOGUE.iter().filter(move |entry| {
+        let named = matches!(entry.profile, Profile::Named);
+        named && names.contains(entry.name)
+    });
+    entries.flat_map(runs_of)
+}
+
+/// The scenarios in which the mutant catalogue checks mutants of the same rule.
+fn near(value: &Setting) -> BTreeSet<&'static str> {
+    let right = Rules::kafka(TransactionVersion::Tv2);
+    let edits = |mutant: &&Mutant| {
+        let mut edited = right.clone();
+        (mutant.edit)(&mut edited);
+        Setting::between(&right, &edited)
+            .iter()
+            .any(|it| it.rule.key == value.rule.key)
+    };
+    let plans = MUTANTS.iter().filter(edits).flat_map(|mutant| mutant.plans);
+    plans.map(|plan| plan.scenario).collect()
+}
+
+/// The cell that a value changes: its prefix in reports, the state, and Kafka's response.
+fn cell(value: &Setting) -> Option<(String, CellState, ErrorCode)> {
+    let mut rules = Rules::kafka(TransactionVersion::Tv2);
+    value.apply(&mut rules);
+    let (cell, _): (EndTxnCell, EndTxnRow) = rules.end_txn.cell?;
+    let answer = match cell.row() {
+        EndTxnRow::Begin | EndTxnRow::BeginEmpty | EndTxnRow::AlreadyDone => ErrorCode::None,
+        EndTxnRow::Refuse(error) => error,
+    };
+    let request = format!("EndTxn{:?}{:?}", cell.version, cell.result);
+    Some((request, CellState::Settled(cell.state), answer))
+}

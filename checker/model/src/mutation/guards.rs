@@ -1,0 +1,130 @@
+//! The guards: which mutants disable each one, and the searches which show that disabling it causes no violation of some kind.
+
+use crate::args::Limits;
+use crate::exit::Failure;
+use crate::model::{self, Target};
+use crate::run;
+use crate::search::search;
+use fencepost_spec::mutants::{Cannot, GUARDS, Guard, Side};
+use fencepost_spec::properties::{Id, Kind};
+use serde::Serialize;
+
+/// A guard in the report.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct GuardRow {
+    /// Its rule.
+    pub rule: &'static str,
+    /// The mutant that violates a safety property.
+    pub safety: Option<&'static str>,
+    /// The mutant that violates a liveness property.
+    pub liveness: Option<&'static str>,
+    /// For each kind without such a mutant: the reason, and the search that confirms it.
+    pub cannot: Vec<Shown>,
+}
+
+/// A search which shows that disabling a guard causes no safety violation, or no liveness violation.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Shown {
+    /// `safety` or `liveness`.
+    pub kind: &'static str,
+    /// The mutant that disables the guard.
+    pub mutant: &'static str,
+    /// The scenario searched.
+    pub scenario: &'static str,
+    /// The rule set.
+    pub rules: &'static str,
+    /// Why it violates no property of this kind.
+    pub why: &'static str,
+    /// The properties that it violates nevertheless.
+    pub breaks: Vec<&'static str>,
+    /// Whether the search was exhaustive.
+    pub complete: bool,
+    /// Distinct states searched.
+    pub distinct: u64,
+    /// Seconds taken.
+    pub seconds: f64,
+}
+
+impl Shown {
+    /// Whether the search confirms the row's claim.
+    pub(crate) fn holds(&self) -> bool {
+        self.complete && self.breaks.is_empty()
+    }
+}
+
+/// The searches to run: one for each guard and kind of property that no mutant violates.
+pub(crate) fn searches() -> Vec<(&'static Guard, Kind, &'static Cannot)> {
+    let sides = GUARDS.iter().flat_map(|guard| {
+        [
+            (guard, Kind::Safety, &guard.safety),
+            (guard, Kind::Liveness, &guard.liveness),
+        ]
+    });
+    sides
+        .filter_map(|(guard, kind, side)| match side {
+            Side::By(_) => None,
+            Side::Cannot(cannot) => Some((guard, kind, cannot)),
+        })
+        .collect()
+}
+
+/// Searches for a violation that the row claims is impossible.
+pub(crate) fn show(
+    kind: Kind,
+    cannot: &'static Cannot,
+    limits: &Limits,
+    progress: bool,
+) -> Result<Shown, Failure> {
+    let target = Target {
+        mutant: Some(model::mutant(cannot.mutant)?),
+        fair: kind == Kind::Liveness,
+        ..Target::new(model::scenario(cannot.scenario)?, cannot.rules)
+    };
+    let found = search(
+        target,
+        None,
+        &run::options(&target.title(), limits, 1, progress),
+    )?;
+    let known = target.known_violations();
+    let news = found
+        .violated()
+        .into_iter()
+        .filter(|id| id.row().kind == kind && !known.contains(id));
+    Ok(Shown {
+        kind: name(kind),
+        mutant: cannot.mutant,
+        scenario: cannot.scenario,
+        rules: cannot.rules.name(),
+        why: cannot.why,
+        breaks: news.map(Id::name).collect(),
+        complete: found.stats.incomplete.is_none(),
+        distinct: found.stats.distinct,
+        seconds: found.stats.seconds,
+    })
+}
+
+/// Builds the report's rows from the search results.
+pub(crate) fn rows(shown: Vec<(&'static str, Shown)>) -> Vec<GuardRow> {
+    let by = |side: &Side| match side {
+        Side::By(id) => Some(*id),
+        Side::Cannot(_) => None,
+    };
+    let rows = GUARDS.iter().map(|guard| GuardRow {
+        rule: guard.rule,
+        safety: by(&guard.safety),
+        liveness: by(&guard.liveness),
+        cannot: shown
+            .iter()
+            .filter(|(rule, _)| *rule == guard.rule)
+            .map(|(_, shown)| shown.clone())
+            .collect(),
+    });
+    rows.collect()
+}
+
+fn name(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Safety => "safety",
+        Kind::Liveness => "liveness",
+    }
+}

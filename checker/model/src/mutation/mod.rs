@@ -1,0 +1,8 @@
+//! Mutation analysis of the models: catalogued mutants, guards, and every alternative value of each rule.
+
+pub(crate) mod grounds;
+pub(crate) mod guards;
+pub(crate) mod killed;
+pub(crate) mod mutants;
+mod value;
+pub(crate) mod values;

@@ -1,0 +1,181 @@
+//! Tests every alternative value of every rule, one at a time, to find which property it violates and in which run.
+
+use super::grounds::Grounds;
+use super::value::Value;
+use crate::args::Limits;
+use crate::exit::Failure;
+use crate::run::{self, Found};
+use crate::select::{self, Run};
+use fencepost_runs::watched::Watched;
+use fencepost_search::Options;
+use fencepost_spec::mutants::{SURVIVORS, Survivor};
+use fencepost_spec::precedence::Precedence;
+use fencepost_spec::properties::Id;
+use fencepost_spec::rules::Rules;
+use fencepost_spec::types::TransactionVersion;
+use fencepost_spec::world::World;
+use serde::Serialize;
+
+/// The state limit per run in the first pass. Most values cause a violation within it.
+const FIRST: u64 = 20_000;
+
+/// The survival reason for a guard order that no run can distinguish from Kafka's.
+const NOT_HEARD: &str = "no response changes in the searched runs";
+
+/// A value that was tried.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Tried {
+    /// The rule and its value.
+    pub rule: String,
+    /// The violation that it causes; `None` if it survives.
+    pub killed: Option<Killed>,
+    /// Why it survives.
+    pub why: Option<&'static str>,
+    /// Whether some run's state space differs from that under Kafka's value.
+    pub changes: bool,
+    /// Runs that were searched.
+    pub runs: usize,
+    /// Distinct states searched.
+    pub distinct: u64,
+    /// Whether every search was exhaustive, or a violation was found.
+    pub complete: bool,
+}
+
+/// The violation that kills a value.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(crate) struct Killed {
+    /// The scenario.
+    pub scenario: &'static str,
+    /// The rule set.
+    pub rules: &'static str,
+    /// The property.
+    pub property: &'static str,
+    /// The steps of the shortest counterexample.
+    pub steps: usize,
+}
+
+impl Tried {
+    /// An empty result, with the expected survival reason if there is one.
+    fn new(value: &Value) -> Self {
+        let survivor: Option<&Survivor> = SURVIVORS.iter().find(|it| it.covers(value));
+        Self {
+            rule: value.to_string(),
+            killed: None,
+            why: survivor.map(|it| it.why),
+            changes: false,
+            runs: 0,
+            distinct: 0,
+            complete: true,
+        }
+    }
+
+    /// Whether the outcome matches the table of survivors.
+    pub(crate) fn is_ok(&self) -> bool {
+        self.complete && self.killed.is_none() == self.why.is_some()
+    }
+}
+
+/// The values with one of these prefixes, such as `end_txn` or `end_txn.cell=tv1:empty`; all values if there are no prefixes.
+pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
+    let right = Rules::kafka(TransactionVersion::Tv2);
+    // These rules apply to the whole run, and each scenario already runs under both versions.
+    let own = ["transaction_version", "upgrade"];
+    let wanted = |value: &Value| {
+        let text = value.to_string();
+        keys.is_empty() || keys.iter().any(|it| text.starts_with(it.as_str()))
+    };
+    let rules = Rules::all().filter(|rule| !own.contains(&rule.key));
+    let settings = rules.flat_map(|rule| rule.others(&right)).map(Value::Rule);
+    let orders = Precedence::swaps().into_iter().map(Value::Order);
+    let values: Vec<_> = settings.chain(orders).filter(wanted).collect();
+    match values.is_empty() {
+        true => Err(Failure::unknown(
+            "rule",
+            &keys.join(" "),
+            Rules::all().map(|rule| rule.key),
+        )),
+        false => Ok(values),
+    }
+}
+
+/// Applies the rule value or guard swap, and searches for a violation that does not occur under Kafka's rules.
+pub(crate) fn try_value(
+    value: &Value,
+    grounds: &Grounds,
+    limits: &Limits,
+) -> Result<Tried, Failure> {
+    let mut tried = Tried::new(value);
+    let mut left = grounds.of(value);
+    for most in [Some(FIRST), limits.max_states] {
+        let runs = std::mem::take(&mut left);
+        for ground in runs {
+            let name = format!("{value} {}", run::name(ground.run, None));
+            let options = Options {
+                max_states: most,
+                ..run::options(&name, limits, 1, false)
+            };
+            let found = search(ground.run, value, &options)?;
+            tried.runs += 1;
+            tried.distinct += found.distinct;
+            let complete = found.incomplete.is_none();
+            if let Some(killed) = killed(ground.run, &found) {
+                let (killed, changes) = (Some(killed), true);
+                return Ok(Tried {
+                    killed,
+                    changes,
+                    ..tried
+                });
+            }
+            let changes = ground.digest.is_some_and(|digest| digest != found.digest);
+            tried.changes |= complete && changes;
+            if !complete {
+                left.push(ground);
+            }
+        }
+    }
+    tried.complete = left.is_empty() && grounds.are_complete();
+    if tried.runs == 0 && value.order().is_some() {
+        tried.why = tried.why.or(Some(NOT_HEARD));
+    }
+    Ok(tried)
+}
+
+/// Tests a value in one run. Returns `None` if it causes no violation there.
+pub(crate) fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<Tried>, Failure> {
+    let name = format!("{value} {}", run::name(at, None));
+    let found = search(at, value, &run::options(&name, limits, 1, false))?;
+    Ok(killed(at, &found).map(|killed| Tried {
+        killed: Some(killed),
+        changes: true,
+        runs: 1,
+        distinct: found.distinct,
+        ..Tried::new(value)
+    }))
+}
+
+/// Searches for violations other than the run's known ones.
+fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
+    let mut world: World = run::world(at, None);
+    let known = select::known_broken(at)
+        .iter()
+        .fold(0, |mask, id| mask | id.bit());
+    Ok(match value {
+        Value::Rule(setting) => {
+            setting.apply(&mut world.rules);
+            fencepost_runs::search_news(&world, known, options)?
+        }
+        Value::Order(swap) => {
+            Watched::in_order(world, swap.precedence).search_news(known, options)?
+        }
+    })
+}
+
+fn killed((entry, rules): Run, found: &Found) -> Option<Killed> {
+    let hit = found.violations.iter().min_by_key(|hit| hit.trace.len())?;
+    Some(Killed {
+        scenario: entry.name,
+        rules: rules.name(),
+        property: Id::parse(&hit.name)?.name(),
+        steps: hit.trace.len(),
+    })
+}

@@ -1,0 +1,208 @@
+//! Searches for a short run with few faults that satisfies a condition.
+
+use crate::address;
+use crate::args::Limits;
+use crate::exit::Failure;
+use crate::model::{Model, Target, with_model};
+use crate::run;
+use crate::select::Run;
+use crate::traces::{Replay, Trace, replay};
+use fencepost_search::{Options, Reason};
+use fencepost_spec::ask::{Asked, Condition, turns_in};
+use fencepost_spec::fault::Fault;
+use fencepost_spec::trace::{Expect, Replayed};
+use fencepost_spec::world::Seed;
+use serde::Serialize;
+
+/// The result of the search.
+#[derive(Serialize)]
+pub struct Report {
+    /// The condition, as it was understood.
+    pub condition: String,
+    /// The same in Kafka's terms, for text output.
+    #[serde(skip)]
+    pub heading: String,
+    /// The scenario in which the shortest path was found.
+    pub scenario: Option<&'static str>,
+    pub rules: Option<&'static str>,
+    /// The rule overrides, as KEY=VALUE.
+    pub changed_rules: Vec<String>,
+    pub steps: Option<usize>,
+    pub trace: Vec<String>,
+    /// The address that opens it while `fencepost explore` runs.
+    pub url: Option<String>,
+    /// How many runs were searched, and how many of their states.
+    pub searched: usize,
+    pub distinct: u64,
+    /// Runs whose search was incomplete, each with the reason.
+    pub incomplete: Vec<String>,
+}
+
+impl Report {
+    /// The report of a search over no runs.
+    pub fn empty(condition: &Condition) -> Self {
+        Self {
+            condition: condition.to_string(),
+            heading: format!("{condition:#}"),
+            scenario: None,
+            rules: None,
+            changed_rules: Vec::new(),
+            steps: None,
+            trace: Vec::new(),
+            url: None,
+            searched: 0,
+            distinct: 0,
+            incomplete: Vec::new(),
+        }
+    }
+}
+
+/// A run that satisfies the condition.
+pub struct Match {
+    pub trace: Trace,
+    pub replay: Replay,
+}
+
+impl Match {
+    /// Lower is likelier: the number of faults, whether it needs an unusual initial state, the number of steps.
+    fn cost(&self) -> (usize, bool, usize) {
+        let steps = &self.replay.execution.steps;
+        let is_seeded = |(entry, rules): Run| entry.scenario(rules).seed != Seed::Fresh;
+        let is_seeded = self.trace.target.protocol().is_some_and(is_seeded);
+        (
+            steps.iter().filter(|it| it.is_fault).count(),
+            is_seeded,
+            steps.len(),
+        )
+    }
+}
+
+/// Whether a target has everything that the condition refers to.
+pub fn applies(condition: &Condition, target: Target) -> bool {
+    with_model!(target, |model| Asked::of(model, condition).is_some())
+}
+
+/// The states per target in the first pass. Most matches are short, and a short one bounds the long searches.
+const FIRST_PASS: u64 = 5_000;
+
+/// Finds the shortest match in each target, and returns the one with the lowest cost.
+pub fn find(
+    condition: &Condition,
+    targets: &[Target],
+    limits: &Limits,
+    progress: bool,
+) -> Result<(Report, Option<Match>), Failure> {
+    let mut open = targets.to_vec();
+    open.retain(|target| applies(condition, *target));
+    let mut report = Report {
+        searched: open.len(),
+        ..Report::empty(condition)
+    };
+    let most = limits.max_states.unwrap_or(u64::MAX);
+    let mut best: Option<Match> = None;
+    for (pass, states) in [FIRST_PASS.min(most), most].into_iter().enumerate() {
+        for target in std::mem::take(&mut open) {
+            if let Some(run) = target.protocol().filter(|_| states == most) {
+                run::warn_if_large(run, limits);
+            }
+            let cost = best.as_ref().map(Match::cost);
+            // A match with fewer faults may be longer. Only the cheap first pass looks for one.
+            let bound = cost.filter(|(faults, seeded, _)| pass > 0 || *faults == 0 && !seeded);
+            let mut options =
+                run::options(&target.title(), limits, limits.thread_count(), progress);
+            options.max_states = (states < u64::MAX).then_some(states);
+            options.stop_at_first = true;
+            // A state is known to be terminal only one level later.
+            options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
+            let (found, distinct, stopped) =
+                with_model!(target, |model| shortest(model, target, condition, &options))?;
+            match (found, stopped) {
+                (Some(found), _) if cost.is_none_or(|cost| found.cost() < cost) => {
+                    best = Some(found)
+                }
+                (Some(_), _) | (None, None | Some(Reason::MaxDepth)) => {}
+                (None, Some(_)) if states < most => {
+                    open.push(target);
+                    continue;
+                }
+                (None, Some(why)) => report.incomplete.push(format!("{}: {why}", target.title())),
+            }
+            report.distinct += distinct;
+        }
+    }
+    if let Some(Match { trace, replay }) = &best {
+        report.scenario = Some(trace.target.scenario.name);
+        report.rules = Some(trace.target.rules_name());
+        report.changed_rules = trace.target.changed_rules();
+        report.steps = Some(trace.lines.len());
+        report.trace = trace.actions();
+        report.url = Some(address::url(&address::end_of(
+            trace.target,
+            &replay.choices,
+        )));
+    }
+    Ok((report, best))
+}
+
+/// The shortest match, the number of states visited, and why the search stopped early.
+fn shortest<M: Model>(
+    model: M,
+    target: Target,
+    condition: &Condition,
+    options: &Options,
+) -> Result<(Option<Match>, u64, Option<Reason>), Failure> {
+    let Some(query) = Asked::of(model, condition) else {
+        return Ok((None, 0, None));
+    };
+    let answer = M::find(&query, options)?;
+    let Some(path) = answer.way else {
+        return Ok((None, answer.distinct, answer.incomplete));
+    };
+    let mut trace = Trace::new::<M>(target, Expect::Holds, &path.actions);
+    trace.description = format!("A run in which {condition:#}.");
+    let mut replay = replay(&trace)?;
+    if !replay.execution.violated.is_empty() {
+        trace.expect = Expect::Violates(replay.execution.violated.clone());
+    }
+    for turn in turns_in(query.world(), condition, &path.actions) {
+        replay.execution.steps[turn.step]
+            .satisfies
+            .push(format!("{:#}", turn.part));
+    }
+    Ok((Some(Match { trace, replay }), answer.distinct, None))
+}
+
+/// A match in the protocol model with its actions and states, which incident analysis inspects.
+pub struct Found {
+    pub run: Run,
+    pub way: Replayed,
+    pub matched: Match,
+}
+
+impl Found {
+    /// Each injected fault, with its count.
+    pub fn strikes(&self) -> impl Iterator<Item = (Fault, u8)> {
+        let (before, after) = (self.way.states[0].budgets, self.way.last().budgets);
+        let spent = move |it: &Fault| (*it, before.left(*it).saturating_sub(after.left(*it)));
+        Fault::ALL.iter().map(spent).filter(|(_, times)| *times > 0)
+    }
+}
+
+/// [`find`] in the protocol model.
+pub fn search(
+    condition: &Condition,
+    runs: &[Run],
+    limits: &Limits,
+    progress: bool,
+) -> Result<(Report, Option<Found>), Failure> {
+    let targets: Vec<_> = runs.iter().copied().map(Target::from).collect();
+    let (report, matched) = find(condition, &targets, limits, progress)?;
+    let Some(matched) = matched else {
+        return Ok((report, None));
+    };
+    let way = matched.trace.protocol().and_then(|file| file.replay().ok());
+    match matched.trace.target.protocol().zip(way) {
+        Some((run, way)) => Ok((report, Some(Found { run, way, matched }))),
+        None => Err(Failure::Internal("a match does not replay".to_owned())),
+    }
+}

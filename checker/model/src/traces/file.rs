@@ -1,0 +1,188 @@
+//! Reads and writes trace files.
+
+use crate::exit::Failure;
+use crate::file_kind::{begins_recording, is_scenario, scenario_goes};
+use crate::model::{self, Kind, MUTANTS, Model, Target};
+use crate::{builtin_traces, input};
+use fencepost_spec::mutants;
+use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::trace::{Expect, Line, Parts, TraceFile, Unreadable};
+use std::path::{Path, PathBuf};
+use std::{fmt, fs};
+
+/// A sequence of actions, and what it claims to show.
+#[derive(Clone, Debug)]
+pub struct Trace {
+    pub description: String,
+    pub target: Target,
+    pub expect: Expect,
+    /// The actions, each with its line number.
+    pub lines: Vec<(usize, String)>,
+}
+
+impl Trace {
+    pub fn new<M: Model>(target: Target, expect: Expect, actions: &[M::Action]) -> Self {
+        let lines = actions.iter().map(|action| M::line(action).to_string());
+        Self {
+            description: target.description().to_owned(),
+            target,
+            expect,
+            lines: (1..).zip(lines).collect(),
+        }
+    }
+
+    /// Reads a file or, if there is none, the built-in trace of that name.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let path_text = path.display().to_string();
+        Self::parse(&text(path)?).map_err(|source| Failure::Trace {
+            path: path_text,
+            source,
+        })
+    }
+
+    fn parse(text: &str) -> Result<Self, Unreadable> {
+        let parts = Parts::of(text)?;
+        let scenario = model::built_in(parts.get("scenario")?.1);
+        let (mut target, lines) = match scenario.filter(|it| it.kind != Kind::Protocol) {
+            Some(scenario) => {
+                let find = |name: &str| {
+                    scenario
+                        .rule_sets()
+                        .find(|it| Some(*it) == RuleSet::parse(name))
+                };
+                let rules = parts.named("rules", find, scenario.rule_sets().map(RuleSet::name))?;
+                let lines = parts.actions.iter().map(|(at, it)| (*at, it.to_string()));
+                (Target::new(scenario, rules), lines.collect())
+            }
+            // The protocol model has a vocabulary, which distinguishes a typo from an action that is not enabled.
+            None => {
+                let file = TraceFile::read(text)?;
+                let mut target = Target::from((file.scenario, file.rules));
+                target.fair = matches!(file.expect, Expect::Lasso(..));
+                let lines = file.lines.iter().map(|(at, it)| (*at, it.to_string()));
+                (target, lines.collect())
+            }
+        };
+        let mutants = || MUTANTS.iter().filter(|it| it.kind == target.scenario.kind);
+        let find = |id: &str| mutants().find(|it| it.id.eq_ignore_ascii_case(id));
+        target.mutant = parts.mutant(find, mutants().map(|it| it.id))?;
+        Ok(Self {
+            description: parts.get("story")?.1.to_owned(),
+            target,
+            expect: parts.expect()?,
+            lines,
+        })
+    }
+
+    /// The form that lockstep and the conformance suite take; `None` for the other models.
+    pub fn protocol(&self) -> Option<TraceFile> {
+        let (scenario, rules) = self.target.protocol()?;
+        let actors = scenario.scenario(rules);
+        let line = |(at, text): &(usize, String)| Some((*at, Line::read(text, *at, &actors).ok()?));
+        Some(TraceFile {
+            story: self.description.clone(),
+            scenario,
+            rules,
+            mutant: self.target.mutant_id().and_then(mutants::find),
+            expect: self.expect.clone(),
+            lines: self.lines.iter().map(line).collect::<Option<_>>()?,
+        })
+    }
+
+    pub fn actions(&self) -> Vec<String> {
+        self.lines.iter().map(|(_, line)| line.clone()).collect()
+    }
+
+    /// The first property that it claims to violate.
+    pub fn violates(&self) -> Option<Id> {
+        match &self.expect {
+            Expect::Violates(ids) => ids.first().copied(),
+            Expect::Lasso(id, _) => Some(*id),
+            Expect::Holds | Expect::Witness(_) => None,
+        }
+    }
+
+    /// For a lasso, the step after which the cycle begins.
+    pub fn loop_start(&self) -> Option<usize> {
+        match self.expect {
+            Expect::Lasso(_, from) => Some(from),
+            Expect::Holds | Expect::Violates(_) | Expect::Witness(_) => None,
+        }
+    }
+
+    /// A file name without extension, such as `S1_m08_late_tv1`.
+    pub fn file_stem(&self) -> String {
+        let property = match self.expect {
+            Expect::Witness(id) => id.name(),
+            _ => self.violates().map_or("holds", Id::name),
+        };
+        let mutant = self
+            .target
+            .mutant_id()
+            .map(|id| id.to_lowercase().replace('+', "_") + "_");
+        format!(
+            "{property}_{}{}_{}{}",
+            mutant.unwrap_or_default(),
+            self.target.scenario.name.replace('-', "_"),
+            self.target.rules.name(),
+            self.loop_start().map_or("", |_| "_lasso")
+        )
+    }
+
+    /// Saves it if a directory is given, and returns the path.
+    pub fn save(&self, directory: Option<&Path>) -> Result<Option<String>, Failure> {
+        let path = directory.map(|it| it.join(self.file_stem() + ".trace"));
+        let save =
+            |path: PathBuf| write(&path, &self.to_string()).map(|()| path.display().to_string());
+        path.map(save).transpose()
+    }
+}
+
+impl fmt::Display for Trace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "story: {}", self.description)?;
+        writeln!(f, "scenario: {}", self.target.scenario.key())?;
+        writeln!(f, "rules: {}", self.target.rules.name())?;
+        writeln!(f, "mutant: {}", self.target.mutant_id().unwrap_or("none"))?;
+        writeln!(f, "expect: {}\n", self.expect)?;
+        self.lines
+            .iter()
+            .try_for_each(|(_, it)| writeln!(f, "{it}"))
+    }
+}
+
+fn text(path: &Path) -> Result<String, Failure> {
+    let text = match builtin_traces::find(path).filter(|_| !path.exists()) {
+        Some(text) => text.to_owned(),
+        None => input::small_text(path)?,
+    };
+    let shown = path.display();
+    if text.trim().is_empty() {
+        return Err(Failure::Usage(format!(
+            "{shown} is empty; expected a trace"
+        )));
+    }
+    if is_scenario(&text) {
+        return Err(Failure::Usage(scenario_goes(path)));
+    }
+    if begins_recording(&text) {
+        return Err(Failure::Usage(format!(
+            "{shown} is a recording, not a trace: `fencepost validate {shown}` checks it"
+        )));
+    }
+    Ok(text)
+}
+
+/// Writes a file.
+pub fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    let wrong = |source| Failure::File {
+        verb: "write",
+        path: path.display().to_string(),
+        source,
+    };
+    if let Some(directory) = path.parent() {
+        fs::create_dir_all(directory).map_err(wrong)?;
+    }
+    fs::write(path, text).map_err(wrong)
+}
