@@ -66,6 +66,13 @@ impl Partition {
         Step::Handled
     }
 
+    /// Loses the response to `marker`, whether it is in `out` or awaits replication. Other responses are still sent.
+    pub(crate) fn discard_marker_answer(&mut self, marker: &WriteTxnMarkers, out: &mut Out) {
+        let lost = |m: &Message| matches!(m, Message::WriteTxnMarkersAnswer(it) if *m == marker_answer(marker, it.error));
+        out.messages.retain(|m| !lost(m));
+        self.waiting.retain(|w| !lost(&w.answer));
+    }
+
     /// The first failing check wins: the producer epoch before the coordinator epoch (observed on Kafka 4.4.0).
     fn marker_error(&self, ctx: &Context<'_>, request: &WriteTxnMarkers) -> Option<ErrorCode> {
         if self.deleted {

@@ -3,7 +3,7 @@
 
 use super::line::in_flight;
 use crate::client::{Outcome, Producer, Reader, ReaderStage};
-use crate::coordinator::{Coordinator, Pending, Slot, Stage, TransactionMetadata};
+use crate::coordinator::{Coordinator, Pending, Slot, Stage, TransactionLog, TransactionMetadata};
 use crate::group::Group;
 use crate::partition::{Partition, Record, RecordKind};
 use crate::properties::Id;
@@ -29,14 +29,14 @@ impl Display for Fact {
 
 /// Every fact of `state`, in a fixed order.
 pub fn facts(state: &State) -> Vec<Fact> {
-    let mut list = List(Vec::new());
+    let mut list = FactList::default();
     for producer in &state.producers {
         list.producer(producer);
     }
     for coordinator in &state.coordinators {
         list.coordinator(coordinator);
     }
-    list.log(state);
+    list.log(&state.log);
     for partition in &state.partitions {
         list.partition(partition);
     }
@@ -59,11 +59,13 @@ pub fn facts(state: &State) -> Vec<Fact> {
     list.0
 }
 
-struct List(Vec<Fact>);
+/// Collects the facts of actors.
+#[derive(Default)]
+pub(crate) struct FactList(pub(crate) Vec<Fact>);
 
-impl List {
+impl FactList {
     /// Adds a fact. Facts with the same name are merged, because a step's changes are matched by name.
-    fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
+    pub(crate) fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
         let fact = Fact {
             actor: actor.to_string(),
             field: field.to_string(),
@@ -76,13 +78,18 @@ impl List {
         }
     }
 
-    fn some(&mut self, actor: impl Display, field: impl Display, value: Option<impl Display>) {
+    pub(crate) fn some(
+        &mut self,
+        actor: impl Display,
+        field: impl Display,
+        value: Option<impl Display>,
+    ) {
         if let Some(value) = value {
             self.add(actor, field, value);
         }
     }
 
-    fn producer(&mut self, p: &Producer) {
+    pub(crate) fn producer(&mut self, p: &Producer) {
         let name = p.index;
         self.add(name, "phase", format!("{:?}", p.phase));
         self.some(name, "identity", p.identity);
@@ -114,7 +121,7 @@ impl List {
         }
     }
 
-    fn coordinator(&mut self, c: &Coordinator) {
+    pub(crate) fn coordinator(&mut self, c: &Coordinator) {
         let name = format!("coordinator/{}", c.broker.0);
         self.add(&name, "role", format!("{:?}", c.role));
         self.add(&name, "coordinator_epoch", c.epoch.0);
@@ -149,8 +156,7 @@ impl List {
         }
     }
 
-    fn log(&mut self, state: &State) {
-        let log = &state.log;
+    pub(crate) fn log(&mut self, log: &TransactionLog) {
         self.add("log", "leader", format!("coordinator/{}", log.leader.0));
         self.add("log", "leader_epoch", log.epoch.0);
         for (id, record) in log.committed.iter().enumerate() {
@@ -167,7 +173,7 @@ impl List {
         }
     }
 
-    fn partition(&mut self, p: &Partition) {
+    pub(crate) fn partition(&mut self, p: &Partition) {
         let name = format!("p{}", p.index.0);
         for record in &p.log {
             self.add(&name, format!("offset {}", record.offset.0), text(record));
@@ -227,7 +233,7 @@ impl List {
         );
     }
 
-    fn group(&mut self, g: &Group) {
+    pub(crate) fn group(&mut self, g: &Group) {
         self.add("group", "state", format!("{:?}", g.state));
         self.add("group", "generation", g.generation.0);
         self.add("group", "member", g.member);
@@ -252,7 +258,7 @@ impl List {
         }
     }
 
-    fn reader(&mut self, i: usize, r: &Reader) {
+    pub(crate) fn reader(&mut self, i: usize, r: &Reader) {
         let name = format!("reader/{i}");
         let stage = match r.stage {
             ReaderStage::Idle => "idle".to_owned(),

@@ -16,6 +16,7 @@ pub mod vocabulary;
 
 pub use crate::syntax::{Unreadable, request_word};
 pub use changes::{Change, changes};
+pub(crate) use facts::FactList;
 pub use facts::{Fact, facts};
 pub use file::{Expect, Parts, TraceFile};
 pub use lasso::NoLasso;

@@ -1,5 +1,6 @@
 //! The model's actions.
 
+use crate::fault::Fault;
 use crate::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
 use crate::types::*;
 
@@ -117,4 +118,62 @@ pub enum Action {
     Upgrade,
     /// An operator writes an abort marker for a producer's open transaction.
     OperatorMarker(PartitionIndex),
+}
+
+impl Action {
+    /// The fault whose budget it spends, if any.
+    pub(crate) fn fault(&self) -> Option<Fault> {
+        Some(match self {
+            Self::FailAppend(..) => Fault::FailedAppend,
+            Self::FailVerification(..) => Fault::FailedVerification,
+            Self::LoseMarker(..) => Fault::LoseMarker,
+            Self::LoseMarkerAnswer(..) => Fault::LoseMarkerAnswer,
+            Self::Stranger { .. } => Fault::Stranger,
+            Self::FindNoLeader(..) => Fault::Leaderless,
+            Self::SkipTest(..) => Fault::SkippedTest,
+            Self::ResendRequest(..) => Fault::ResendRequest,
+            Self::ResendBatch(..) => Fault::ResendBatch,
+            Self::GiveUp(..) => Fault::GiveUp,
+            Self::CrashProducer(..) => Fault::ProducerCrash,
+            Self::ResendMarker(..) => Fault::ResendMarker,
+            Self::Timeout(..) => Fault::Timer,
+            Self::ExpireId(..) => Fault::IdExpiry,
+            Self::Elect(..) => Fault::Election,
+            Self::CrashCoordinator(..) => Fault::CoordinatorCrash,
+            Self::StepClockBack(..) => Fault::ClockBack,
+            Self::FailOver(..) => Fault::FailOver,
+            Self::Restart(..) => Fault::Restart,
+            Self::TakeSnapshot(..) => Fault::Snapshot,
+            Self::Evict(..) => Fault::Eviction,
+            Self::Compact(..) => Fault::Compaction,
+            Self::Promote(..) => Fault::Promotion,
+            Self::DeleteTopic(..) => Fault::TopicDeletion,
+            Self::PrepareRebalance => Fault::Rebalance,
+            Self::ExpireMember => Fault::MemberExpiry,
+            Self::ReplaceStaticMember(..) => Fault::StaticReplacement,
+            Self::ExpireOffsets => Fault::OffsetExpiry,
+            Self::Upgrade => Fault::Upgrade,
+            Self::OperatorMarker(..) => Fault::OperatorMarker,
+            Self::Deliver { .. }
+            | Self::CommitRecord
+            | Self::Start(..)
+            | Self::End(..)
+            | Self::Prepare(..)
+            | Self::ManagerDecides(..)
+            | Self::Decided(..)
+            | Self::SendMarker(..)
+            | Self::LearnElected(..)
+            | Self::Load(..)
+            | Self::Resign(..)
+            | Self::Replicate(..)
+            | Self::ApplyRecord(..)
+            | Self::Recover(..)
+            | Self::FollowerFetch(..)
+            | Self::Materialise
+            | Self::CompleteRebalance(..)
+            | Self::TakeBound(..)
+            | Self::TakeData(..)
+            | Self::TakeAborted(..) => return None,
+        })
+    }
 }

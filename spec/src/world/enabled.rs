@@ -1,21 +1,29 @@
 //! Which actions to try in a state. A candidate may turn out not to be enabled.
 
 use super::{Action, State, World};
-use crate::client::Phase;
+use crate::client::{ClientContext, Phase, Producer};
 use crate::coordinator::{Role, Stage};
-use crate::fault::Fault;
-use crate::group::GroupState;
+use crate::fault::{Budgets, Fault};
+use crate::group::{Group, GroupState};
 use crate::message::Message;
+use crate::partition::Partition;
 use crate::types::*;
 
 impl World {
     /// Every candidate action in `state`, in a fixed order.
     pub fn candidates(&self, state: &State, actions: &mut Vec<Action>) {
         self.deliveries(state, actions);
-        self.producer_actions(state, actions);
+        for producer in &state.producers {
+            let client = || self.client_context(state, producer.index);
+            Self::producer_actions(producer, client, &state.budgets, actions);
+        }
         self.coordinator_actions(state, actions);
-        self.partition_actions(state, actions);
-        self.group_actions(state, actions);
+        for partition in &state.partitions {
+            self.partition_actions(partition, &state.budgets, actions);
+        }
+        if let Some(group) = &state.group {
+            self.group_actions(group, &state.budgets, actions);
+        }
         for i in 0..state.readers.len() as u8 {
             actions.push(Action::TakeBound(i));
             actions.push(Action::TakeData(i));
@@ -56,15 +64,22 @@ impl World {
                     broker: None,
                 });
             }
-            self.message_faults(state, message, actions);
+            self.message_faults(&state.budgets, message, actions);
         }
         if !state.log.appended.is_empty() {
             actions.push(Action::CommitRecord);
         }
     }
 
-    fn message_faults(&self, state: &State, message: &Message, actions: &mut Vec<Action>) {
-        let left = |fault| state.budgets.left(fault) > 0;
+    /// The faults that may replace the delivery of `message`.
+    #[inline]
+    pub(crate) fn message_faults(
+        &self,
+        budgets: &Budgets,
+        message: &Message,
+        actions: &mut Vec<Action>,
+    ) {
+        let left = |fault| budgets.left(fault) > 0;
         match message {
             Message::AppendTxnRecord(m) if left(Fault::FailedAppend) => {
                 actions.push(Action::FailAppend(*m));
@@ -107,47 +122,51 @@ impl World {
         }
     }
 
-    fn producer_actions(&self, state: &State, actions: &mut Vec<Action>) {
-        for producer in &state.producers {
-            let p = producer.index;
-            match producer.phase {
-                Phase::Unstarted => actions.push(Action::Start(p)),
-                Phase::InTransaction => {
-                    let client = self.client_context(state, p);
-                    if producer.may_end(&client) {
-                        actions.push(Action::End(p, TransactionResult::Abort));
-                        actions.push(Action::End(p, TransactionResult::Commit));
-                    }
-                    if producer.may_prepare(&client) {
-                        actions.push(Action::Prepare(p));
-                    }
+    /// The candidate actions of a producer and its application.
+    #[inline]
+    pub(crate) fn producer_actions<'a>(
+        producer: &Producer,
+        client: impl FnOnce() -> ClientContext<'a>,
+        budgets: &Budgets,
+        actions: &mut Vec<Action>,
+    ) {
+        let p = producer.index;
+        match producer.phase {
+            Phase::Unstarted => actions.push(Action::Start(p)),
+            Phase::InTransaction => {
+                let client = client();
+                if producer.may_end(&client) {
+                    actions.push(Action::End(p, TransactionResult::Abort));
+                    actions.push(Action::End(p, TransactionResult::Commit));
                 }
-                Phase::Prepared => actions.push(Action::Decided(p)),
-                Phase::Done | Phase::Fatal | Phase::Crashed => continue,
-                Phase::Initializing | Phase::AbortableError | Phase::Ending(_) | Phase::Bumping => {
-                }
-            }
-            if producer.phase == Phase::Unstarted {
-                continue;
-            }
-            if state.budgets.left(Fault::ResendRequest) > 0 && producer.request.is_some() {
-                actions.push(Action::ResendRequest(p));
-            }
-            for i in 0..producer.in_flight.len() as u8 {
-                if state.budgets.left(Fault::ResendBatch) > 0 {
-                    actions.push(Action::ResendBatch(p, i));
-                }
-                if state.budgets.left(Fault::GiveUp) > 0 {
-                    actions.push(Action::GiveUp(p, i));
+                if producer.may_prepare(&client) {
+                    actions.push(Action::Prepare(p));
                 }
             }
-            let staging = producer.request == Some(crate::message::RequestKind::TxnOffsetCommit);
-            if staging && state.budgets.left(Fault::GiveUp) > 0 {
-                actions.push(Action::GiveUp(p, producer.in_flight.len() as u8));
+            Phase::Prepared => actions.push(Action::Decided(p)),
+            Phase::Done | Phase::Fatal | Phase::Crashed => return,
+            Phase::Initializing | Phase::AbortableError | Phase::Ending(_) | Phase::Bumping => {}
+        }
+        if producer.phase == Phase::Unstarted {
+            return;
+        }
+        if budgets.left(Fault::ResendRequest) > 0 && producer.request.is_some() {
+            actions.push(Action::ResendRequest(p));
+        }
+        for i in 0..producer.in_flight.len() as u8 {
+            if budgets.left(Fault::ResendBatch) > 0 {
+                actions.push(Action::ResendBatch(p, i));
             }
-            if state.budgets.left(Fault::ProducerCrash) > 0 {
-                actions.push(Action::CrashProducer(p));
+            if budgets.left(Fault::GiveUp) > 0 {
+                actions.push(Action::GiveUp(p, i));
             }
+        }
+        let staging = producer.request == Some(crate::message::RequestKind::TxnOffsetCommit);
+        if staging && budgets.left(Fault::GiveUp) > 0 {
+            actions.push(Action::GiveUp(p, producer.in_flight.len() as u8));
+        }
+        if budgets.left(Fault::ProducerCrash) > 0 {
+            actions.push(Action::CrashProducer(p));
         }
     }
 
@@ -197,80 +216,87 @@ impl World {
         }
     }
 
-    fn partition_actions(&self, state: &State, actions: &mut Vec<Action>) {
-        let left = |fault| state.budgets.left(fault) > 0;
-        for partition in &state.partitions {
-            let p = partition.index;
-            let is_offsets = self.is_offsets(p);
-            if partition.recovering {
-                actions.push(Action::Recover(p));
-                continue;
-            }
-            if partition.high_watermark < partition.log_end {
-                actions.push(Action::Replicate(p));
-            }
-            if partition.applied < partition.log_end {
-                actions.push(Action::ApplyRecord(p));
-            }
-            if left(Fault::Eviction) {
-                actions.extend(
-                    partition
-                        .producers
-                        .iter()
-                        .map(|e| Action::Evict(p, e.producer_id)),
-                );
-            }
-            if partition.follower.is_some() {
-                actions.push(Action::FollowerFetch(p));
-                if left(Fault::Promotion) {
-                    actions.push(Action::Promote(p));
-                }
-            }
-            if is_offsets {
-                if left(Fault::Restart) {
-                    actions.push(Action::Restart(p));
-                }
-                continue;
-            }
-            let faults = [
-                (Fault::FailOver, Action::FailOver(p)),
-                (Fault::Restart, Action::Restart(p)),
-                (Fault::Snapshot, Action::TakeSnapshot(p)),
-                (Fault::Compaction, Action::Compact(p)),
-                (Fault::TopicDeletion, Action::DeleteTopic(p)),
-                (Fault::OperatorMarker, Action::OperatorMarker(p)),
-            ];
-            actions.extend(faults.into_iter().filter(|(f, _)| left(*f)).map(|(_, a)| a));
+    /// The candidate actions of a partition leader.
+    #[inline]
+    pub(crate) fn partition_actions(
+        &self,
+        partition: &Partition,
+        budgets: &Budgets,
+        actions: &mut Vec<Action>,
+    ) {
+        let left = |fault| budgets.left(fault) > 0;
+        let p = partition.index;
+        let is_offsets = self.is_offsets(p);
+        if partition.recovering {
+            actions.push(Action::Recover(p));
+            return;
         }
+        if partition.high_watermark < partition.log_end {
+            actions.push(Action::Replicate(p));
+        }
+        if partition.applied < partition.log_end {
+            actions.push(Action::ApplyRecord(p));
+        }
+        if left(Fault::Eviction) {
+            actions.extend(
+                partition
+                    .producers
+                    .iter()
+                    .map(|e| Action::Evict(p, e.producer_id)),
+            );
+        }
+        if partition.follower.is_some() {
+            actions.push(Action::FollowerFetch(p));
+            if left(Fault::Promotion) {
+                actions.push(Action::Promote(p));
+            }
+        }
+        if is_offsets {
+            if left(Fault::Restart) {
+                actions.push(Action::Restart(p));
+            }
+            return;
+        }
+        let faults = [
+            (Fault::FailOver, Action::FailOver(p)),
+            (Fault::Restart, Action::Restart(p)),
+            (Fault::Snapshot, Action::TakeSnapshot(p)),
+            (Fault::Compaction, Action::Compact(p)),
+            (Fault::TopicDeletion, Action::DeleteTopic(p)),
+            (Fault::OperatorMarker, Action::OperatorMarker(p)),
+        ];
+        actions.extend(faults.into_iter().filter(|(f, _)| left(*f)).map(|(_, a)| a));
     }
 
-    fn group_actions(&self, state: &State, actions: &mut Vec<Action>) {
-        let Some(group) = &state.group else {
-            return;
-        };
+    /// The candidate actions of the group coordinator.
+    #[inline]
+    pub(crate) fn group_actions(
+        &self,
+        group: &Group,
+        budgets: &Budgets,
+        actions: &mut Vec<Action>,
+    ) {
+        let producers = self.scenario.workloads.len() as u8;
+        let members = (0..producers).map(ProducerIndex);
         if !group.unapplied.is_empty() {
             actions.push(Action::Materialise);
         }
-        if state.budgets.left(Fault::Rebalance) > 0 {
+        if budgets.left(Fault::Rebalance) > 0 {
             actions.push(Action::PrepareRebalance);
         }
-        if state.budgets.left(Fault::MemberExpiry) > 0 {
+        if budgets.left(Fault::MemberExpiry) > 0 {
             actions.push(Action::ExpireMember);
         }
-        if state.budgets.left(Fault::StaticReplacement) > 0 {
-            let others = state.producers.iter().map(|producer| producer.index);
-            let others = others.filter(|index| *index != group.member);
+        if budgets.left(Fault::StaticReplacement) > 0 {
+            let others = members.clone().filter(|index| *index != group.member);
             actions.extend(others.map(Action::ReplaceStaticMember));
         }
         if group.state == GroupState::PreparingRebalance {
-            let alone = state.producers.len() == 1;
-            let members = state.producers.iter().map(|producer| producer.index);
+            let alone = producers == 1;
             let next = members.filter(|index| *index != group.member || alone);
             actions.extend(next.map(Action::CompleteRebalance));
         }
-        if state.budgets.left(Fault::OffsetExpiry) > 0
-            && group.may_expire_offsets(&self.rules.group)
-        {
+        if budgets.left(Fault::OffsetExpiry) > 0 && group.may_expire_offsets(&self.rules.group) {
             actions.push(Action::ExpireOffsets);
         }
     }
@@ -283,7 +309,7 @@ impl World {
 
 /// Whether the request is for the transaction coordinator. Any broker that considers itself the coordinator may receive
 /// it.
-pub(super) fn is_to_coordinator_role(message: &Message) -> bool {
+pub(crate) fn is_to_coordinator_role(message: &Message) -> bool {
     matches!(
         message,
         Message::InitProducerId(_)

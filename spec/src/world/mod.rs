@@ -2,6 +2,7 @@
 
 mod action;
 mod apply;
+mod assumptions;
 mod enabled;
 mod encoding;
 pub(crate) mod exemptions;
@@ -17,6 +18,7 @@ pub mod symmetry;
 
 pub use crate::scenario::seed::Seed;
 pub use action::Action;
+pub(crate) use enabled::is_to_coordinator_role;
 pub use part::Part;
 pub use state::{Manager, State};
 

@@ -1,8 +1,10 @@
 //! Action properties, which apply to steps rather than states. A violation sets the property's bit in the next state. A
 //! run without violations sets no bit, so these monitors do not change its state count.
 
+use super::rejection::Rejection;
 use super::{Action, State, World};
 use crate::coordinator::{TransactionMetadata, TransactionState};
+use crate::message::Message;
 use crate::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
 use crate::property_id::Id;
 use crate::types::*;
@@ -15,6 +17,24 @@ impl World {
 
     /// The properties that the step from `before` to `after` violates, as a bit mask.
     pub fn broken_by(&self, before: &State, action: &Action, after: &State) -> u32 {
+        let mut broken = self.broken_between(before, after);
+        match action {
+            Action::Timeout(b, id) => {
+                let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
+                if slot.metadata.is_some_and(|m| m.two_phase) {
+                    broken |= Id::S13.bit();
+                }
+            }
+            Action::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
+            Action::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
+            _ => {}
+        }
+        broken
+    }
+
+    /// The part of [`World::broken_by`] that does not depend on the action.
+    #[inline]
+    pub(crate) fn broken_between(&self, before: &State, after: &State) -> u32 {
         let mut broken = 0;
         for (old, new) in before.partitions.iter().zip(&after.partitions) {
             if !new.may_differ(old) {
@@ -36,18 +56,46 @@ impl World {
         if after.log.may_differ(&before.log) {
             broken |= self.record_broken(before, after);
         }
-        match action {
-            Action::Timeout(b, id) => {
-                let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
-                if slot.metadata.is_some_and(|m| m.two_phase) {
-                    broken |= Id::S13.bit();
-                }
-            }
-            Action::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
-            Action::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
-            _ => {}
-        }
         broken
+    }
+
+    /// S7 and S5: checks the error of a response that `producer` has just handled, and records which instance is now
+    /// the newest. `before` is its first producer ID and epoch before the response.
+    #[inline]
+    pub(super) fn monitor_response(
+        &self,
+        state: &mut State,
+        producer: ProducerIndex,
+        before: Option<Identity>,
+        rejection: Option<Rejection>,
+    ) {
+        if rejection.is_some_and(|it| it.has_wrong_error(self, state)) {
+            state.ghost_broken |= Id::S7.bit();
+        }
+        let after = state.producers[usize::from(producer.0)].first_identity;
+        if before.is_none()
+            && let Some(issued) = after
+            && let Some(id) = self.workload(producer).transactional_id
+        {
+            let newest = state.ghost_newest[usize::from(id.0)];
+            let newest = newest.and_then(|q| state.producers[usize::from(q.0)].first_identity);
+            if newest.is_none_or(|newest| self.issued_after(state, id, issued, newest)) {
+                state.ghost_newest[usize::from(id.0)] = Some(producer);
+            }
+        }
+    }
+
+    /// The same from the states around the delivery of `response`.
+    pub(crate) fn monitor_delivered_response(
+        &self,
+        before: &State,
+        producer: ProducerIndex,
+        response: &Message,
+        after: &mut State,
+    ) {
+        let recipient = &before.producers[usize::from(producer.0)];
+        let rejection = Rejection::of(recipient, response);
+        self.monitor_response(after, producer, recipient.first_identity, rejection);
     }
 
     /// S5: an instance's data or offset is appended after a newer instance got its producer ID and epoch.
@@ -154,7 +202,7 @@ impl World {
     }
 
     /// S2, S1, S10: checks the records delivered to a stepwise consumer against the outcomes in the log.
-    pub(super) fn check_delivery(
+    pub(crate) fn check_delivery(
         &self,
         state: &mut State,
         reader: usize,

@@ -22,7 +22,7 @@ impl World {
     /// Until it resigns, a deposed coordinator allocates an ID for each retry of a rotation, and the log rejects every one.
     /// Further retries differ only in numbering, and would wrap the counter around to IDs that are in use.
     #[inline]
-    pub(super) fn wastes_producer_id(&self, before: &State, after: &State) -> bool {
+    pub(crate) fn wastes_producer_id(&self, before: &State, after: &State) -> bool {
         let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
         coordinators.any(|(old, new)| {
             old.next_producer_id != new.next_producer_id

@@ -16,7 +16,7 @@ const CORRELATION: Correlation = Correlation {
 
 impl World {
     /// Every candidate request of an arbitrary client.
-    pub(super) fn stranger_requests(&self, state: &State, actions: &mut Vec<Action>) {
+    pub(crate) fn stranger_requests(&self, state: &State, actions: &mut Vec<Action>) {
         for coordinator in &state.coordinators {
             if coordinator.role == Role::Follower && self.scenario.blocking {
                 continue;

@@ -35,12 +35,7 @@ impl World {
 
     /// Whether this broker's timer fires even without a budget. Timing out a live producer is a fault, but timing out a
     /// crashed one is a protocol step, which each new coordinator repeats until it succeeds.
-    pub(in crate::world) fn must_time_out(
-        &self,
-        state: &State,
-        b: BrokerId,
-        id: TransactionalId,
-    ) -> bool {
+    pub(crate) fn must_time_out(&self, state: &State, b: BrokerId, id: TransactionalId) -> bool {
         self.is_abandoned(state, id) && state.leader().is_some_and(|it| it.broker == b)
     }
 

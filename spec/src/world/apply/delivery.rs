@@ -1,12 +1,12 @@
 //! Delivers a message to its actor.
 
+use super::super::assumptions::{known_coordinator, overtakes_first_copy};
 use super::super::enabled::is_to_coordinator_role;
 use super::super::rejection::Rejection;
 use super::{State, World};
 use crate::group::Group;
-use crate::message::{Message, Produce, WriteTxnMarkers};
+use crate::message::{Message, WriteTxnMarkers};
 use crate::partition::{ParkedRequest, Partition};
-use crate::property_id::Id;
 use crate::step::{Out, RequestContext, Step};
 use crate::types::*;
 
@@ -44,7 +44,7 @@ impl World {
             }
             Message::Produce(m) if overtakes_first_copy(state, m) => Step::NotEnabled,
             Message::Produce(m) => {
-                self.share_routing(state, m.correlation.producer, usize::from(m.partition.0));
+                self.share_routing(state, message);
                 self.deliver_to_partition(ctx, state, m.partition, message, out)
             }
             Message::WriteTxnMarkers(m) => self.deliver_marker(ctx, state, m, out),
@@ -59,7 +59,7 @@ impl World {
             }
             Message::TxnOffsetCommit(m) => {
                 let at = PartitionIndex(self.scenario.partitions);
-                self.share_routing(state, m.correlation.producer, usize::from(at.0));
+                self.share_routing(state, message);
                 self.deliver_to_partition(ctx, state, at, message, out)
             }
             Message::OffsetFetch(_) => {
@@ -69,17 +69,9 @@ impl World {
             Message::CoordinatorAnswer(m) => {
                 self.deliver_answer(state, m.correlation.producer, message, out)
             }
-            Message::ProduceAnswer {
-                correlation,
-                partition,
-                ..
-            } => {
-                self.share_routing(state, correlation.producer, usize::from(partition.0));
-                self.deliver_answer(state, correlation.producer, message, out)
-            }
-            Message::TxnOffsetCommitAnswer { correlation, .. } => {
-                let at = state.partitions.len() - 1;
-                self.share_routing(state, correlation.producer, at);
+            Message::ProduceAnswer { correlation, .. }
+            | Message::TxnOffsetCommitAnswer { correlation, .. } => {
+                self.share_routing(state, message);
                 self.deliver_answer(state, correlation.producer, message, out)
             }
             Message::OffsetFetchAnswer { correlation, .. } => {
@@ -182,83 +174,7 @@ impl World {
         let client = self.client_context(state, producer);
         let rejection = Rejection::of(&state.producers[usize::from(producer.0)], message);
         let step = state.producers[usize::from(producer.0)].handle(&client, message, out);
-        if rejection.is_some_and(|it| it.has_wrong_error(self, state)) {
-            state.ghost_broken |= Id::S7.bit();
-        }
-        let after = state.producers[usize::from(producer.0)].first_identity;
-        if before.is_none()
-            && let Some(issued) = after
-            && let Some(id) = self.workload(producer).transactional_id
-        {
-            let newest = state.ghost_newest[usize::from(id.0)];
-            let newest = newest.and_then(|q| state.producers[usize::from(q.0)].first_identity);
-            if newest.is_none_or(|newest| self.issued_after(state, id, issued, newest)) {
-                state.ghost_newest[usize::from(id.0)] = Some(producer);
-            }
-        }
+        self.monitor_response(state, producer, before, rejection);
         step
-    }
-
-    /// Gives a producer and a partition leader the same view of the coordinator (docs/results/kafka-violations.md), unless the
-    /// scenario allows stale routing.
-    fn share_routing(&self, state: &mut State, producer: ProducerIndex, partition: usize) {
-        if self.scenario.stale_routing {
-            return;
-        }
-        let Some(producer) = state.producers.get_mut(usize::from(producer.0)) else {
-            return;
-        };
-        let partition = &mut state.partitions[partition];
-        let newest = producer.known_coordinator.max(partition.known_coordinator);
-        // Write only on change, so that an unchanged part keeps its digest.
-        if producer.known_coordinator != newest {
-            producer.known_coordinator = newest;
-        }
-        if partition.known_coordinator != newest {
-            partition.known_coordinator = newest;
-        }
-    }
-}
-
-/// Whether a batch would pass the only copy of an earlier batch of its producer: first copies
-/// share a connection, and only resends may be overtaken.
-fn overtakes_first_copy(state: &State, request: &Produce) -> bool {
-    let Some(producer) = state
-        .producers
-        .get(usize::from(request.correlation.producer.0))
-    else {
-        return false;
-    };
-    producer
-        .in_flight
-        .iter()
-        .filter(|b| b.partition == request.partition && b.identity == request.identity)
-        .take_while(|b| b.sequence != request.sequence)
-        .filter(|b| !b.answered)
-        .any(|b| {
-            let waiting = state.network.iter().filter(|m| {
-                matches!(m, Message::Produce(p) if p.partition == b.partition
-                    && p.identity == b.identity && p.sequence == b.sequence)
-            });
-            waiting.count() >= usize::from(b.copies)
-        })
-}
-
-/// The newest coordinator epoch that a request's sender has seen.
-fn known_coordinator(state: &State, message: &Message) -> CoordinatorEpoch {
-    let of = |c: &crate::message::Correlation| {
-        state
-            .producers
-            .get(usize::from(c.producer.0))
-            .map_or(CoordinatorEpoch(0), |p| p.known_coordinator)
-    };
-    match message {
-        Message::InitProducerId(m) => of(&m.correlation),
-        Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => of(&m.correlation),
-        Message::EndTxn(m) => of(&m.correlation),
-        Message::VerifyPartition(m) => {
-            state.partitions[usize::from(m.partition.0)].known_coordinator
-        }
-        _ => CoordinatorEpoch(0),
     }
 }

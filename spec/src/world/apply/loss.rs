@@ -4,9 +4,8 @@ use super::{State, World, spending, take_message};
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
 use crate::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
-use crate::partition::marker_answer;
 use crate::step::{Out, Step};
-use crate::types::BrokerId;
+use crate::types::{BrokerId, PartitionIndex};
 
 impl World {
     /// An append to the transaction-state log fails.
@@ -100,15 +99,7 @@ impl World {
             return Step::NotEnabled;
         }
         let step = self.deliver_marker(&ctx, state, marker, out);
-        // Other responses awaiting replication on the partition are still delivered.
-        let lost = |m: &Message| match m {
-            Message::WriteTxnMarkersAnswer(answer) => *m == marker_answer(marker, answer.error),
-            _ => false,
-        };
-        out.messages.retain(|m| !lost(m));
-        state.partitions[usize::from(marker.partition.0)]
-            .waiting
-            .retain(|w| !lost(&w.answer));
+        state.partitions[usize::from(marker.partition.0)].discard_marker_answer(marker, out);
         state.coordinators[usize::from(marker.broker.0)].marker_lost(&ctx, marker);
         step
     }
@@ -120,19 +111,30 @@ impl World {
         message: &Message,
         out: &mut Out,
     ) -> Step {
+        let Some((partition, lost)) = self.verification_timeout(message) else {
+            return Step::NotEnabled;
+        };
+        if !take_message(state, message) || !state.budgets.spend(Fault::FailedVerification) {
+            return Step::NotEnabled;
+        }
+        self.deliver_to_partition(&self.context(state.version), state, partition, &lost, out)
+    }
+
+    /// The partition that awaits `response`, and what its leader sees instead when the request times out.
+    pub(crate) fn verification_timeout(
+        &self,
+        response: &Message,
+    ) -> Option<(PartitionIndex, Message)> {
         let Message::VerifyAnswer {
             partition,
             identity,
             sequence,
             coordinator_epoch,
             ..
-        } = *message
+        } = *response
         else {
-            return Step::NotEnabled;
+            return None;
         };
-        if !take_message(state, message) || !state.budgets.spend(Fault::FailedVerification) {
-            return Step::NotEnabled;
-        }
         let lost = Message::VerifyAnswer {
             partition,
             identity,
@@ -145,6 +147,6 @@ impl World {
             },
             coordinator_epoch,
         };
-        self.deliver_to_partition(&self.context(state.version), state, partition, &lost, out)
+        Some((partition, lost))
     }
 }

@@ -1,9 +1,8 @@
 //! Applies the actions of partitions.
 
+use super::super::assumptions::{awaits_marker, is_quiet};
 use super::{State, World, spending};
-use crate::coordinator::Role;
 use crate::fault::Fault;
-use crate::message::Message;
 use crate::partition::Partition;
 use crate::step::{Out, Step};
 use crate::types::*;
@@ -67,9 +66,7 @@ impl World {
 
     /// A topic is deleted while a transaction on it is decided and not complete.
     pub(super) fn delete_topic(&self, state: &mut State, p: PartitionIndex, out: &mut Out) -> Step {
-        let mut logged = state.log.committed.iter().flatten();
-        let decided = logged.any(|m| m.state.prepared().is_some() && m.partitions.contains(p));
-        if !decided || at(state, p).deleted {
+        if !awaits_marker(state, p) || at(state, p).deleted {
             return Step::NotEnabled;
         }
         spending(state, Fault::TopicDeletion, |state| {
@@ -90,33 +87,4 @@ impl World {
 /// The partition `p`.
 pub(super) fn at(state: &mut State, p: PartitionIndex) -> &mut Partition {
     &mut state.partitions[usize::from(p.0)]
-}
-
-/// Whether no stale request for this producer can still reach the partition. `producer.id.expiration.ms` is a day, and
-/// no message or deposed coordinator lives that long.
-fn is_quiet(state: &State, partition: PartitionIndex, id: ProducerId) -> bool {
-    let in_flight = state.network.iter().any(|m| match m {
-        Message::Produce(m) => m.partition == partition && m.identity.producer_id == id,
-        Message::WriteTxnMarkers(m) => {
-            m.partition == partition
-                && m.identity.producer_id == id
-                && m.coordinator_epoch != state.log.epoch
-        }
-        _ => false,
-    });
-    let deposed = state
-        .coordinators
-        .iter()
-        .any(|c| c.role != Role::Follower && c.epoch != state.log.epoch);
-    let parked = state.partitions[usize::from(partition.0)]
-        .parked
-        .iter()
-        .any(|p| p.request.identity().producer_id == id);
-    // A producer awaiting a response may resend the batch.
-    let awaited = state
-        .producers
-        .iter()
-        .flat_map(|p| &p.in_flight)
-        .any(|batch| batch.partition == partition && batch.identity.producer_id == id);
-    !in_flight && !deposed && !parked && !awaited
 }

@@ -1,7 +1,8 @@
 //! Applies the actions of producers, their applications and the external manager.
 
+use super::super::state::Manager;
 use super::{State, World, spending, take_message};
-use crate::client::{ClientContext, Phase, Workload};
+use crate::client::{ClientContext, Workload};
 use crate::fault::Fault;
 use crate::scenario::Granularity;
 use crate::step::{Out, Step};
@@ -10,8 +11,7 @@ use crate::types::*;
 impl World {
     /// A producer starts, a successor only once its predecessor has crashed.
     pub(super) fn start(&self, state: &mut State, p: ProducerIndex, out: &mut Out) -> Step {
-        let earlier = self.workload(p).starts_after_crash_of;
-        if earlier.is_some_and(|q| state.producers[usize::from(q.0)].phase != Phase::Crashed) {
+        if !self.may_start(state, p) {
             return Step::NotEnabled;
         }
         let client = self.client_context(state, p);
@@ -113,14 +113,24 @@ impl World {
 
     /// What the client step of `producer` reads.
     pub fn client_context(&self, state: &State, producer: ProducerIndex) -> ClientContext<'_> {
+        self.client_context_of(producer, state.version, state.manager)
+    }
+
+    /// The same from the finalized version and the manager's state alone.
+    pub(crate) fn client_context_of(
+        &self,
+        producer: ProducerIndex,
+        version: TransactionVersion,
+        manager: Manager,
+    ) -> ClientContext<'_> {
         ClientContext {
             rules: &self.rules,
-            version: state.version,
+            version,
             workload: self.workload(producer),
             offsets: PartitionIndex(self.scenario.partitions),
             tagged: self.scenario.granularity == Granularity::E2,
             ghost_key: self.scenario.ghost_key,
-            prepared: state.manager.prepared.map(|i| (i, state.manager.decision)),
+            prepared: manager.prepared.map(|i| (i, manager.decision)),
         }
     }
 

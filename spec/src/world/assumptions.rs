@@ -1,0 +1,154 @@
+//! Assumptions about the environment: restrictions on the order of steps that no single actor can observe.
+
+use super::{Action, State, World};
+use crate::client::Phase;
+use crate::coordinator::Role;
+use crate::message::{Message, Produce};
+use crate::types::*;
+
+impl World {
+    /// Whether the assumptions allow `action`, for a model that applies it by other means than [`World::take`]. The fault
+    /// budgets and the actor's own conditions are not checked.
+    pub(crate) fn assumptions_allow(&self, state: &State, action: &Action) -> bool {
+        let coordinator = |b: BrokerId| &state.coordinators[usize::from(b.0)];
+        match *action {
+            Action::Deliver { message, broker } | Action::Stranger { message, broker } => {
+                match (message, broker.map(coordinator)) {
+                    (_, Some(to)) => {
+                        (to.role != Role::Follower || !self.scenario.blocking)
+                            && to.epoch >= known_coordinator(state, &message)
+                    }
+                    (Message::Produce(m), None) => !overtakes_first_copy(state, &m),
+                    (_, None) => true,
+                }
+            }
+            Action::Start(p) => self.may_start(state, p),
+            Action::Elect(b) => state.log.leader != b,
+            Action::CrashCoordinator(b) | Action::StepClockBack(b) => {
+                (state.log.leader, state.log.epoch) == (b, coordinator(b).epoch)
+            }
+            Action::Evict(p, id) => {
+                !self.rules.storage.evict_only_when_quiet || is_quiet(state, p, id)
+            }
+            Action::DeleteTopic(p) => awaits_marker(state, p),
+            _ => true,
+        }
+    }
+
+    /// Whether the instance that `p` succeeds, if any, has crashed.
+    pub(super) fn may_start(&self, state: &State, p: ProducerIndex) -> bool {
+        let earlier = self.workload(p).starts_after_crash_of;
+        earlier.is_none_or(|q| state.producers[usize::from(q.0)].phase == Phase::Crashed)
+    }
+
+    /// Gives the producer and the partition leader that exchange `message` the same view of the coordinator
+    /// (docs/results/kafka-violations.md), unless the scenario allows stale routing.
+    #[inline]
+    pub(crate) fn share_routing(&self, state: &mut State, message: &Message) {
+        if self.scenario.stale_routing {
+            return;
+        }
+        let offsets = PartitionIndex(self.scenario.partitions);
+        let (producer, partition) = match *message {
+            Message::Produce(m) => (m.correlation.producer, m.partition),
+            Message::ProduceAnswer {
+                correlation,
+                partition,
+                ..
+            } => (correlation.producer, partition),
+            Message::TxnOffsetCommit(m) => (m.correlation.producer, offsets),
+            Message::TxnOffsetCommitAnswer { correlation, .. } => (correlation.producer, offsets),
+            _ => return,
+        };
+        let Some(producer) = state.producers.get_mut(usize::from(producer.0)) else {
+            return;
+        };
+        let partition = &mut state.partitions[usize::from(partition.0)];
+        let newest = producer.known_coordinator.max(partition.known_coordinator);
+        // Write only on change, so that an unchanged part keeps its digest.
+        if producer.known_coordinator != newest {
+            producer.known_coordinator = newest;
+        }
+        if partition.known_coordinator != newest {
+            partition.known_coordinator = newest;
+        }
+    }
+}
+
+/// Whether a transaction on the partition is decided and not complete.
+pub(super) fn awaits_marker(state: &State, partition: PartitionIndex) -> bool {
+    let mut logged = state.log.committed.iter().flatten();
+    logged.any(|m| m.state.prepared().is_some() && m.partitions.contains(partition))
+}
+
+/// Whether no stale request for this producer can still reach the partition. `producer.id.expiration.ms` is a day, and
+/// no message or deposed coordinator lives that long.
+pub(super) fn is_quiet(state: &State, partition: PartitionIndex, id: ProducerId) -> bool {
+    let in_flight = state.network.iter().any(|m| match m {
+        Message::Produce(m) => m.partition == partition && m.identity.producer_id == id,
+        Message::WriteTxnMarkers(m) => {
+            m.partition == partition
+                && m.identity.producer_id == id
+                && m.coordinator_epoch != state.log.epoch
+        }
+        _ => false,
+    });
+    let deposed = state
+        .coordinators
+        .iter()
+        .any(|c| c.role != Role::Follower && c.epoch != state.log.epoch);
+    let parked = state.partitions[usize::from(partition.0)]
+        .parked
+        .iter()
+        .any(|p| p.request.identity().producer_id == id);
+    // A producer awaiting a response may resend the batch.
+    let awaited = state
+        .producers
+        .iter()
+        .flat_map(|p| &p.in_flight)
+        .any(|batch| batch.partition == partition && batch.identity.producer_id == id);
+    !in_flight && !deposed && !parked && !awaited
+}
+
+/// Whether a batch would pass the only copy of an earlier batch of its producer: first copies
+/// share a connection, and only resends may be overtaken.
+pub(super) fn overtakes_first_copy(state: &State, request: &Produce) -> bool {
+    let Some(producer) = state
+        .producers
+        .get(usize::from(request.correlation.producer.0))
+    else {
+        return false;
+    };
+    producer
+        .in_flight
+        .iter()
+        .filter(|b| b.partition == request.partition && b.identity == request.identity)
+        .take_while(|b| b.sequence != request.sequence)
+        .filter(|b| !b.answered)
+        .any(|b| {
+            let waiting = state.network.iter().filter(|m| {
+                matches!(m, Message::Produce(p) if p.partition == b.partition
+                    && p.identity == b.identity && p.sequence == b.sequence)
+            });
+            waiting.count() >= usize::from(b.copies)
+        })
+}
+
+/// The newest coordinator epoch that a request's sender has seen.
+pub(super) fn known_coordinator(state: &State, message: &Message) -> CoordinatorEpoch {
+    let of = |c: &crate::message::Correlation| {
+        state
+            .producers
+            .get(usize::from(c.producer.0))
+            .map_or(CoordinatorEpoch(0), |p| p.known_coordinator)
+    };
+    match message {
+        Message::InitProducerId(m) => of(&m.correlation),
+        Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => of(&m.correlation),
+        Message::EndTxn(m) => of(&m.correlation),
+        Message::VerifyPartition(m) => {
+            state.partitions[usize::from(m.partition.0)].known_coordinator
+        }
+        _ => CoordinatorEpoch(0),
+    }
+}
