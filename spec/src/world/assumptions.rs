@@ -3,7 +3,8 @@
 use super::{Action, State, World};
 use crate::client::Phase;
 use crate::coordinator::Role;
-use crate::message::{Message, Produce};
+use crate::error_code::ErrorCode;
+use crate::message::{Correlation, Message, Produce};
 use crate::types::*;
 
 impl World {
@@ -19,7 +20,7 @@ impl World {
                             && to.epoch >= known_coordinator(state, &message)
                     }
                     (Message::Produce(m), None) => !overtakes_first_copy(state, &m),
-                    (_, None) => true,
+                    (_, None) => !overtakes_sequence_error(state, &message),
                 }
             }
             Action::Start(p) => self.may_start(state, p),
@@ -151,4 +152,43 @@ pub(super) fn known_coordinator(state: &State, message: &Message) -> Coordinator
         }
         _ => CoordinatorEpoch(0),
     }
+}
+
+/// Whether the acknowledgement of a transactional batch would pass an OUT_OF_ORDER_SEQUENCE_NUMBER for a later one.
+///
+/// While a batch awaits verification or a retry, the next one can be rejected for the gap. A connection returns responses in
+/// order, so a client never sees that error after the gap has closed, and retries. An error with another cause recurs then.
+pub(super) fn overtakes_sequence_error(state: &State, response: &Message) -> bool {
+    let Message::ProduceAnswer {
+        correlation,
+        identity,
+        partition,
+        sequence,
+        error: ErrorCode::None,
+    } = *response
+    else {
+        return false;
+    };
+    let Some(producer) = state.producers.get(usize::from(correlation.producer.0)) else {
+        return false;
+    };
+    let batches = producer
+        .in_flight
+        .iter()
+        .filter(|b| b.transactional && b.partition == partition && b.identity == identity);
+    batches
+        .skip_while(|b| b.sequence != sequence)
+        .skip(1)
+        .any(|later| {
+            state.network.contains(&Message::ProduceAnswer {
+                correlation: Correlation {
+                    attempt: later.attempt,
+                    ..correlation
+                },
+                identity,
+                partition,
+                sequence: later.sequence,
+                error: ErrorCode::OutOfOrderSequenceNumber,
+            })
+        })
 }

@@ -8,7 +8,7 @@ use fencepost_spec::world::{State, World};
 use std::collections::BTreeSet;
 
 /// The scenarios that are small at E0 too.
-const SMALL: [&str; 14] = [
+const SMALL: [&str; 15] = [
     "smoke",
     "zombie",
     "timer",
@@ -23,6 +23,7 @@ const SMALL: [&str; 14] = [
     "deleted-topic",
     "operator",
     "timer-once",
+    "pipeline-verification",
 ];
 
 /// The terminal states of a run, as text.

@@ -1,6 +1,8 @@
 //! Delivers a message to its actor.
 
-use super::super::assumptions::{known_coordinator, overtakes_first_copy};
+use super::super::assumptions::{
+    known_coordinator, overtakes_first_copy, overtakes_sequence_error,
+};
 use super::super::enabled::is_to_coordinator_role;
 use super::super::rejection::Rejection;
 use super::{State, World};
@@ -57,7 +59,7 @@ impl World {
                 *known = (*coordinator_epoch).max(*known);
                 self.deliver_to_partition(ctx, state, *partition, message, out)
             }
-            Message::TxnOffsetCommit(m) => {
+            Message::TxnOffsetCommit(_) => {
                 let at = PartitionIndex(self.scenario.partitions);
                 self.share_routing(state, message);
                 self.deliver_to_partition(ctx, state, at, message, out)
@@ -68,6 +70,9 @@ impl World {
             }
             Message::CoordinatorAnswer(m) => {
                 self.deliver_answer(state, m.correlation.producer, message, out)
+            }
+            Message::ProduceAnswer { .. } if overtakes_sequence_error(state, message) => {
+                Step::NotEnabled
             }
             Message::ProduceAnswer { correlation, .. }
             | Message::TxnOffsetCommitAnswer { correlation, .. } => {
