@@ -1,6 +1,7 @@
 //! Integration tests of the models: pinned counts, and cross-checks of the actor model, granularities and ghost
 //! numbering.
 
+mod actor_model;
 mod blind_spots;
 mod catalogue;
 mod cluster;

@@ -1,8 +1,5 @@
-//! The cross-check: the same step functions as stateright actors.
-//!
-//! [`World`] is the checked model; this thin [`ActorModel`] runs the same actors, so that the two can be compared. It
-//! supports only faults that are local to one actor: no elections, no pruning, and every delivery is a step (E0). A
-//! test checks that the distinct and generated state counts are equal.
+//! A bare [`ActorModel`] for scenarios whose faults are local to one actor, with no properties. Its state counts equal
+//! those of [`World`], which makes it the baseline of `fencepost bench`.
 
 use crate::fault::{Budgets, Fault};
 use crate::message::Message;
@@ -64,7 +61,8 @@ pub enum Tick {
 /// The faults that the actor model supports.
 const FAULTS: [Fault; 3] = [Fault::ResendRequest, Fault::ResendMarker, Fault::Timer];
 
-/// The scenario of `world` as an [`ActorModel`]; `None` if it needs an unsupported feature.
+/// The scenario of `world` as a bare [`ActorModel`]; `None` if it needs a feature that only
+/// [`ActorSystem`](super::ActorSystem) supports.
 pub fn actor_model(world: &World) -> Option<ActorModel<Role>> {
     let scenario = &world.scenario;
     let known = scenario.budgets.iter().all(|(f, _)| FAULTS.contains(&f));

@@ -1,0 +1,189 @@
+//! A partition leader. On the offsets partition it is also the group coordinator, as in Kafka.
+
+use super::{Address, Behaviour, Content, Outbox, Topology};
+use crate::client::{Reader, ReaderStage};
+use crate::group::Group;
+use crate::message::Message;
+use crate::partition::Partition;
+use crate::step::Out;
+use crate::step::Step;
+use crate::trace::FactList;
+use crate::types::TransactionVersion;
+use crate::world::{Action, Part, World};
+use std::collections::BTreeMap;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(in crate::actor_model) struct PartitionLeader {
+    pub partition: Part<Partition>,
+    pub group: Option<Part<Group>>,
+    /// The fetches in progress, by consumer.
+    pub fetches: BTreeMap<u8, Reader>,
+    pub version: TransactionVersion,
+}
+
+impl Behaviour for PartitionLeader {
+    fn timers(&self, topology: &Topology, timers: &mut Vec<Action>) {
+        let (world, budgets) = (&topology.world, &topology.world.scenario.budgets);
+        world.partition_actions(&self.partition, budgets, timers);
+        if let Some(group) = &self.group {
+            world.group_actions(group, budgets, timers);
+        }
+        timers.extend(
+            self.fetches
+                .iter()
+                .map(|(consumer, fetch)| match fetch.stage {
+                    ReaderStage::Idle | ReaderStage::Parked => Action::TakeBound(*consumer),
+                    ReaderStage::Bounded { .. } => Action::TakeData(*consumer),
+                    ReaderStage::HasData { .. } => Action::TakeAborted(*consumer),
+                }),
+        );
+    }
+
+    fn on_timer(&mut self, topology: &Topology, timer: Action, outbox: &mut Outbox) -> Step {
+        let ctx = topology.world.context(self.version);
+        let (rules, out) = (ctx.rules, &mut outbox.protocol);
+        let partition = &mut *self.partition;
+        match (timer, self.group.as_deref_mut()) {
+            (Action::Replicate(_), _) => partition.replicate(out),
+            (Action::ApplyRecord(_), _) => partition.apply(),
+            (Action::FailOver(_), _) => partition.fail_over(out),
+            (Action::Restart(_), group) => {
+                if let Some(group) = group {
+                    group.unload(out);
+                }
+                partition.restart(out)
+            }
+            (Action::Recover(_), group) => {
+                let step = partition.recover(rules);
+                if let Some(group) = group {
+                    group.load(&rules.group, partition);
+                }
+                step
+            }
+            (Action::TakeSnapshot(_), _) => partition.take_snapshot(rules),
+            (Action::Evict(_, id), _) => partition.evict(id),
+            (Action::Compact(_), _) => partition.compact(&rules.storage),
+            (Action::FollowerFetch(_), _) => partition.follower_fetch(),
+            (Action::Promote(_), _) => partition.promote_follower(out),
+            (Action::DeleteTopic(_), _) if !partition.deleted => {
+                partition.delete(out);
+                Step::Handled
+            }
+            (Action::OperatorMarker(_), _) => partition.operator_marker(&ctx),
+            (Action::Materialise, Some(group)) => group.materialise(&ctx, out),
+            (Action::PrepareRebalance, Some(group)) => group.prepare_rebalance(),
+            (Action::CompleteRebalance(member), Some(group)) => group.complete_rebalance(member),
+            (Action::ExpireMember, Some(group)) => group.expire_member(),
+            (Action::ReplaceStaticMember(member), Some(group)) => {
+                group.replace_static_member(member)
+            }
+            (Action::ExpireOffsets, Some(group)) => group.expire_offsets(&rules.group),
+            (
+                Action::TakeBound(consumer)
+                | Action::TakeData(consumer)
+                | Action::TakeAborted(consumer),
+                _,
+            ) => self.advance_fetch(&topology.world, consumer, outbox),
+            (_, _) => Step::NotEnabled,
+        }
+    }
+
+    fn on_message(&mut self, topology: &Topology, message: &Content, outbox: &mut Outbox) -> Step {
+        let (world, out) = (&topology.world, &mut outbox.protocol);
+        match *message {
+            Content::Delivery(Action::Deliver { message, .. })
+            | Content::ArbitraryRequest(Action::Stranger { message, .. }) => {
+                self.receive(world, &message, out)
+            }
+            Content::Delivery(Action::FailVerification(response)) => {
+                match world.verification_timeout(&response) {
+                    Some((_, timeout)) => self.handle(world, &timeout, out),
+                    None => Step::NotEnabled,
+                }
+            }
+            Content::Delivery(Action::LoseMarkerAnswer(marker)) if self.group.is_none() => {
+                let step = self.receive(world, &Message::WriteTxnMarkers(marker), out);
+                self.partition.discard_marker_answer(&marker, out);
+                outbox.send(
+                    Address::Coordinator(marker.broker),
+                    Content::Disconnected(marker),
+                );
+                step
+            }
+            Content::Fetch {
+                consumer,
+                offset,
+                isolation,
+            } => {
+                let fetch = Reader {
+                    position: offset,
+                    ..Reader::new(self.partition.index, isolation)
+                };
+                self.fetches.insert(consumer, fetch);
+                self.advance_fetch(world, consumer, outbox)
+            }
+            Content::FinalizedVersion(version) => {
+                self.version = version;
+                Step::Handled
+            }
+            _ => Step::NotEnabled,
+        }
+    }
+
+    fn describe(&self, facts: &mut FactList) {
+        facts.partition(&self.partition);
+        if let Some(group) = &self.group {
+            facts.group(group);
+        }
+        for (consumer, fetch) in &self.fetches {
+            facts.reader(usize::from(*consumer), fetch);
+        }
+    }
+}
+
+impl PartitionLeader {
+    /// Notes the coordinator epoch that a message reveals, then handles the message.
+    fn receive(&mut self, world: &World, message: &Message, out: &mut Out) -> Step {
+        let known = &mut self.partition.known_coordinator;
+        match *message {
+            Message::VerifyAnswer {
+                coordinator_epoch, ..
+            } => *known = coordinator_epoch.max(*known),
+            Message::WriteTxnMarkers(m) if !world.scenario.stale_routing => {
+                *known = m.coordinator_epoch.max(*known)
+            }
+            _ => {}
+        }
+        self.handle(world, message, out)
+    }
+
+    fn handle(&mut self, world: &World, message: &Message, out: &mut Out) -> Step {
+        let state = (&mut *self.partition, self.group.as_deref_mut());
+        world.partition_receives(&world.context(self.version), state, message, out)
+    }
+
+    /// Takes the next of a fetch's three steps, and responds after the last.
+    fn advance_fetch(&mut self, world: &World, consumer: u8, outbox: &mut Outbox) -> Step {
+        let (partition, rules) = (&*self.partition, &world.rules.fetch);
+        let Some(fetch) = self.fetches.get_mut(&consumer) else {
+            return Step::NotEnabled;
+        };
+        match fetch.stage {
+            ReaderStage::Idle | ReaderStage::Parked => fetch.take_bound(partition, rules),
+            ReaderStage::Bounded { .. } => fetch.take_data(partition, rules),
+            ReaderStage::HasData { .. } => {
+                let from = fetch.position;
+                let Some(records) = fetch.take_aborted(partition, rules) else {
+                    return Step::NotEnabled;
+                };
+                let response = Content::FetchResponse {
+                    from,
+                    to: fetch.position,
+                    records: records.into_vec(),
+                };
+                self.fetches.remove(&consumer);
+                outbox.send(Address::Consumer(consumer), response)
+            }
+        }
+    }
+}

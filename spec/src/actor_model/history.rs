@@ -1,0 +1,39 @@
+//! The model's auxiliary variable, which no actor reads.
+
+use crate::fault::Budgets;
+use crate::properties::{self, Id};
+use crate::types::ProducerIndex;
+use crate::world::{State, World};
+use std::fmt;
+
+/// The remaining fault budgets, and what the properties need to know about the path to a state.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct History {
+    pub(super) budgets: Budgets,
+    /// [`State::ghost_newest`](crate::world::State::ghost_newest).
+    pub(super) newest_instance: [Option<ProducerIndex>; 2],
+    /// The properties that a step has violated.
+    pub(super) violated_by_steps: u32,
+    /// These and the invariants that the state violates, computed once for all properties.
+    pub(super) violated: u32,
+    /// What the state violates if no action is enabled, such as S1 for an acknowledged commit that lacks a marker.
+    pub(super) violated_if_terminal: u32,
+}
+
+impl History {
+    /// Evaluates the properties of a state that no synchronous message is about to change.
+    pub(super) fn evaluate(&mut self, world: &World, state: &State) {
+        self.violated = properties::violated(world, state);
+        self.violated_if_terminal = properties::violated_terminally(world, state);
+    }
+}
+
+impl fmt::Debug for History {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let violated: Vec<_> = Id::in_mask(self.violated).collect();
+        f.debug_struct("History")
+            .field("faults_left", &format_args!("{}", self.budgets))
+            .field("violated", &format_args!("{violated:?}"))
+            .finish_non_exhaustive()
+    }
+}

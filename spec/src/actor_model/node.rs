@@ -1,0 +1,197 @@
+//! The one [`Actor`] type that stateright requires for all actors of a model.
+
+use super::actors::*;
+use super::address::{Address, Topology};
+use super::packet::{Content, Packet, Timer};
+use crate::step::Step;
+use crate::trace::FactList;
+use crate::world::{Action, Manager, Part};
+use stateright::actor::{Actor, Id, Out, model_timeout};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+/// One actor of a scenario.
+#[derive(Clone, Debug)]
+pub struct Node {
+    pub(super) topology: Arc<Topology>,
+    pub(super) address: Address,
+}
+
+/// The state of a [`Node`]. Its `Debug` output lists the main fields, in the words of a trace.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct NodeState(pub(super) Kind);
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) enum Kind {
+    Producer(ProducerActor),
+    Coordinator(CoordinatorActor),
+    Log(LogActor),
+    Partition(Box<PartitionLeader>),
+    Consumer(Consumer),
+    Manager(ManagerActor),
+    Controller(Controller),
+    ArbitraryClient(ArbitraryClient),
+}
+
+/// Evaluates `$body` with `$actor` bound to the state of whichever kind.
+macro_rules! with_actor {
+    ($kind:expr, $actor:ident => $body:expr) => {
+        match $kind {
+            Kind::Producer($actor) => $body,
+            Kind::Coordinator($actor) => $body,
+            Kind::Log($actor) => $body,
+            Kind::Partition($actor) => $body,
+            Kind::Consumer($actor) => $body,
+            Kind::Manager($actor) => $body,
+            Kind::Controller($actor) => $body,
+            Kind::ArbitraryClient($actor) => $body,
+        }
+    };
+}
+
+impl Kind {
+    /// Caches the digests, so that hashing a system state does not rehash the actors that a step left unchanged.
+    fn seal(&mut self) {
+        match self {
+            Self::Producer(it) => it.producer.seal(),
+            Self::Coordinator(it) => it.coordinator.seal(),
+            Self::Log(it) => it.0.seal(),
+            Self::Partition(it) => {
+                it.partition.seal();
+                it.group.iter_mut().for_each(Part::seal);
+            }
+            Self::Consumer(_)
+            | Self::Manager(_)
+            | Self::Controller(_)
+            | Self::ArbitraryClient(_) => {}
+        }
+    }
+}
+
+impl Node {
+    fn initial(&self) -> Kind {
+        let world = &self.topology.world;
+        let start = world.initial();
+        let version = start.version;
+        match self.address {
+            Address::Producer(p) => Kind::Producer(ProducerActor {
+                producer: start.producers[usize::from(p.0)].clone(),
+                version,
+                manager: Manager::default(),
+            }),
+            Address::Coordinator(b) => Kind::Coordinator(CoordinatorActor {
+                coordinator: start.coordinators[usize::from(b.0)].clone(),
+                version,
+            }),
+            Address::Log => Kind::Log(LogActor(start.log)),
+            Address::Partition(p) => Kind::Partition(Box::new(PartitionLeader {
+                partition: start.partitions[usize::from(p.0)].clone(),
+                group: start.group.filter(|_| world.is_offsets(p)),
+                fetches: BTreeMap::new(),
+                version,
+            })),
+            Address::Consumer(index) => Kind::Consumer(Consumer {
+                index,
+                reader: start.readers[usize::from(index)].clone(),
+            }),
+            Address::Manager => Kind::Manager(ManagerActor(start.manager)),
+            Address::Controller => Kind::Controller(Controller { version }),
+            Address::ArbitraryClient => Kind::ArbitraryClient(ArbitraryClient),
+        }
+    }
+
+    fn timers(&self, state: &Kind) -> Vec<Action> {
+        let mut timers = Vec::new();
+        with_actor!(state, actor => actor.timers(&self.topology, &mut timers));
+        timers
+    }
+
+    /// Runs a handler on a copy of the state, and keeps its effects only if it is enabled.
+    fn step(
+        &self,
+        state: &mut Cow<'_, NodeState>,
+        o: &mut Out<Self>,
+        handler: impl FnOnce(&mut Kind, &mut Outbox) -> Step,
+    ) -> Step {
+        let (mut next, mut outbox) = (state.0.clone(), Outbox::default());
+        if handler(&mut next, &mut outbox) == Step::NotEnabled {
+            return Step::NotEnabled;
+        }
+        for timer in self.timers(&state.0) {
+            o.cancel_timer(Timer(timer));
+        }
+        // An owned state, even an equal one, tells stateright that the message is consumed.
+        *state = Cow::Owned(self.enter(next, outbox, o));
+        Step::Handled
+    }
+
+    /// Sends the outbox and arms the timers of the new state.
+    fn enter(&self, mut state: Kind, outbox: Outbox, o: &mut Out<Self>) -> NodeState {
+        let topology = &self.topology;
+        let protocol = outbox.protocol.messages.into_iter();
+        let deliveries = protocol
+            .flat_map(|it| topology.deliveries(it))
+            .map(|it| (topology.recipient(&it), Content::Delivery(it)));
+        for (to, content) in deliveries.chain(outbox.addressed) {
+            o.send(topology.id(to), Packet(content));
+        }
+        for timer in self.timers(&state) {
+            o.set_timer(Timer(timer), model_timeout());
+        }
+        state.seal();
+        NodeState(state)
+    }
+}
+
+impl Actor for Node {
+    type Msg = Packet;
+    type Timer = Timer;
+    type State = NodeState;
+    type Storage = ();
+    type Random = ();
+
+    fn name(&self) -> String {
+        self.topology.name(self.address)
+    }
+
+    fn on_start(&self, _: Id, _: &Option<()>, o: &mut Out<Self>) -> NodeState {
+        let (state, mut outbox) = (self.initial(), Outbox::default());
+        if let Kind::Consumer(consumer) = &state {
+            consumer.fetch(&mut outbox);
+        }
+        self.enter(state, outbox, o)
+    }
+
+    fn on_msg(
+        &self,
+        _: Id,
+        state: &mut Cow<'_, NodeState>,
+        _: Id,
+        packet: Packet,
+        o: &mut Out<Self>,
+    ) {
+        self.step(state, o, |kind, outbox| with_actor!(kind, actor => actor.on_message(&self.topology, &packet.0, outbox)));
+    }
+
+    fn on_timeout(&self, _: Id, state: &mut Cow<'_, NodeState>, timer: &Timer, o: &mut Out<Self>) {
+        let step = self.step(state, o, |kind, outbox| with_actor!(kind, actor => actor.on_timer(&self.topology, timer.0, outbox)));
+        if step == Step::NotEnabled {
+            // stateright ignores a timeout only if it does nothing but renew its timer.
+            o.set_timer(*timer, model_timeout());
+        }
+    }
+}
+
+impl fmt::Debug for NodeState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut facts = FactList::default();
+        with_actor!(&self.0, actor => actor.describe(&mut facts));
+        let mut fields = f.debug_set();
+        for fact in facts.0 {
+            fields.entry(&format_args!("{fact}"));
+        }
+        fields.finish()
+    }
+}

@@ -1,0 +1,111 @@
+//! The message and timer types of the actors. Their `Debug` output is what stateright's Explorer shows.
+
+use crate::coordinator::TransactionLog;
+use crate::message::WriteTxnMarkers;
+use crate::partition::Record;
+use crate::trace::Line;
+use crate::types::*;
+use crate::world::{Action, Manager};
+use itertools::Itertools;
+use std::fmt;
+
+/// A message between two actors.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Packet(pub(super) Content);
+
+/// A step that an actor takes on its own initiative, or a fault that happens to it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Timer(pub(super) Action);
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Content {
+    /// One of the alternative deliveries of a protocol message.
+    Delivery(Action),
+    /// Consumer to partition leader.
+    Fetch {
+        consumer: u8,
+        offset: Offset,
+        isolation: IsolationLevel,
+    },
+
+    // The rest are synchronous.
+    /// Partition leader to consumer: the records in `from..to` that its isolation level lets it deliver.
+    FetchResponse {
+        from: Offset,
+        to: Offset,
+        records: Vec<Record>,
+    },
+    /// To the transaction log: this broker leads it at the next epoch.
+    Elect(BrokerId),
+    /// Transaction log to the coordinator that leads it at this epoch.
+    Elected(CoordinatorEpoch),
+    /// Transaction log to a coordinator that still serves an older epoch: the current leader and epoch.
+    Deposed(BrokerId, CoordinatorEpoch),
+    /// Transaction log to its leader's coordinator.
+    LogRecords(Box<TransactionLog>),
+    /// Partition leader to coordinator: the connection closed before the response to this marker.
+    Disconnected(WriteTxnMarkers),
+    /// Producer to external manager (KIP-939).
+    Prepared(Option<Identity>),
+    /// External manager to every producer (KIP-939).
+    Decision(Manager),
+    /// Controller to every producer, coordinator and partition leader.
+    FinalizedVersion(TransactionVersion),
+    /// An [`Action::Stranger`], from the arbitrary client.
+    ArbitraryRequest(Action),
+}
+
+impl Packet {
+    /// Whether it completes its sender's step, and so is delivered before any other step.
+    pub(super) fn is_synchronous(&self) -> bool {
+        !matches!(self.0, Content::Delivery(_) | Content::Fetch { .. })
+    }
+}
+
+/// An action's trace line without the actor, which the diagram shows.
+fn write_action(f: &mut fmt::Formatter<'_>, action: &Action) -> fmt::Result {
+    let line = Line::from(action);
+    f.write_str(&line.verb)?;
+    line.fields
+        .iter()
+        .try_for_each(|(key, value)| write!(f, " {key}={value}"))
+}
+
+impl fmt::Debug for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write_action(f, &self.0)
+    }
+}
+
+impl fmt::Debug for Packet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Content::Delivery(action) | Content::ArbitraryRequest(action) => {
+                write_action(f, action)
+            }
+            Content::Fetch {
+                offset, isolation, ..
+            } => write!(f, "fetch offset={} isolation={isolation:?}", offset.0),
+            Content::FetchResponse { to, records, .. } => {
+                let offsets = records.iter().map(|it| it.offset.0).format(",");
+                write!(f, "fetch_response offsets={{{offsets}}} next={}", to.0)
+            }
+            Content::Elect(broker) => write!(f, "new_leader broker={}", broker.0),
+            Content::Elected(epoch) => write!(f, "elected epoch={}", epoch.0),
+            Content::Deposed(leader, epoch) => {
+                write!(f, "deposed leader={} epoch={}", leader.0, epoch.0)
+            }
+            Content::LogRecords(log) => write!(f, "log_records epoch={}", log.epoch.0),
+            Content::Disconnected(marker) => {
+                write!(f, "disconnected partition=p{}", marker.partition.0)
+            }
+            Content::Prepared(identity) => {
+                write!(f, "prepared identity={}", identity.iter().format(""))
+            }
+            Content::Decision(manager) => {
+                write!(f, "decision result={}", manager.decision.iter().format(""))
+            }
+            Content::FinalizedVersion(version) => write!(f, "finalized_version version={version}"),
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! A global snapshot of the actors and the network, on which properties and assumptions are evaluated.
+
+use super::history::History;
+use super::node::{Kind, Node, NodeState};
+use super::packet::{Content, Packet};
+use crate::types::{BrokerId, List};
+use crate::world::{Action, Manager, State, World};
+use stateright::actor::{ActorModelState, Envelope, Network};
+use std::sync::Arc;
+
+/// The envelopes in flight, each with its number of copies.
+pub(super) fn in_flight(
+    network: &Network<Packet>,
+) -> impl Iterator<Item = (&Envelope<Packet>, usize)> {
+    let Network::UnorderedNonDuplicating(envelopes) = network else {
+        unreachable!("the model has no other network");
+    };
+    envelopes
+        .iter()
+        .map(|(envelope, copies)| (envelope, *copies))
+}
+
+pub(super) fn snapshot(world: &World, system: &ActorModelState<Node, History>) -> State {
+    let actors = || system.actor_states.iter().map(|it| &it.0);
+    let log = actors().find_map(|it| match it {
+        Kind::Log(log) => Some(log.0.clone()),
+        _ => None,
+    });
+    let mut state = State {
+        producers: List::new(),
+        coordinators: List::new(),
+        log: log.expect("every scenario has a transaction log"),
+        partitions: List::new(),
+        group: None,
+        readers: List::new(),
+        manager: Manager::default(),
+        network: List::new(),
+        version: world.rules.transaction_version,
+        budgets: system.history.budgets,
+        ghost_newest: system.history.newest_instance,
+        ghost_broken: system.history.violated_by_steps,
+    };
+    let mut fetches = Vec::new();
+    for actor in actors() {
+        match actor {
+            Kind::Producer(it) => state.producers.push(it.producer.clone()),
+            Kind::Coordinator(it) => state.coordinators.push(it.coordinator.clone()),
+            Kind::Partition(it) => {
+                state.partitions.push(it.partition.clone());
+                // The offsets partition is the last.
+                state.group.clone_from(&it.group);
+                fetches.extend(&it.fetches);
+            }
+            Kind::Consumer(it) => state.readers.push(it.reader.clone()),
+            Kind::Manager(it) => state.manager = it.0,
+            Kind::Controller(it) => state.version = it.version,
+            Kind::Log(_) | Kind::ArbitraryClient(_) => {}
+        }
+    }
+    for (consumer, fetch) in fetches {
+        state.readers[usize::from(*consumer)] = fetch.clone();
+    }
+    for (envelope, copies) in in_flight(&system.network) {
+        // Exactly one of a message's alternative deliveries has this form.
+        if let Content::Delivery(Action::Deliver {
+            message,
+            broker: None | Some(BrokerId(0)),
+        }) = envelope.msg.0
+        {
+            state.network.extend(std::iter::repeat_n(message, copies));
+        }
+    }
+    state.network.sort_unstable();
+    state
+}
+
+/// Gives each producer and partition leader the coordinator epoch that it knows in `state`.
+pub(super) fn copy_known_coordinators(state: &State, actors: &mut [Arc<NodeState>]) {
+    for actor in actors {
+        let (known, epoch) = match &actor.0 {
+            Kind::Producer(it) => (
+                it.producer.known_coordinator,
+                state.producers[usize::from(it.producer.index.0)].known_coordinator,
+            ),
+            Kind::Partition(it) => (
+                it.partition.known_coordinator,
+                state.partitions[usize::from(it.partition.index.0)].known_coordinator,
+            ),
+            _ => continue,
+        };
+        if known != epoch {
+            match &mut Arc::make_mut(actor).0 {
+                Kind::Producer(it) => it.producer.known_coordinator = epoch,
+                Kind::Partition(it) => it.partition.known_coordinator = epoch,
+                _ => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,301 @@
+//! The actor model against `World`: the same states without reductions, and the same verdicts with them.
+
+use super::search::{checks, search, world};
+use fencepost_search::{Fingerprint, Options, run_bfs};
+use fencepost_spec::actor_model::{ActorSystem, Report};
+use fencepost_spec::fault::Fault;
+use fencepost_spec::mutants::{Expect, MUTANTS};
+use fencepost_spec::properties::{self, Id, Kind, PROPERTIES};
+use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
+use fencepost_spec::world::{State, World};
+use stateright::{Model, Path};
+use std::collections::{BTreeSet, HashSet};
+use std::hash::Hash;
+
+/// A run is compared by default if it has at most this many states without reductions.
+const SMALL: u64 = 25_000;
+
+/// The states that the ignored test generates for each larger run.
+const LARGE_LIMIT: usize = 3_000_000;
+
+fn safety_properties() -> BTreeSet<Id> {
+    let rows = PROPERTIES.iter().filter(|it| it.kind == Kind::Safety);
+    rows.map(|it| it.id).collect()
+}
+
+/// The safety properties that `World`'s own engine finds violated within `max_states`, and whether it finished.
+fn search_up_to(world: &World, max_states: u64) -> (Vec<Id>, bool) {
+    let options = Options {
+        max_states: Some(max_states),
+        ..Options::default()
+    };
+    let outcome = run_bfs(world, &checks(), &options);
+    let ids = outcome
+        .violations
+        .iter()
+        .filter_map(|it| Id::parse(&it.name));
+    (
+        ids.filter(|it| it.row().kind == Kind::Safety).collect(),
+        outcome.incomplete.is_none(),
+    )
+}
+
+/// The properties that a state violates, including those that apply only if it is terminal.
+fn violated_in(world: &World, state: &State) -> u32 {
+    let is_terminal = world.enabled(state).is_empty();
+    let at_end = is_terminal.then(|| properties::violated_terminally(world, state));
+    properties::violated(world, state) | at_end.unwrap_or(0)
+}
+
+/// Searches with stateright, and replays each counterexample on `World`.
+fn check(system: &ActorSystem, max_generated: Option<usize>) -> Report {
+    let (report, world) = (system.check(2, max_generated), system.world());
+    for found in &report.counterexamples {
+        let mut state = world.initial();
+        for action in &found.actions {
+            assert_eq!(
+                violated_in(world, &state) & found.property.bit(),
+                0,
+                "{found:#?}"
+            );
+            state = world.take(&state, action).expect("an enabled action");
+        }
+        assert_ne!(
+            violated_in(world, &state) & found.property.bit(),
+            0,
+            "{found:#?}"
+        );
+    }
+    report
+}
+
+/// The default runs that are small, or those that are not. `catalogue` checks that each violates what its entry lists.
+fn default_runs(small: bool) -> impl Iterator<Item = (String, ActorSystem, Vec<Id>)> {
+    let entries = CATALOGUE.iter().filter(|it| it.profile == Profile::Default);
+    let runs = entries.flat_map(|entry| entry.runs.iter().map(move |run| (entry, run)));
+    runs.filter_map(move |(entry, (set, violated)): (&Entry, _)| {
+        let system = ActorSystem::new(&World::new(entry.scenario(*set), entry.rules(*set)));
+        let safety = violated
+            .iter()
+            .copied()
+            .filter(|it| it.row().kind == Kind::Safety);
+        let name = format!("{} {}", entry.name, set.name());
+        (search_up_to(system.world(), SMALL).1 == small).then(|| (name, system, safety.collect()))
+    })
+}
+
+#[test]
+fn small_default_runs_have_the_same_verdicts() {
+    let (mut runs, mut with_violations, mut eager) = (0, 0, 0);
+    for (name, system, expected) in default_runs(true) {
+        let report = check(&system, None);
+        assert_eq!(report.violated(), expected, "{name}");
+        runs += 1;
+        with_violations += usize::from(!expected.is_empty());
+        eager += usize::from(system.disabled_reductions().len() == 2);
+    }
+    assert!(
+        runs >= 50 && with_violations >= 8 && eager >= 20,
+        "{runs} {with_violations} {eager}"
+    );
+}
+
+#[test]
+#[ignore = "half an hour"]
+fn large_default_runs_have_the_same_verdicts_up_to_a_limit() {
+    let mut different = Vec::new();
+    for (name, system, expected) in default_runs(false) {
+        let report = check(&system, Some(LARGE_LIMIT));
+        let found = report.violated();
+        println!(
+            "{name}: {} states, complete: {}, {found:?}",
+            report.distinct, report.is_complete
+        );
+        let is_subset = found.iter().all(|it| expected.contains(it));
+        if !is_subset || report.is_complete && found != expected {
+            different.push((name, found, expected));
+        }
+    }
+    assert_eq!(different, []);
+}
+
+#[test]
+fn mutants_violate_every_safety_property() {
+    let (mut killed, mut violated) = (0, BTreeSet::new());
+    for (mutant, plan) in MUTANTS
+        .iter()
+        .flat_map(|it| it.plans.iter().map(move |plan| (it, plan)))
+    {
+        let Expect::Killed(id) = plan.expect else {
+            continue;
+        };
+        let entry = find(plan.scenario).expect("a scenario of the catalogue");
+        let mut rules = entry.rules(plan.rules);
+        (mutant.edit)(&mut rules);
+        let system = ActorSystem::new(&World::new(entry.scenario(plan.rules), rules));
+        let Ok(system) = system.with_properties(&[id]) else {
+            continue;
+        };
+        // A property's first mutant may take longer to find.
+        let limit = if violated.contains(&id) { 2_000 } else { SMALL };
+        if search_up_to(system.world(), limit).0.contains(&id) {
+            let report = check(&system, Some(LARGE_LIMIT));
+            assert_eq!(
+                report.violated(),
+                [id],
+                "{} in {}",
+                mutant.id,
+                plan.scenario
+            );
+            killed += 1;
+            violated.insert(id);
+        }
+    }
+    assert_eq!(violated, safety_properties());
+    assert!(killed >= 80, "{killed}");
+}
+
+/// Visits every reachable state of `model`.
+fn visit_all<M: Model<State: Hash>>(model: &M, mut visit: impl FnMut(&M::State)) {
+    let (mut seen, mut pending) = (HashSet::new(), model.init_states());
+    while let Some(state) = pending.pop() {
+        visit(&state);
+        let successors = model.next_states(&state).into_iter();
+        pending.extend(successors.filter(|it| seen.insert(Fingerprint::of(it))));
+    }
+}
+
+/// Asserts that both models reach the same states and agree on the properties in each. Returns the faults that acted.
+fn assert_same_states(name: &str, world: &World) -> BTreeSet<Fault> {
+    let system = ActorSystem::new(world);
+    let (mut expected, mut reached, mut acted) = (HashSet::new(), HashSet::new(), BTreeSet::new());
+    visit_all(system.world(), |state| {
+        expected.insert(Fingerprint::of(state));
+    });
+    visit_all(&system, |actors| {
+        let Some(state) = system.snapshot(actors) else {
+            return;
+        };
+        assert!(
+            expected.contains(&Fingerprint::of(&state)),
+            "{name}: {actors:#?}"
+        );
+        reached.insert(Fingerprint::of(&state));
+        let violated = violated_in(system.world(), &state);
+        assert!(
+            PROPERTIES
+                .iter()
+                .all(|it| system.violates(actors, it.id) == (violated & it.id.bit() != 0)),
+            "{name}"
+        );
+        let budgets = world.scenario.budgets.iter();
+        acted.extend(
+            budgets
+                .filter(|(fault, n)| state.budgets.left(*fault) < *n)
+                .map(|it| it.0),
+        );
+    });
+    assert_eq!(reached.len(), expected.len(), "{name}");
+    acted
+}
+
+#[test]
+fn every_fault_acts_and_reaches_the_same_states() {
+    for &fault in Fault::ALL {
+        let clients = match fault {
+            Fault::Rebalance | Fault::MemberExpiry | Fault::OffsetExpiry => {
+                "P: id 0, fetch offset, send p0, commit offset, 1 input"
+            }
+            Fault::StaticReplacement => "P: id 0, commit offset;Q: no id, send p0",
+            Fault::Promotion => "P: id 0, send p0;follower: yes",
+            Fault::SkippedTest => "P: id 0, send p0;rule: markers.test_after_every_ack=off",
+            _ => "P: id 0, send p0",
+        };
+        let runs = match fault {
+            Fault::Upgrade => vec![(clients.to_owned(), RuleSet::Upgrade)],
+            _ => [RuleSet::Tv1, RuleSet::Tv2]
+                .map(|set| (format!("{clients};faults: {} 1", fault.name()), set))
+                .into(),
+        };
+        for (text, set) in runs {
+            let acted = assert_same_states(&text, &world(&text, set));
+            assert_eq!(acted, BTreeSet::from([fault]), "{text}");
+        }
+    }
+}
+
+#[test]
+fn every_kind_of_actor_reaches_the_same_states() {
+    let scenarios = [
+        "P: id 0, send p0;reader: p0 read_committed;replication: in steps",
+        "P: id 0, commit offset;faults: broker-restart 1",
+        "P: id 0, send p0;retriable: sent;faults: election 1",
+        "P: id 0, send p0, two-phase;Q: id 0, takes over P, after crash of P;faults: producer-crash 1",
+        "two-phase-rotation",
+        "offsets-election",
+        "pipeline-verification",
+        "sequence-wrap",
+    ];
+    for text in scenarios {
+        assert_same_states(text, &world(text, RuleSet::Tv2));
+    }
+}
+
+#[test]
+fn liveness_properties_are_rejected_by_name() {
+    let system = ActorSystem::new(&world("smoke", RuleSet::Tv2));
+    let names = system.properties().into_iter().map(|it| Id::parse(it.name));
+    assert_eq!(names.collect::<Option<_>>(), Some(safety_properties()));
+    let error = system.with_properties(&[Id::S1, Id::L1]).err();
+    assert!(error.is_some_and(|it| {
+        it.to_string()
+            .starts_with("L1 (no hanging transaction) is a liveness property")
+    }));
+}
+
+#[test]
+fn a_search_that_reaches_its_limit_is_incomplete() {
+    let world = world("timer", RuleSet::Tv2);
+    let system = ActorSystem::new(&world);
+    let report = system.check(1, Some(100));
+    assert!(!report.is_complete);
+    assert!(report.distinct < search(&world).distinct);
+}
+
+#[test]
+fn the_explorer_shows_a_counterexample_in_the_words_of_a_trace() {
+    let system = ActorSystem::new(&world("operator", RuleSet::Tv2));
+    let report = system.check(1, None);
+    assert!(report.is_complete);
+    let found = &report.counterexamples[0];
+
+    // As the Explorer does: an initial state, then an index into each state's actions.
+    let indices = found
+        .explorer_fragment
+        .strip_prefix("#/steps/0/")
+        .expect("a fragment");
+    let start = system.init_states().remove(0);
+    let (mut state, mut actions, mut outcome) = (start.clone(), Vec::new(), None);
+    for index in indices.split('/') {
+        let mut enabled = Vec::new();
+        system.actions(&state, &mut enabled);
+        let action = enabled.swap_remove(index.parse().expect("an index"));
+        outcome = system.format_step(&state, action.clone());
+        state = system.next_state(&state, action.clone()).expect("enabled");
+        actions.push(action);
+    }
+    assert!(outcome.is_some_and(|it| it.contains("violates S1: no lost commit")));
+    let path = Path::from_actions(&system, start, &actions).expect("a path");
+    let svg = system.as_svg(path).expect("a diagram");
+    let deliveries = found.steps.iter().filter(|it| it.contains('→'));
+    assert_eq!(svg.matches("url(#arrow)").count(), deliveries.count());
+    assert!(
+        svg.contains("1 coordinator/0") && svg.contains(">end_txn from=P"),
+        "{svg}"
+    );
+    insta::assert_snapshot!(format!(
+        "{}\n\n{:#?}",
+        found.steps.join("\n"),
+        state.actor_states
+    ));
+}
