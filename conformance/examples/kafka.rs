@@ -9,7 +9,7 @@ mod stop;
 
 use std::process::ExitCode;
 
-use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer};
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
 
 const USAGE: &str = "usage: kafka [--transaction-version 0|1|2] [--brokers N]";
 

@@ -11,7 +11,7 @@ use fencepost_broker::node::timestamp;
 use fencepost_broker::testing::{self, Control};
 use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::recording::Place;
-use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicPartition};
+use fencepost_wire::{Connection, ErrorCode, TopicPartition};
 use itertools::Itertools;
 use tempfile::TempDir;
 

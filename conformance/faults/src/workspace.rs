@@ -31,6 +31,7 @@ const LINKS: [(&str, &str); 9] = [
     ("spec", "spec"),
     ("checker/junit", "checker/junit"),
     ("checker/search", "checker/search"),
+    ("conformance/harness", "faulty/harness"),
     ("impl/wire", "faulty/wire"),
     ("impl/admin", "faulty/admin"),
     ("conformance/lockstep", "faulty/lockstep"),

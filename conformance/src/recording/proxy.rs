@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Write};
-use std::net::{IpAddr, Shutdown, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
+use fencepost_harness::relay;
 use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
@@ -18,7 +19,6 @@ use super::{decode, rewrite};
 const MAX_FRAME: usize = 128 * 1024 * 1024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 const SASL_HANDSHAKE: i16 = 17;
-const POLL: Duration = Duration::from_millis(20);
 
 /// A broker's advertised host and port. It is resolved for each connection: the name of a stopped broker may not resolve.
 type Address = (String, u16);
@@ -212,30 +212,18 @@ impl Shared {
         listener: TcpListener,
         broker: Address,
     ) -> io::Result<SocketAddr> {
-        listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
-        let shared = Arc::clone(self);
-        std::thread::spawn(move || {
-            while !shared.stopped.load(Ordering::Relaxed) {
-                match listener.accept() {
-                    Ok((client, _)) => {
-                        let (shared, broker) = (
-                            Arc::clone(&shared),
-                            shared.bootstrap.sibling(&broker.0, broker.1),
-                        );
-                        std::thread::spawn(move || {
-                            warn_if_misconfigured(shared.serve(client, &broker))
-                        });
-                    }
-                    Err(_) => std::thread::sleep(POLL),
-                }
-            }
-        });
+        let broker = self.bootstrap.sibling(&broker.0, broker.1);
+        let (watched, shared) = (Arc::clone(self), Arc::clone(self));
+        relay::accept_until(
+            listener,
+            move || watched.stopped.load(Ordering::Relaxed),
+            move |client| warn_if_misconfigured(shared.serve(client, &broker)),
+        )?;
         Ok(address)
     }
 
     fn serve(self: &Arc<Self>, client: TcpStream, broker: &Endpoint) -> io::Result<()> {
-        client.set_nonblocking(false)?;
         client.set_nodelay(true)?;
         let (broker, session) = broker.open(CONNECT_TIMEOUT)?;
         broker.socket().set_read_timeout(None)?;
@@ -246,15 +234,12 @@ impl Shared {
             pending: Mutex::default(),
         };
         let (sender, sasl_responses) = mpsc::channel();
-        // When either side closes its connection, so does the other.
-        std::thread::scope(|scope| {
-            scope.spawn(|| {
-                warn_if_misconfigured(self.responses(&link, sender));
-                let _ = link.client.socket().shutdown(Shutdown::Both);
-            });
-            warn_if_misconfigured(self.requests(&link, session, &sasl_responses));
-            let _ = link.broker.socket().shutdown(Shutdown::Both);
-        });
+        relay::duplex(
+            link.client.socket(),
+            link.broker.socket(),
+            || warn_if_misconfigured(self.requests(&link, session, &sasl_responses)),
+            || warn_if_misconfigured(self.responses(&link, sender)),
+        );
         for lost in lock(&link.pending).drain(..) {
             if let Pending::Request { recorded, .. } = lost {
                 self.write(recorded.map(|exchange| Event::Lost { exchange }));

@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
+use fencepost_harness::Serve;
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use fencepost_wire::{Connection, ErrorCode, TopicSpec, WireError};
 
-use crate::suite::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use crate::suite::loopback::{Loopback, LoopbackConfig, Order};
-use crate::suite::serve::Serve;
 
 /// The cluster's topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,11 +1,11 @@
 //! The two brokers under comparison, and the barriers that make Apache Kafka's background work synchronous.
 
-use std::net::TcpListener;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use fencepost_broker::{Broker, Settings};
-use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError, classpath};
+use fencepost_harness::free_address;
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError, classpath};
 use fencepost_storage::{Disk, RealDisk};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -222,8 +222,7 @@ impl Fencepost {
 /// A cluster of node 1 alone, like Kafka's.
 fn init_cluster(directory: &TempDir) {
     let disk: Arc<dyn Disk> = Arc::new(RealDisk::new(directory.path()).expect("a directory"));
-    let address = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
-    let voters = [(1, address.expect("a free port").to_string())].into();
+    let voters = [(1, free_address().expect("a free port").to_string())].into();
     fencepost_cluster::init(&disk, "differential", 1, &voters, false).expect("an empty directory");
 }
 

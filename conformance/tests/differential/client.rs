@@ -1,11 +1,13 @@
-//! A connection that sends any version of any request.
+//! A connection that sends any version of any request. Its codec follows Kafka's own schemas, and shares nothing with ours.
 
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, TcpStream};
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::BufMut;
+use fencepost_harness::relay;
+use fencepost_harness::wait::poll_until;
 use serde_json::{Value, json};
 
 use crate::schema::Schemas;
@@ -72,14 +74,7 @@ impl Client {
     /// Repeats a request until its response satisfies `done`; false after the timeout.
     #[must_use]
     pub fn poll(&mut self, request: &Request, done: impl Fn(&Value) -> bool) -> bool {
-        let start = Instant::now();
-        while !done(&self.call(request)) {
-            if start.elapsed() > TIMEOUT {
-                return false;
-            }
-            std::thread::sleep(Duration::from_millis(1) + start.elapsed() / 4);
-        }
-        true
+        poll_until(TIMEOUT, || done(&self.call(request)))
     }
 
     pub fn send(&mut self, request: &Request) {
@@ -103,7 +98,7 @@ impl Client {
             stream
         });
         // `receive` reports a closed connection.
-        let _ = stream.write_all(&[&(frame.len() as u32).to_be_bytes(), &frame[..]].concat());
+        let _ = relay::write_frame(stream, &frame);
     }
 
     /// The response, or a string that says why there is none.
@@ -129,11 +124,8 @@ impl Client {
     }
 
     fn read_frame(&mut self) -> io::Result<Vec<u8>> {
-        let mut stream = self.stream.take().expect("a request in flight");
-        let mut length = [0; 4];
-        stream.read_exact(&mut length)?;
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        stream.read_exact(&mut frame)?;
+        let stream = self.stream.take().expect("a request in flight");
+        let frame = relay::read_frame(&stream)?;
         self.stream = Some(stream);
         Ok(frame)
     }

@@ -4,17 +4,18 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use crate::cluster::{Turn, started};
-use crate::neighbour::Neighbour;
-use crate::report::settled;
-use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer};
-use fencepost_conformance::suite::wire::{Connection, ErrorCode, InitProducerId};
 use fencepost_conformance::suite::{
     Format, KnownFailures, Level, Options, Report, SuiteError, Verdict, probe, run, run_together,
 };
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
 use fencepost_spec::coordinator::EndTxnGuard;
 use fencepost_spec::rules::{EpochRule, Rules};
 use fencepost_spec::types::TransactionVersion;
+use fencepost_wire::{Connection, ErrorCode, InitProducerId};
+
+use crate::cluster::{Turn, started};
+use crate::neighbour::Neighbour;
+use crate::report::settled;
 
 fn one_node(transaction_version: i16) -> Option<KafkaServer> {
     started(KafkaServer::start(&KafkaConfig::one_node(

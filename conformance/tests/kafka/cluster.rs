@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::sync::{Condvar, Mutex, PoisonError};
 
-use fencepost_conformance::suite::kafka_server::StartError;
+use fencepost_harness::kafka_server::StartError;
 
 /// Tests mostly wait for their broker, so two can run concurrently. Each node takes half a gigabyte.
 const AT_ONCE: u32 = 2;

@@ -3,12 +3,12 @@
 //! Config names come from Kafka's own response, so a config that Fencepost lacks is a difference. Message texts are not compared.
 
 use std::collections::BTreeMap;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencepost_broker::{Broker, Settings};
-use fencepost_conformance::suite::kafka_server::KafkaServer;
-use fencepost_conformance::suite::wire::{Connection, CoordinatorKey, Frame};
+use fencepost_harness::kafka_server::KafkaServer;
+use fencepost_harness::wait::wait_until;
+use fencepost_wire::{Connection, CoordinatorKey};
 use kafka_protocol::messages::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsTopic,
 };
@@ -21,7 +21,7 @@ use kafka_protocol::messages::{
     DescribeConfigsRequest, IncrementalAlterConfigsRequest, TopicName,
     alter_configs_request as legacy, incremental_alter_configs_request as incremental,
 };
-use kafka_protocol::protocol::{Decodable, HeaderVersion, Request, StrBytes};
+use kafka_protocol::protocol::{Request, StrBytes};
 
 use crate::cluster::{Turn, started};
 
@@ -109,31 +109,18 @@ impl Pair {
         self.barriers += 1;
         let barrier = format!("barrier-{}", self.barriers);
         create(&mut self.kafka, vec![topic(&barrier, &[])], false);
-        wait_until(|| describe(&mut self.kafka, TOPIC, &barrier).len() > 1);
+        wait_until("the barrier topic", TIMEOUT, || {
+            describe(&mut self.kafka, TOPIC, &barrier).len() > 1
+        });
         self.compare(case, |it| describe(it, TOPIC, name));
-    }
-}
-
-fn wait_until(mut condition: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !condition() {
-        assert!(started.elapsed() < TIMEOUT, "Kafka is not ready");
-        sleep(Duration::from_millis(20));
     }
 }
 
 /// `Connection::call` decodes only the versions that the suite uses.
 fn send<R: Request>(connection: &mut Connection, version: i16, request: &R) -> R::Response {
-    let frame = Frame {
-        api_key: R::KEY,
-        api_version: version,
-        request_header: R::header_version(version),
-        response_header: R::Response::header_version(version),
-    };
-    let mut body = bytes::BytesMut::new();
-    request.encode(&mut body, version).expect("a valid request");
-    let mut response = connection.call_raw(frame, &body).expect("a response");
-    R::Response::decode(&mut response, version).expect("a valid response")
+    connection
+        .call_unvalidated(version, request)
+        .expect("a valid response")
 }
 
 fn text(text: &str) -> StrBytes {
@@ -273,7 +260,7 @@ fn topic_and_config_requests_get_kafkas_responses() {
     };
     // Kafka creates its internal topics on first use.
     for key in [CoordinatorKey::Group("g"), CoordinatorKey::Transaction("t")] {
-        wait_until(|| {
+        wait_until("a coordinator", TIMEOUT, || {
             pair.kafka
                 .find_coordinator(key)
                 .is_ok_and(|it| it.error.0 == 0)

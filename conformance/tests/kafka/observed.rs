@@ -2,14 +2,15 @@
 
 use std::process::Command;
 
-use crate::cluster::{Turn, started};
-use crate::tape::Tape;
 use fencepost_conformance::recording::{Asked, Event, Proxy, Validator};
-use fencepost_conformance::suite::kafka_server::classpath;
-use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicSpec};
 use fencepost_conformance::suite::{Configuration, Judge};
+use fencepost_harness::kafka_server::classpath;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
+use fencepost_wire::{Connection, ErrorCode, TopicSpec};
+
+use crate::cluster::{Turn, started};
+use crate::tape::Tape;
 
 fn kafkas_own_clients(level: i16, version: TransactionVersion) {
     let _turn = Turn::wait();
@@ -31,7 +32,7 @@ fn kafkas_own_clients(level: i16, version: TransactionVersion) {
         .arg(classpath().expect("Kafka's classpath"))
         .arg(concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/kafka/Transactions.java"
+            "/tests/kafka/Transactions.java"
         ))
         .arg(proxy.address().to_string())
         .args(["recorded", "20"])

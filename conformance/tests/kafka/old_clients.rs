@@ -7,10 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::suite::kafka_server::KafkaConfig;
-use fencepost_conformance::suite::wire::{
-    GroupMember, InitProducerId, TopicPartition, TxnOffsetCommit,
-};
+use fencepost_harness::kafka_server::KafkaConfig;
+use fencepost_wire::{GroupMember, InitProducerId, TopicPartition, TxnOffsetCommit};
 
 use crate::cluster::{Turn, started};
 use crate::facts::Facts;

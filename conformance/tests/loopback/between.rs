@@ -1,49 +1,26 @@
 //! A proxy between the suite and a broker, which alters or drops responses.
 
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::thread;
+use std::net::{SocketAddr, TcpStream};
+
+use fencepost_harness::relay;
 
 /// May alter the response to a request with this API key. Returns `false` to drop it.
 pub type Change = fn(i16, &mut Vec<u8>) -> bool;
 
 /// Returns the proxy's address, which also replaces the broker's advertised one.
 pub fn start(broker: SocketAddr, change: Change) -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port of 127.0.0.1");
-    let own = listener.local_addr().expect("an address");
-    thread::spawn(move || {
-        for client in listener.incoming().flatten() {
-            thread::spawn(move || pass(client, broker, own, change));
-        }
-    });
-    own
-}
-
-/// Forwards one request at a time, until either side disconnects.
-fn pass(mut client: TcpStream, broker: SocketAddr, own: SocketAddr, change: Change) -> Option<()> {
-    let mut broker_side = TcpStream::connect(broker).ok()?;
-    loop {
-        let request = frame(&mut client)?;
-        send(&mut broker_side, &request)?;
-        let mut answer = frame(&mut broker_side)?;
-        rename(&mut answer, broker, own);
-        if change(i16::from_be_bytes([request[0], request[1]]), &mut answer) {
-            send(&mut client, &answer)?;
-        }
-    }
-}
-
-fn frame(from: &mut TcpStream) -> Option<Vec<u8>> {
-    let mut length = [0; 4];
-    from.read_exact(&mut length).ok()?;
-    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-    from.read_exact(&mut frame).ok()?;
-    Some(frame)
-}
-
-fn send(to: &mut TcpStream, frame: &[u8]) -> Option<()> {
-    let length = u32::try_from(frame.len()).ok()?;
-    to.write_all(&[&length.to_be_bytes(), frame].concat()).ok()
+    let serve = move |client: TcpStream| {
+        let own = client.local_addr().expect("an address");
+        let on_response = |request: &[u8], response: &mut Vec<u8>| {
+            rename(response, broker, own);
+            Ok(change(
+                i16::from_be_bytes([request[0], request[1]]),
+                response,
+            ))
+        };
+        let _ = relay::exchanges(&client, broker, |_| Ok(()), on_response);
+    };
+    relay::listen(serve).expect("a free port of 127.0.0.1")
 }
 
 /// FindCoordinator and Metadata name a host, then its port.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
 use fencepost_conformance::suite::loopback::Loopback;
-use fencepost_conformance::suite::wire::{Connection, Frame, VersionRange};
+use fencepost_wire::{Connection, Frame, VersionRange};
 
 use super::broker;
 

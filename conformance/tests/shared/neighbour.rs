@@ -2,13 +2,14 @@
 //! leave behind only what cannot be deleted.
 
 use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencepost_conformance::suite::Report;
-use fencepost_conformance::suite::wire::{
-    ActiveProducer, Batch, CommittedOffset, Connection, CoordinatorKey, ErrorCode, GroupMember,
-    InitProducerId, IsolationLevel, ListedTransaction, Producer, TopicPartition, TopicSpec,
-    TransactionDescription, TransactionResult, TxnOffsetCommit, WireError,
+use fencepost_harness::wait::{poll_until, wait_until};
+use fencepost_wire::{
+    ActiveProducer, Backoff, Batch, CommittedOffset, Connection, CoordinatorKey, ErrorCode,
+    GroupMember, InitProducerId, IsolationLevel, ListedTransaction, Producer, TopicPartition,
+    TopicSpec, TransactionDescription, TransactionResult, TxnOffsetCommit, WireError,
 };
 
 const TOPIC: &str = "orders";
@@ -50,13 +51,12 @@ fn until_served<T>(
     mut ask: impl FnMut() -> Result<(ErrorCode, T), WireError>,
     what: &str,
 ) -> (ErrorCode, T) {
-    let begun = Instant::now();
+    let mut backoff = Backoff::constant(Duration::from_millis(20), PATIENCE);
     loop {
         let (error, answer) = ask().unwrap_or_else(|error| panic!("{what}: {error}"));
-        if !AGAIN.contains(&error.0) || begun.elapsed() > PATIENCE {
+        if !AGAIN.contains(&error.0) || !backoff.wait() {
             return (error, answer);
         }
-        std::thread::sleep(Duration::from_millis(20));
     }
 }
 
@@ -151,11 +151,9 @@ impl Neighbour {
             || Ok((wire.end_txn(3, id, producer, result)?.error, ())),
             "EndTxn",
         );
-        let begun = Instant::now();
-        while !self.described(id).state.starts_with("Complete") {
-            assert!(begun.elapsed() < PATIENCE, "{id} does not complete");
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        wait_until(&format!("{id} to complete"), PATIENCE, || {
+            self.described(id).state.starts_with("Complete")
+        });
     }
 
     fn described(&mut self, id: &str) -> TransactionDescription {
@@ -227,15 +225,11 @@ impl Neighbour {
         let prefix = &report.prefix;
         assert!(prefix.len() > 12, "{prefix:?} is too short to be unique");
         // Topic deletion reaches the broker's metadata asynchronously.
-        let begun = Instant::now();
-        let names = loop {
-            let names = everything(&mut self.wire, self.lists_groups);
-            let any = names.topics.iter().any(|it| it.starts_with(prefix));
-            if !any || begun.elapsed() > PATIENCE {
-                break names;
-            }
-            std::thread::sleep(Duration::from_millis(20));
-        };
+        poll_until(PATIENCE, || {
+            let topics = everything(&mut self.wire, self.lists_groups).topics;
+            !topics.iter().any(|it| it.starts_with(prefix))
+        });
+        let names = everything(&mut self.wire, self.lists_groups);
         let of_the_run = |name: &&String| name.starts_with(prefix);
         let topics: Vec<_> = names.topics.iter().filter(of_the_run).collect();
         assert!(topics.is_empty(), "{topics:?}");

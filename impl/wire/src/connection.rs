@@ -113,6 +113,20 @@ impl Connection {
         self.call(self.version::<R>(versions)?, request)
     }
 
+    /// As [`Self::call`], for any API and version of the protocol crate. Only for a trusted broker: the lengths in the response
+    /// are not validated before they are allocated.
+    ///
+    /// # Errors
+    /// As [`Self::call`].
+    pub fn call_unvalidated<R: Request>(
+        &mut self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, WireError> {
+        R::Response::decode(&mut self.ask(version, request)?, version)
+            .map_err(|error| WireError::Malformed(error.to_string()))
+    }
+
     /// Whether the broker supports any version of an API; true before [`Self::negotiate`].
     #[must_use]
     pub fn supports<R: Request>(&self) -> bool {

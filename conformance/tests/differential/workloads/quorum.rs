@@ -1,7 +1,6 @@
 //! The quorum APIs of KIP-595 and KIP-853. Both quorums have one voter, and no request can change that.
 
-use std::net::TcpListener;
-
+use fencepost_harness::relay;
 use serde_json::{Value, json};
 
 use super::acls::{self, ALL, ALLOW, CLUSTER, acl};
@@ -53,9 +52,7 @@ impl Quorum {
     fn describe(s: &mut Session) -> Step<Self> {
         let metadata = s.send_version("Metadata", 12, json!({"Topics": []}))?;
         let quorum = s.send_version("DescribeQuorum", 2, partition(json!({})))?;
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let port = listener.local_addr().expect("a bound socket").port();
-        std::thread::spawn(move || listener.incoming().for_each(drop));
+        let port = relay::listen(drop).expect("a free port").port();
         Ok(Self {
             cluster_id: metadata["ClusterId"].clone(),
             directory: find(&quorum, "ReplicaDirectoryId")[0].clone(),

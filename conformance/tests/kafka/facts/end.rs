@@ -1,8 +1,9 @@
 //! EndTxn with every state, result and epoch.
 
+use fencepost_wire::{ErrorCode, Producer, TransactionResult};
+
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};
-use fencepost_conformance::suite::wire::{ErrorCode, Producer, TransactionResult};
 
 const VERBS: [TransactionResult; 2] = [Commit, Abort];
 

@@ -1,6 +1,6 @@
 //! The whole epoch range, one InitProducerId at a time.
 
-use fencepost_conformance::suite::wire::{ErrorCode, InitProducerId};
+use fencepost_wire::{ErrorCode, InitProducerId};
 
 use super::harness::Facts;
 

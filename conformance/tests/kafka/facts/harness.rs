@@ -1,18 +1,21 @@
 //! Sends request sequences to a running Kafka, and records its responses.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencepost_conformance::answers::Answer;
-use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError};
-use fencepost_conformance::suite::wire::{
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
+use fencepost_harness::wait::wait_until;
+use fencepost_wire::{
     Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Producer,
     TopicPartition, TopicSpec,
 };
 
 use super::story::Story;
 
-/// The timeout of every wait.
+/// How long a coordinator may take to load.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout of every other wait.
 pub const TIMEOUT: Duration = Duration::from_secs(15);
 /// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
 pub const NOT_YET: [i16; 3] = [14, 15, 16];
@@ -46,9 +49,8 @@ impl Facts {
 
     /// Waits until the group's coordinator is available.
     pub fn await_group(&mut self, group_id: &str) {
-        let end = Instant::now() + Duration::from_secs(30);
         let partition = TopicPartition::new("none", 0);
-        loop {
+        wait_until("the group coordinator", LOAD_TIMEOUT, || {
             let found = self
                 .wire
                 .find_coordinator(CoordinatorKey::Group(group_id))
@@ -57,53 +59,33 @@ impl Facts {
                 .wire
                 .offset_fetch(group_id, &partition, false)
                 .expect("OffsetFetch");
-            if found.error == ErrorCode::NONE && !NOT_YET.contains(&fetched.error.0) {
-                return;
-            }
-            assert!(Instant::now() < end, "no group coordinator: {found:?}");
-            std::thread::sleep(Duration::from_millis(20));
-        }
+            found.error == ErrorCode::NONE && !NOT_YET.contains(&fetched.error.0)
+        });
     }
 
     /// Waits until the broker has its first block of producer ids.
     fn await_producer_ids(&mut self) {
-        let end = Instant::now() + Duration::from_secs(10);
         let idempotent = InitProducerId {
             transactional_id: None,
             ..InitProducerId::plain("")
         };
-        while self
-            .wire
-            .init_producer_id(5, idempotent)
-            .expect("InitProducerId")
-            .error
-            != ErrorCode::NONE
-        {
-            assert!(Instant::now() < end, "no producer ids");
-            std::thread::sleep(Duration::from_millis(20));
-        }
+        wait_until("producer IDs", TIMEOUT, || {
+            let response = self.wire.init_producer_id(5, idempotent);
+            response.expect("InitProducerId").error == ErrorCode::NONE
+        });
     }
 
     /// Waits until the coordinator of `id` is available.
     pub fn await_coordinator(&mut self, id: &str) {
-        let end = Instant::now() + Duration::from_secs(30);
-        loop {
+        wait_until("the transaction coordinator", LOAD_TIMEOUT, || {
             let found = self
                 .wire
                 .find_coordinator(CoordinatorKey::Transaction(id))
                 .expect("FindCoordinator");
             let described = self.wire.describe_transaction(id).expect("Describe");
-            let ready = found.error == ErrorCode::NONE
-                && (found.node_id != 1 || !NOT_YET.contains(&described.error.0));
-            if ready {
-                return;
-            }
-            assert!(
-                Instant::now() < end,
-                "no coordinator: {found:?} {described:?}"
-            );
-            std::thread::sleep(Duration::from_millis(20));
-        }
+            found.error == ErrorCode::NONE
+                && (found.node_id != 1 || !NOT_YET.contains(&described.error.0))
+        });
     }
 
     /// Shuts the broker down cleanly and restarts it on its data. After SIGKILL, Kafka would elect partition leaders one by
@@ -144,18 +126,12 @@ impl Facts {
             ErrorCode::NONE
         );
         let partition = TopicPartition::new(&topic.name, 0);
-        let end = Instant::now() + Duration::from_secs(10);
-        loop {
-            let (error, _) = self
+        wait_until("the partition leader", TIMEOUT, || {
+            let response = self
                 .wire
-                .latest_offset(&partition, IsolationLevel::ReadUncommitted)
-                .expect("ListOffsets");
-            if error == ErrorCode::NONE {
-                break;
-            }
-            assert!(Instant::now() < end, "topic without leader");
-            std::thread::sleep(Duration::from_millis(5));
-        }
+                .latest_offset(&partition, IsolationLevel::ReadUncommitted);
+            response.expect("ListOffsets").0 == ErrorCode::NONE
+        });
         Story {
             facts: self,
             area,
@@ -166,14 +142,5 @@ impl Facts {
             names: BTreeMap::new(),
             stuck: false,
         }
-    }
-}
-
-/// Polls until the condition holds.
-pub fn wait_until(what: &str, mut ready: impl FnMut() -> bool) {
-    let end = Instant::now() + TIMEOUT;
-    while !ready() {
-        assert!(Instant::now() < end, "timed out waiting for: {what}");
-        std::thread::sleep(Duration::from_millis(5));
     }
 }

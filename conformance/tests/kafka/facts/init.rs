@@ -1,6 +1,6 @@
 //! InitProducerId.
 
-use fencepost_conformance::suite::wire::{ErrorCode, InitProducerId, Producer, TransactionResult};
+use fencepost_wire::{ErrorCode, InitProducerId, Producer, TransactionResult};
 
 use super::harness::Facts;
 use super::seed::Seed;

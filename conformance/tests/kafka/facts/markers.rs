@@ -1,6 +1,6 @@
 //! WriteTxnMarkers at a data partition: epochs, coordinator epochs, v1 and v2.
 
-use fencepost_conformance::suite::wire::{Batch, ErrorCode, Marker, Producer, TopicPartition};
+use fencepost_wire::{Batch, ErrorCode, Marker, Producer, TopicPartition};
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};

@@ -20,9 +20,10 @@ mod two_phase;
 mod visible;
 mod words;
 
-use crate::cluster::{Turn, started};
 use fencepost_conformance::answers::Answer;
-use fencepost_conformance::suite::kafka_server::KafkaConfig;
+use fencepost_harness::kafka_server::KafkaConfig;
+
+use crate::cluster::{Turn, started};
 pub use harness::Facts;
 
 type Area = fn(&mut Facts);

@@ -1,8 +1,6 @@
 //! TxnOffsetCommit and OffsetFetch.
 
-use fencepost_conformance::suite::wire::{
-    ErrorCode, GroupMember, Producer, TopicPartition, TxnOffsetCommit,
-};
+use fencepost_wire::{ErrorCode, GroupMember, Producer, TopicPartition, TxnOffsetCommit};
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};

@@ -1,6 +1,6 @@
 //! AddPartitionsToTxn in both forms, and AddOffsetsToTxn.
 
-use fencepost_conformance::suite::wire::{ErrorCode, Producer, TopicPartition, TransactionToAdd};
+use fencepost_wire::{ErrorCode, Producer, TopicPartition, TransactionToAdd};
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};

@@ -3,12 +3,13 @@
 
 use fencepost::types::Offset;
 use fencepost_conformance::audit::{Decision, Flaw, LogAudit, read_live};
-use fencepost_conformance::suite::wire::{
+use fencepost_harness::wait::wait_until;
+use fencepost_wire::{
     Batch, Connection, CoordinatorKey, ErrorCode, IsolationLevel, Producer, TopicPartition,
     TopicSpec, TransactionResult,
 };
 
-use super::harness::{Facts, TIMEOUT, wait_until};
+use super::harness::{Facts, TIMEOUT};
 use super::story::{Abort, Commit, Story};
 
 const CT: &str = "CONCURRENT_TRANSACTIONS";
@@ -143,7 +144,7 @@ fn leader_gone(facts: &mut Facts) {
     let mut story = ongoing(facts, "prepare");
     let topic = story.partition.topic.clone();
     story.facts.server.kill(2).expect("SIGKILL");
-    wait_until("no leader", || {
+    wait_until("no leader", TIMEOUT, || {
         let (_, leaders) = story.wire().leaders(&topic).expect("Metadata");
         leaders.iter().all(|leader| leader.leader == -1)
     });
@@ -229,7 +230,7 @@ fn leader_gone(facts: &mut Facts) {
 fn await_leader(story: &mut Story<'_>) -> Connection {
     let mut leader = leader(story);
     let partition = story.partition.clone();
-    wait_until("leader back", || {
+    wait_until("leader back", TIMEOUT, || {
         let (error, _) = leader
             .latest_offset(&partition, IsolationLevel::ReadUncommitted)
             .expect("ListOffsets");

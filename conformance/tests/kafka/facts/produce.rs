@@ -1,6 +1,6 @@
 //! Produce: sequences, verification, implicit adds.
 
-use fencepost_conformance::suite::wire::{Batch, Producer};
+use fencepost_wire::{Batch, Producer};
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};

@@ -3,7 +3,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use fencepost_conformance::suite::wire::{
+use fencepost_wire::{
     Batch, ErrorCode, Producer, TopicPartition, TransactionLogValue, transaction_log_key,
 };
 

@@ -1,9 +1,10 @@
 //! States that take hours to reach, written into `__transaction_state` and loaded by a restart:
 //! epoch exhaustion, and what a reload does with each stored state.
 
-use fencepost_conformance::suite::wire::Producer;
+use fencepost_harness::wait::poll_until;
+use fencepost_wire::Producer;
 
-use super::harness::Facts;
+use super::harness::{Facts, TIMEOUT};
 use super::init;
 use super::produce;
 use super::seed::{
@@ -217,12 +218,7 @@ fn ongoing_at_exh(facts: &mut Facts, seeds: &[Seed], expiring: &Seed) {
     // The transaction timeout check.
     let mut story = expiring.go_on(facts);
     let old = story.producer;
-    for _ in 0..300 {
-        if story.describe().state == "CompleteAbort" {
-            break;
-        }
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
+    poll_until(TIMEOUT, || story.describe().state == "CompleteAbort");
     let state = story.state();
     let promised = if tv2 {
         "CompleteAbort (Q,0)"

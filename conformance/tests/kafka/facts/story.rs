@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fencepost_conformance::answers::Answer;
-use fencepost_conformance::suite::wire::{
+use fencepost_harness::wait::wait_until;
+use fencepost_wire::{
     Batch, Connection, EndTxnAnswer, ErrorCode, InitProducerId, InitProducerIdAnswer, Marker,
     Producer, TopicPartition, TransactionDescription, TransactionResult,
 };
@@ -80,16 +81,14 @@ impl Story<'_> {
     }
 
     pub fn add_insisting(&mut self) {
-        let end = Instant::now() + TIMEOUT;
-        loop {
+        wait_until("AddPartitionsToTxn", TIMEOUT, || {
             let error = self.add_raw(3, self.producer);
-            if error == ErrorCode::NONE {
-                return;
-            }
-            assert_eq!(error, CONCURRENT_TRANSACTIONS);
-            assert!(Instant::now() < end);
-            std::thread::sleep(Duration::from_millis(5));
-        }
+            assert!(
+                [ErrorCode::NONE, CONCURRENT_TRANSACTIONS].contains(&error),
+                "{error}"
+            );
+            error == ErrorCode::NONE
+        });
     }
 
     /// CompleteCommit or CompleteAbort, ended from epoch `epoch` by EndTxn v4 or v5.
@@ -147,11 +146,10 @@ impl Story<'_> {
 
     /// Waits until no marker is outstanding.
     pub fn settle(&mut self) {
-        let end = Instant::now() + TIMEOUT;
-        while self.describe().state.starts_with("Prepare") {
-            assert!(Instant::now() < end, "{} stays in Prepare*", self.id);
-            std::thread::sleep(Duration::from_millis(2));
-        }
+        let what = format!("{} to leave Prepare*", self.id);
+        wait_until(&what, TIMEOUT, || {
+            !self.describe().state.starts_with("Prepare")
+        });
         // DescribeTransactions shows Complete* once it is applied. pendingState is cleared in the same step, so
         // CONCURRENT_TRANSACTIONS cannot follow.
     }

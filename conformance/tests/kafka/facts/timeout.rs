@@ -1,10 +1,9 @@
 //! The abort of a timed-out transaction, and the responses that its producer gets afterwards.
 
-use std::time::Duration;
+use fencepost_harness::wait::poll_until;
+use fencepost_wire::{ErrorCode, InitProducerId, TransactionResult};
 
-use fencepost_conformance::suite::wire::{ErrorCode, InitProducerId, TransactionResult};
-
-use super::harness::Facts;
+use super::harness::{Facts, TIMEOUT};
 use super::produce;
 use super::story::{Abort, Commit, Story};
 
@@ -60,12 +59,7 @@ fn timed_out(facts: &mut Facts) -> Story<'_> {
     story.producer = answer.producer;
     story.name(answer.producer.id);
     story.begin();
-    for _ in 0..400 {
-        if story.describe().state == "CompleteAbort" {
-            break;
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    poll_until(TIMEOUT, || story.describe().state == "CompleteAbort");
     let start = format!(
         "Ongoing (P,0) timed out: {}, {}",
         story.state(),

@@ -1,6 +1,6 @@
 //! KIP-939: InitProducerId v6, where this Kafka has it.
 
-use fencepost_conformance::suite::wire::{InitProducerId, InitProducerIdAnswer, Producer};
+use fencepost_wire::{InitProducerId, InitProducerIdAnswer, Producer};
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};

@@ -1,8 +1,6 @@
 //! What consumers see: the last stable offset, the aborted list, and the coordinator's lists.
 
-use fencepost_conformance::suite::wire::{
-    Batch, ErrorCode, IsolationLevel, Producer, TransactionResult,
-};
+use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Producer, TransactionResult};
 
 use super::harness::Facts;
 use super::story::{Abort, Commit, Story};

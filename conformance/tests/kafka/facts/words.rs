@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use fencepost_conformance::suite::wire::{
+use fencepost_wire::{
     Connection, ErrorCode, IsolationLevel, PartitionErrors, Producer, TopicPartition,
     TransactionDescription, TransactionLogValue, transaction_log_key,
 };

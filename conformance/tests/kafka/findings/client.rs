@@ -4,7 +4,7 @@
 
 use std::thread;
 
-use fencepost_conformance::suite::wire::{
+use fencepost_wire::{
     Batch, ErrorCode, FetchAnswer, GroupMember, InitProducerId, IsolationLevel, Marker, Producer,
     TopicPartition, TransactionResult, TxnOffsetCommit,
 };

@@ -2,8 +2,8 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use fencepost_conformance::suite::wire::TransactionResult::{Abort, Commit};
-use fencepost_conformance::suite::wire::{
+use fencepost_wire::TransactionResult::{Abort, Commit};
+use fencepost_wire::{
     Batch, Connection, Producer, TopicPartition, TransactionLogValue, transaction_log_key,
 };
 

@@ -1,10 +1,10 @@
 //! A proxy between Kafka's nodes that delays selected messages. It never alters or invents one.
 
-use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::io;
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, Weak};
-use std::thread;
 
+use fencepost_harness::relay;
 use kafka_protocol::messages::ApiKey;
 
 use super::wait::wait_until;
@@ -23,8 +23,8 @@ pub enum Traffic {
 
 impl Traffic {
     fn of_request(frame: &[u8]) -> Option<Self> {
-        let api_key = i16::from_be_bytes(frame.get(4..6)?.try_into().ok()?);
-        let from_client_id = frame.get(14..)?;
+        let api_key = i16::from_be_bytes(frame.get(..2)?.try_into().ok()?);
+        let from_client_id = frame.get(10..)?;
         match ApiKey::try_from(api_key).ok()? {
             ApiKey::WriteTxnMarkers => Some(Self::Markers),
             ApiKey::AddPartitionsToTxn => Some(Self::VerificationRequests),
@@ -43,16 +43,8 @@ pub struct Proxy {
 impl Proxy {
     /// Opens a loopback port that forwards to `node`.
     pub fn listen(&self, node: SocketAddr) -> io::Result<SocketAddr> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let address = listener.local_addr()?;
         let proxy = self.clone();
-        thread::spawn(move || {
-            for client in listener.incoming().flatten() {
-                let proxy = proxy.clone();
-                thread::spawn(move || proxy.forward(client, node));
-            }
-        });
-        Ok(address)
+        relay::listen(move |client| drop(proxy.forward(&client, node)))
     }
 
     /// Delays `traffic` until the result is dropped.
@@ -67,22 +59,16 @@ impl Proxy {
         Delay(gate)
     }
 
-    /// Forwards one request at a time, which is also how Kafka serves a connection.
-    fn forward(&self, mut client: TcpStream, node: SocketAddr) -> io::Result<()> {
-        let mut node = TcpStream::connect(node)?;
-        loop {
-            let request = read_frame(&mut client)?;
-            let traffic = Traffic::of_request(&request);
-            if let Some(traffic) = traffic {
-                self.pass(traffic, &client)?;
+    fn forward(&self, client: &TcpStream, node: SocketAddr) -> io::Result<()> {
+        let on_request = |request: &[u8]| {
+            Traffic::of_request(request).map_or(Ok(()), |traffic| self.pass(traffic, client))
+        };
+        relay::exchanges(client, node, on_request, |request, _| {
+            if Traffic::of_request(request) == Some(Traffic::VerificationRequests) {
+                self.pass(Traffic::VerificationResponses, client)?;
             }
-            node.write_all(&request)?;
-            let response = read_frame(&mut node)?;
-            if traffic == Some(Traffic::VerificationRequests) {
-                self.pass(Traffic::VerificationResponses, &client)?;
-            }
-            client.write_all(&response)?;
-        }
+            Ok(true)
+        })
     }
 
     /// Blocks while `traffic` is delayed.
@@ -97,16 +83,6 @@ impl Proxy {
         }
         Ok(())
     }
-}
-
-/// Reads a frame, including its length prefix.
-fn read_frame(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
-    let mut length = [0; 4];
-    stream.read_exact(&mut length)?;
-    let mut frame = length.to_vec();
-    frame.resize(4 + u32::from_be_bytes(length) as usize, 0);
-    stream.read_exact(&mut frame[4..])?;
-    Ok(frame)
 }
 
 struct Gate {

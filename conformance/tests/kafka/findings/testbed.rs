@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, StartError};
-use fencepost_conformance::suite::wire::{
-    Connection, CoordinatorKey, ErrorCode, Frame, IsolationLevel, TopicPartition, TopicSpec,
+use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
+use fencepost_wire::{
+    Connection, CoordinatorKey, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
 };
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
@@ -18,7 +18,7 @@ use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, ApiVersionsRequest, BrokerId, MetadataRequest, TopicName,
     UpdateFeaturesRequest,
 };
-use kafka_protocol::protocol::{Decodable, HeaderVersion, Request};
+use kafka_protocol::protocol::Request;
 
 use super::proxy::Proxy;
 use super::wait::{TIMEOUT, wait_until};
@@ -223,17 +223,9 @@ impl Testbed {
         }
     }
 
-    /// Unlike [`Connection::call`], this accepts APIs that the conformance suite has no response schema for.
     fn call<R: Request>(&self, broker: i32, version: i16, request: &R) -> R::Response {
-        let frame = Frame {
-            api_key: R::KEY,
-            api_version: version,
-            request_header: R::header_version(version),
-            response_header: R::Response::header_version(version),
-        };
-        let mut body = Vec::new();
-        request.encode(&mut body, version).unwrap();
-        let mut response = self.connect(broker).call_raw(frame, &body).unwrap();
-        R::Response::decode(&mut response, version).unwrap()
+        self.connect(broker)
+            .call_unvalidated(version, request)
+            .unwrap()
     }
 }

@@ -1,23 +1,18 @@
-//! Polling.
+//! Polling with the experiments' timeout.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use fencepost_harness::wait;
 
 /// Reached only by a failing test.
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 #[track_caller]
-pub fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
-    let start = Instant::now();
-    loop {
-        if let Some(value) = poll() {
-            return value;
-        }
-        assert!(start.elapsed() < TIMEOUT, "timed out waiting for {what}");
-        std::thread::sleep(Duration::from_millis(20) + start.elapsed() / 10);
-    }
+pub fn wait_for<T>(what: &str, poll: impl FnMut() -> Option<T>) -> T {
+    wait::wait_for(what, TIMEOUT, poll)
 }
 
 #[track_caller]
-pub fn wait_until(what: &str, mut is_ready: impl FnMut() -> bool) {
-    wait_for(what, || is_ready().then_some(()));
+pub fn wait_until(what: &str, is_ready: impl FnMut() -> bool) {
+    wait::wait_until(what, TIMEOUT, is_ready);
 }

@@ -8,20 +8,20 @@ use std::sync::OnceLock;
 
 /// The Maven file, the launcher and the common properties.
 const FILES: [(&str, &str); 4] = [
-    ("pom.xml", include_str!("../../../kafka/pom.xml")),
-    ("run-node.sh", include_str!("../../../kafka/run-node.sh")),
+    ("pom.xml", include_str!("../../kafka/pom.xml")),
+    ("run-node.sh", include_str!("../../kafka/run-node.sh")),
     (
         "server.properties",
-        include_str!("../../../kafka/server.properties"),
+        include_str!("../../kafka/server.properties"),
     ),
     (
         "log4j2.properties",
-        include_str!("../../../kafka/log4j2.properties"),
+        include_str!("../../kafka/log4j2.properties"),
     ),
 ];
 
 /// The directory of the launch files, which also caches Maven's classpath.
-pub fn kafka_folder() -> &'static Path {
+pub(super) fn kafka_folder() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(|| {
         let source = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/kafka"));

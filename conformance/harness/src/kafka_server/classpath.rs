@@ -12,7 +12,7 @@ use super::{StartError, kafka_folder};
 static RESOLVING: Mutex<()> = Mutex::new(());
 
 /// The classpath, from the cache if all of its files still exist. `release` overrides the version in `pom.xml`.
-pub fn resolve(release: Option<&str>) -> Result<String, StartError> {
+pub(super) fn resolve(release: Option<&str>) -> Result<String, StartError> {
     let _alone = RESOLVING.lock().unwrap_or_else(PoisonError::into_inner);
     run("java", Command::new("java").arg("-version"))?;
     let name = release.map_or_else(|| "classpath".to_owned(), |it| format!("classpath-{it}"));

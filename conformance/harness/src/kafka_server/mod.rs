@@ -1,7 +1,7 @@
 //! Starts Apache Kafka, the reference implementation for tests.
 //!
 //! It runs in KRaft mode on free loopback ports, in a temporary directory. Maven resolves the classpath
-//! (`conformance/kafka/pom.xml`) for JDK 17. Nodes can be killed, restarted and paused.
+//! (`conformance/harness/kafka/pom.xml`) for JDK 17. Nodes can be killed, restarted and paused.
 
 mod classpath;
 mod folder;
@@ -11,12 +11,15 @@ mod quorum;
 use std::fmt;
 use std::fs;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::PathBuf;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use folder::kafka_folder;
 use node::Node;
+
+use crate::free_address;
+use crate::wait::poll_until;
 
 /// How to start Kafka.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,7 +168,7 @@ impl KafkaServer {
         }
         let server = Self::start_with(None, config, &common, QUICK_START, &listeners, &Ok)?;
         let listens = || addresses.iter().all(|it| TcpStream::connect(it).is_ok());
-        match wait_for(node::READY_WITHIN, listens) {
+        match poll_until(node::READY_WITHIN, listens) {
             true => Ok((server, addresses)),
             false => Err(StartError::Failed("a listener did not open".to_owned())),
         }
@@ -358,11 +361,6 @@ fn fresh_directory() -> io::Result<PathBuf> {
     Ok(directory)
 }
 
-/// A currently unused loopback port.
-fn free_address() -> io::Result<SocketAddr> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
-}
-
 #[derive(Clone, Copy)]
 struct Listener {
     bound: SocketAddr,
@@ -412,18 +410,4 @@ fn properties(
             .map(|(name, value)| format!("{name}={value}")),
     );
     lines.join("\n") + "\n"
-}
-
-/// Polls `ready` every 50 ms. Returns false after `limit`.
-fn wait_for(limit: Duration, mut ready: impl FnMut() -> bool) -> bool {
-    let end = Instant::now() + limit;
-    loop {
-        if ready() {
-            return true;
-        }
-        if Instant::now() >= end {
-            return false;
-        }
-        std::thread::sleep(Duration::from_millis(50));
-    }
 }

@@ -10,32 +10,30 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use tempfile::TempDir;
 
+use crate::process::{LogForwarder, read_ready, signal};
+
 /// A running broker. Dropping it stops the process and deletes its data.
+///
+/// Its log goes to this process's stderr, including the cause of a failed start. In a test, it is shown only on failure.
 #[derive(Debug)]
 pub struct Serve {
     program: PathBuf,
     arguments: Vec<String>,
     /// Arguments added at a restart.
     changes: Vec<String>,
+    /// Declared before `data`, so that the process ends before its directory is deleted.
+    process: Process,
     data: TempDir,
-    process: Child,
-    talk: Talk,
     address: SocketAddr,
 }
 
-/// The process's stdin and stdout.
+/// One run of the program. Dropping it kills the process, and then waits for the end of its log.
 #[derive(Debug)]
-struct Talk {
-    to: ChildStdin,
-    from: BufReader<ChildStdout>,
-}
-
-impl Talk {
-    fn line(&mut self) -> io::Result<String> {
-        let mut line = String::new();
-        self.from.read_line(&mut line)?;
-        Ok(line.trim().to_owned())
-    }
+struct Process {
+    child: Child,
+    stdin: ChildStdin,
+    stdout: BufReader<ChildStdout>,
+    _log: LogForwarder,
 }
 
 impl Serve {
@@ -71,14 +69,13 @@ impl Serve {
         listen: SocketAddr,
     ) -> io::Result<Self> {
         let arguments: Vec<String> = arguments.iter().map(|it| (*it).to_owned()).collect();
-        let (process, talk, address) = spawn(program, &arguments, data.path(), listen)?;
+        let (process, address) = Process::spawn(program, &arguments, data.path(), listen)?;
         Ok(Self {
             program: program.to_owned(),
             arguments,
             changes: Vec::new(),
             data,
             process,
-            talk,
             address,
         })
     }
@@ -89,8 +86,10 @@ impl Serve {
     /// If it rejects the order, accepts no orders, or has exited.
     pub fn order(&mut self, order: &str) -> io::Result<()> {
         self.still_runs()?;
-        writeln!(self.talk.to, "{order}")?;
-        match self.talk.line()?.as_str() {
+        writeln!(self.process.stdin, "{order}")?;
+        let mut line = String::new();
+        self.process.stdout.read_line(&mut line)?;
+        match line.trim() {
             "done" => Ok(()),
             other => Err(io::Error::other(format!("{order}: {other}"))),
         }
@@ -105,7 +104,7 @@ impl Serve {
     /// Its process, which a restart replaces.
     #[must_use]
     pub fn process_id(&self) -> u32 {
-        self.process.id()
+        self.process.child.id()
     }
 
     /// Its data directory.
@@ -120,8 +119,8 @@ impl Serve {
     /// If it has already exited.
     pub fn kill(&mut self) -> io::Result<()> {
         self.still_runs()?;
-        self.process.kill()?;
-        self.process.wait().map(drop)
+        self.process.child.kill()?;
+        self.process.child.wait().map(drop)
     }
 
     /// Sends SIGTERM and waits for it to exit.
@@ -130,8 +129,8 @@ impl Serve {
     /// If it has already exited, or does not shut down cleanly.
     pub fn stop(&mut self) -> io::Result<()> {
         self.still_runs()?;
-        self.signal("-TERM")?;
-        let status = self.process.wait()?;
+        signal(self.process_id(), "TERM")?;
+        let status = self.process.child.wait()?;
         match status.success() {
             true => Ok(()),
             false => Err(io::Error::other(format!("shutdown failed: {status}"))),
@@ -144,7 +143,7 @@ impl Serve {
     /// If it has already exited.
     pub fn pause(&mut self) -> io::Result<()> {
         self.still_runs()?;
-        self.signal("-STOP")
+        signal(self.process_id(), "STOP")
     }
 
     /// Resumes it.
@@ -152,7 +151,7 @@ impl Serve {
     /// # Errors
     /// If it has already exited.
     pub fn resume(&mut self) -> io::Result<()> {
-        self.signal("-CONT")?;
+        signal(self.process_id(), "CONT")?;
         self.still_runs()
     }
 
@@ -163,8 +162,7 @@ impl Serve {
     pub fn restart(&mut self) -> io::Result<()> {
         let arguments = [&self.arguments[..], &self.changes].concat();
         let data = self.data.path();
-        let (process, talk, _) = spawn(&self.program, &arguments, data, self.address)?;
-        (self.process, self.talk) = (process, talk);
+        (self.process, _) = Process::spawn(&self.program, &arguments, data, self.address)?;
         Ok(())
     }
 
@@ -177,17 +175,8 @@ impl Serve {
         self.restart()
     }
 
-    fn signal(&self, signal: &str) -> io::Result<()> {
-        let pid = self.process.id().to_string();
-        let sent = Command::new("kill").args([signal, &pid]).status()?;
-        match sent.success() {
-            true => Ok(()),
-            false => Err(io::Error::other(format!("kill {signal} failed: {sent}"))),
-        }
-    }
-
     fn still_runs(&mut self) -> io::Result<()> {
-        match self.process.try_wait()? {
+        match self.process.child.try_wait()? {
             None => Ok(()),
             Some(status) => Err(io::Error::other(format!(
                 "the broker exited unexpectedly: {status}"
@@ -196,46 +185,44 @@ impl Serve {
     }
 }
 
-impl Drop for Serve {
-    fn drop(&mut self) {
-        // It may have ended already.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+impl Process {
+    /// Returns the process and the address in its first line.
+    fn spawn(
+        program: &Path,
+        arguments: &[String],
+        data: &Path,
+        listen: SocketAddr,
+    ) -> io::Result<(Self, SocketAddr)> {
+        let mut child = Command::new(program)
+            .arg("serve")
+            .arg("--data-dir")
+            .arg(data)
+            .args(["--listen", &listen.to_string()])
+            .args(arguments)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()?;
+        let mut process = Self {
+            stdin: child.stdin.take().expect("stdin is piped"),
+            stdout: BufReader::new(child.stdout.take().expect("stdout is piped")),
+            _log: LogForwarder::start(child.stderr.take().expect("stderr is piped")),
+            child,
+        };
+        let address = read_ready(&mut process.stdout)?;
+        let invalid = |_| {
+            io::Error::other(format!(
+                "the broker is ready at {address:?}, which is not one address"
+            ))
+        };
+        Ok((process, address.parse().map_err(invalid)?))
     }
 }
 
-/// Returns the process and the address in its first line.
-fn spawn(
-    program: &Path,
-    arguments: &[String],
-    data: &Path,
-    listen: SocketAddr,
-) -> io::Result<(Child, Talk, SocketAddr)> {
-    let mut process = Command::new(program)
-        .arg("serve")
-        .arg("--data-dir")
-        .arg(data)
-        .args(["--listen", &listen.to_string()])
-        .args(arguments)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()?;
-    let ends = process.stdin.take().zip(process.stdout.take());
-    let (to, from) =
-        ends.ok_or_else(|| io::Error::other("the broker process has no stdin or stdout"))?;
-    let from = BufReader::new(from);
-    let mut talk = Talk { to, from };
-    let line = talk.line()?;
-    let address = line.strip_prefix("ready ");
-    match address.and_then(|it| it.parse().ok()) {
-        Some(address) => Ok((process, talk, address)),
-        None => {
-            // The process would otherwise leak.
-            let _ = process.kill();
-            let _ = process.wait();
-            Err(io::Error::other(format!(
-                "the broker did not become ready: {line:?}"
-            )))
-        }
+impl Drop for Process {
+    fn drop(&mut self) {
+        // It may have ended already.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
     }
 }

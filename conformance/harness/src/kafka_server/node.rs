@@ -8,38 +8,40 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use super::{StartError, kafka_folder, wait_for};
+use super::{StartError, kafka_folder};
+use crate::process::signal;
+use crate::wait::poll_until;
 
 /// Any valid ID will do: a cluster lives in one directory.
 const CLUSTER_ID: &str = "ZmVuY2Vwb3N0LWp1ZGdlMQ";
-pub const READY_WITHIN: Duration = Duration::from_secs(60);
+pub(super) const READY_WITHIN: Duration = Duration::from_secs(60);
 const STOPPED_WITHIN: Duration = Duration::from_secs(20);
 
 /// A node: where it listens and where its data is; its process while it runs.
 #[derive(Debug)]
-pub struct Node {
+pub(super) struct Node {
     /// Node ID, from 1; node 1 is the controller too.
-    pub id: usize,
+    pub(super) id: usize,
     /// Where its clients connect.
-    pub address: SocketAddr,
+    pub(super) address: SocketAddr,
     /// Its properties, its log file and its data.
-    pub directory: PathBuf,
+    pub(super) directory: PathBuf,
     /// The classpath that Maven resolved.
-    pub classpath: String,
+    pub(super) classpath: String,
     /// JVM options.
-    pub java_options: &'static [&'static str],
+    pub(super) java_options: &'static [&'static str],
     /// The launcher, and the node's own process ID.
-    pub process: Option<(Child, u32)>,
+    pub(super) process: Option<(Child, u32)>,
 }
 
 impl Node {
     /// The node's server.properties.
-    pub fn properties(&self) -> PathBuf {
+    pub(super) fn properties(&self) -> PathBuf {
         self.directory.join("server.properties")
     }
 
     /// Formats the node's empty storage; the controller's holds the feature level, which Kafka 3 does not have.
-    pub fn format(&self, transaction_version: Option<i16>) -> Result<(), StartError> {
+    pub(super) fn format(&self, transaction_version: Option<i16>) -> Result<(), StartError> {
         let mut command = Command::new("java");
         command
             .args([
@@ -73,7 +75,7 @@ impl Node {
     }
 
     /// Starts the process; it is not ready yet.
-    pub fn launch(&mut self) -> Result<(), StartError> {
+    pub(super) fn launch(&mut self) -> Result<(), StartError> {
         let log4j = kafka_folder().join("log4j2.properties");
         let mut launcher = Command::new("sh")
             .arg(kafka_folder().join("run-node.sh"))
@@ -101,11 +103,11 @@ impl Node {
     }
 
     /// Waits until the node accepts connections.
-    pub fn wait_until_ready(&mut self) -> Result<(), StartError> {
+    pub(super) fn wait_until_ready(&mut self) -> Result<(), StartError> {
         let address = self.address;
         let mut ended = false;
         let process = &mut self.process;
-        let settled = wait_for(READY_WITHIN, || {
+        let settled = poll_until(READY_WITHIN, || {
             ended = match process {
                 Some((launcher, _)) => !matches!(launcher.try_wait(), Ok(None)),
                 None => true,
@@ -126,7 +128,7 @@ impl Node {
     }
 
     /// Ends the process at once.
-    pub fn kill(&mut self) -> io::Result<()> {
+    pub(super) fn kill(&mut self) -> io::Result<()> {
         self.signal("KILL")?;
         if let Some((mut launcher, _)) = self.process.take() {
             launcher.wait()?;
@@ -135,14 +137,14 @@ impl Node {
     }
 
     /// Ends the process gracefully; at once where that takes over 20 seconds.
-    pub fn stop(&mut self) -> io::Result<()> {
+    pub(super) fn stop(&mut self) -> io::Result<()> {
         if self.process.is_none() {
             return Ok(());
         }
         self.signal("CONT")?;
         self.signal("TERM")?;
         let process = &mut self.process;
-        let stopped = wait_for(STOPPED_WITHIN, || match process {
+        let stopped = poll_until(STOPPED_WITHIN, || match process {
             Some((launcher, _)) => !matches!(launcher.try_wait(), Ok(None)),
             None => true,
         });
@@ -154,19 +156,10 @@ impl Node {
     }
 
     /// Sends a signal, by its name without SIG; nothing where no process runs.
-    pub fn signal(&self, name: &str) -> io::Result<()> {
-        let Some((_, pid)) = &self.process else {
-            return Ok(());
-        };
-        let status = Command::new("kill")
-            .arg(format!("-{name}"))
-            .arg(pid.to_string())
-            .stderr(Stdio::null())
-            .status()?;
-        if status.success() {
-            Ok(())
-        } else {
-            Err(io::Error::other(format!("kill -{name} {pid}: {status}")))
+    pub(super) fn signal(&self, name: &str) -> io::Result<()> {
+        match &self.process {
+            Some((_, process_id)) => signal(*process_id, name),
+            None => Ok(()),
         }
     }
 }
