@@ -26,7 +26,7 @@ const COPIES: [(&str, &str); 4] = [
 ];
 
 /// Unmodified packages: those that no fault can affect, and those that depend on the copies.
-const LINKS: [(&str, &str); 9] = [
+const LINKS: &[(&str, &str)] = &[
     ("impl/tls", "impl/tls"),
     ("spec", "spec"),
     ("checker/junit", "checker/junit"),

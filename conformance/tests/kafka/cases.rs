@@ -1,11 +1,10 @@
-//! The conformance suite on Apache Kafka at each `transaction.version`, and on peers that do not speak the protocol.
+//! The conformance suite on Apache Kafka at each `transaction.version`.
 
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::time::{Duration, Instant};
+use std::net::SocketAddr;
+use std::time::Duration;
 
 use fencepost_conformance::suite::{
-    Format, KnownFailures, Level, Options, Report, SuiteError, Verdict, probe, run, run_together,
+    Format, KnownFailures, Level, Options, Report, Verdict, probe, run, run_together,
 };
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
 use fencepost_spec::coordinator::EndTxnGuard;
@@ -248,122 +247,5 @@ fn faults_of_the_oracle(bootstrap: SocketAddr) {
             Verdict::Fail,
             "{fault} is not detected by {id}"
         );
-    }
-}
-
-/// A listener that handles every connection with `serve` until the test ends.
-fn peer(serve: fn(&mut TcpStream)) -> SocketAddr {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a port");
-    let address = listener.local_addr().expect("an address");
-    std::thread::spawn(move || {
-        for mut stream in listener.incoming().flatten() {
-            std::thread::spawn(move || serve(&mut stream));
-        }
-    });
-    address
-}
-
-fn hasty() -> Options {
-    Options {
-        timeout: Duration::from_millis(200),
-        case_limit: Duration::from_millis(300),
-        ..Options::default()
-    }
-}
-
-/// The correlation id and API key of the next request.
-fn request(stream: &mut TcpStream) -> Option<([u8; 4], i16)> {
-    let mut head = [0; 12];
-    stream.read_exact(&mut head).ok()?;
-    let length = i32::from_be_bytes([head[0], head[1], head[2], head[3]]);
-    let mut rest = vec![0; usize::try_from(length - 8).ok()?];
-    stream.read_exact(&mut rest).ok()?;
-    let key = i16::from_be_bytes([head[4], head[5]]);
-    Some(([head[8], head[9], head[10], head[11]], key))
-}
-
-fn answer(stream: &mut TcpStream, correlation: [u8; 4], body: &[u8]) {
-    let length = (4 + body.len() as i32).to_be_bytes();
-    // The suite may have disconnected.
-    let _ = stream.write_all(&[&length[..], &correlation, body].concat());
-}
-
-/// An ApiVersions v3 response that advertises versions 0 to 99 of every API.
-fn offer(stream: &mut TcpStream, correlation: [u8; 4]) {
-    let mut body = vec![0, 0, 101];
-    for key in 0..100_u8 {
-        body.extend([0, key, 0, 0, 0, 99, 0]);
-    }
-    body.extend([0, 0, 0, 0, 0]);
-    answer(stream, correlation, &body);
-}
-
-#[test]
-fn a_peer_without_a_valid_api_versions_response_is_not_a_broker() {
-    let silent: fn(&mut TcpStream) = |_| std::thread::sleep(Duration::from_secs(2));
-    let closing: fn(&mut TcpStream) = |_| {};
-    let garbage: fn(&mut TcpStream) = |stream| {
-        let _ = stream.write_all(&[0x7f; 4096]);
-    };
-    let endless: fn(&mut TcpStream) = |stream| {
-        if let Some((correlation, _)) = request(stream) {
-            answer(stream, correlation, &[0, 0, 0xff, 0xff, 0xff, 0xff, 0x0f]);
-        }
-    };
-    for serve in [silent, closing, garbage, endless] {
-        let found = run(peer(serve), &hasty(), |_| {});
-        assert!(matches!(found, Err(SuiteError::NoBroker(_))), "{found:?}");
-    }
-}
-
-#[test]
-fn malformed_or_missing_responses_after_api_versions_never_pass() {
-    let nonsense: fn(&mut TcpStream) = |stream| {
-        while let Some((correlation, key)) = request(stream) {
-            match key {
-                18 => offer(stream, correlation),
-                _ => answer(stream, correlation, &[0xff; 64]),
-            }
-        }
-    };
-    let wrong_correlation: fn(&mut TcpStream) = |stream| {
-        while let Some((correlation, key)) = request(stream) {
-            match key {
-                18 => offer(stream, correlation),
-                _ => answer(stream, [9; 4], &[0; 64]),
-            }
-        }
-    };
-    let mute: fn(&mut TcpStream) = |stream| {
-        while let Some((correlation, key)) = request(stream) {
-            if key == 18 {
-                offer(stream, correlation);
-            }
-        }
-    };
-    let dripping: fn(&mut TcpStream) = |stream| {
-        while let Some((correlation, key)) = request(stream) {
-            if key == 18 {
-                offer(stream, correlation);
-                continue;
-            }
-            let _ = stream.write_all(&[0, 0, 1, 0]);
-            while stream.write_all(&[0]).is_ok() {
-                std::thread::sleep(Duration::from_millis(100));
-            }
-        }
-    };
-    for serve in [nonsense, wrong_correlation, mute, dripping] {
-        let options = Options {
-            globs: vec!["init/01".to_owned()],
-            ..hasty()
-        };
-        let begun = Instant::now();
-        let report = run(peer(serve), &options, |_| {}).expect("a report");
-        assert_eq!(report.passed, 0, "{}", report.render(Format::Text));
-        // Whether the case failed or timed out, the run must not pass.
-        assert!(!report.ok, "{}", report.render(Format::Text));
-        assert_eq!(report.cases.len(), 1);
-        assert!(begun.elapsed() < Duration::from_secs(5));
     }
 }

@@ -1,18 +1,20 @@
 //! Apache Kafka as the reference for the suite's cases, the recorded responses and the validator.
 //!
-//! The tests share one binary, so that two clusters run at all times. Without java or mvn each test prints `SKIPPED` and
-//! passes; with `FENCEPOST_REQUIRE_ALL=1` it fails.
+//! `cargo test` runs this target only with `--test kafka`, because its subject is Kafka. The tests share one binary, so that
+//! two clusters run at all times. Without java or mvn each test prints `SKIPPED` and passes; with `FENCEPOST_REQUIRE_ALL=1`
+//! it fails.
 
 mod cases;
-mod cluster;
-mod configs;
 mod facts;
 mod findings;
 mod judge;
-#[path = "../shared/neighbour.rs"]
-mod neighbour;
 mod observed;
 mod old_clients;
+
+#[path = "../shared/cluster.rs"]
+mod cluster;
+#[path = "../shared/neighbour.rs"]
+mod neighbour;
 #[path = "../shared/report.rs"]
 mod report;
 #[path = "../shared/tape.rs"]

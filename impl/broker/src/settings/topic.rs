@@ -1,6 +1,6 @@
 //! The topic configs of Kafka 4.4 (`LogConfig`): types, valid values, defaults and broker-level synonyms.
 //!
-//! `conformance/tests/kafka/configs.rs` compares this table with a running Kafka.
+//! `conformance/tests/it/differential/configs.rs` compares this table with a running Kafka.
 
 use fencepost::partition::{RecordRules, TimestampType};
 use fencepost_storage::Config;

@@ -1,0 +1,575 @@
+//! The accepted differences from Apache Kafka. The table in docs/reference/kafka-differences.md is generated from this list.
+
+use std::fs;
+use std::ops::Deref;
+
+use serde_json::{Value, json};
+
+use crate::differential::client::{CLOSED, Request};
+use crate::differential::compare::Difference;
+use crate::differential::records::CONTROL;
+use crate::differential::value::{any_array, find, has_repeated_entry, int, items};
+
+pub struct Allowed {
+    pub case: &'static str,
+    kafka: &'static str,
+    fencepost: &'static str,
+    reason: &'static str,
+    pub covers: fn(&Case) -> bool,
+}
+
+/// UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_REQUIRED_ACKS, INVALID_TIMESTAMP and INVALID_RECORD.
+pub const INVALID_BATCH: &[i64] = &[-1, 2, 10, 21, 32, 87];
+
+pub const ALLOWED: &[Allowed] = &[
+    Allowed {
+        case: "Error messages",
+        kafka: "its own wording",
+        fencepost: "its own wording, or none",
+        reason: "Clients act on the error code, and Kafka's wording changes between releases.",
+        covers: |it| it.field.ends_with("ErrorMessage"),
+    },
+    Allowed {
+        case: "ApiVersions: APIs",
+        kafka: "also lists the APIs of share groups, streams groups, KRaft, quota changes, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
+        fencepost: "does not list them",
+        reason: "They are not implemented. Clients report an unsupported API, or fall back from DescribeTopicPartitions to Metadata.",
+        covers: |it| {
+            it.is("ApiVersions", "ApiKeys")
+                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 49 | 55 | 64 | 71..)
+        },
+    },
+    Allowed {
+        case: "ApiVersions: newest versions",
+        kafka: "ListOffsets 11, OffsetCommit 10, OffsetFetch 10, ApiVersions 5, TxnOffsetCommit 6, DescribeLogDirs 5, DeleteGroups 3, AddRaftVoter 1",
+        fencepost: "one version less",
+        reason: "Clients negotiate the version. Offsets are then committed by topic name instead of topic ID.",
+        covers: |it| {
+            it.is("ApiVersions", "ApiKeys.MaxVersion")
+                && it.has_key(&["2", "8", "9", "18", "28", "35", "42", "80"])
+                && int(&it.kafka) == int(&it.fencepost) + 1
+        },
+    },
+    Allowed {
+        case: "ApiVersions: features",
+        kafka: "also lists the features of KRaft, eligible leader replicas, share groups and streams groups; the epoch is a metadata log offset",
+        fencepost: "`transaction.version`, and `group.version` fixed at 1; the epoch is a counter",
+        reason: "Listing a feature would claim to implement it. Clients only require that the epoch grows.",
+        covers: |it| {
+            let is_implemented =
+                |name: &Value| name == "transaction.version" || name == "group.version";
+            it.is("ApiVersions", "FinalizedFeaturesEpoch")
+                || it.is("ApiVersions", "MinVersion") && it.has_key(&["group.version"])
+                || it.errors("UpdateFeatures", &[0], &[95])
+                    && find(&it.request.body, "Feature").contains(&json!("group.version"))
+                    && find(&it.request.body, "MaxVersionLevel").contains(&json!(0))
+                || it.is("ApiVersions", "Features")
+                    && it.fencepost.is_null()
+                    && !find(&it.kafka, "Name").iter().any(is_implemented)
+        },
+    },
+    Allowed {
+        case: "Metadata that auto-creates a topic",
+        kafka: "UNKNOWN_TOPIC_OR_PARTITION; a retry finds the topic",
+        fencepost: "returns the topic at once",
+        reason: "Creation is synchronous. The client gets what its retry would get from Kafka.",
+        covers: |it| {
+            it.errors("Metadata", &[3], &[0]) && it.request.body["AllowAutoTopicCreation"] != false
+        },
+    },
+    Allowed {
+        case: "A request lists a topic without partitions, or repeats an entry",
+        kafka: "echoes, merges or omits the entry, depending on the API; Produce appends only a partition's last entry",
+        fencepost: "may echo an entry that Kafka merges or omits, or the reverse; Produce appends every entry",
+        reason: "Every partition in the request has a result, and no acknowledged batch is dropped.",
+        covers: |it| {
+            let body = &it.request.body;
+            let is_irregular = has_repeated_entry(body)
+                || any_array(body, |name, all| {
+                    all.is_empty()
+                        && (name.starts_with("Partition")
+                            || name == "Topics" && it.request.api == "WriteTxnMarkers")
+                });
+            is_irregular && it.is_missing_element()
+        },
+    },
+    Allowed {
+        case: "Produce: a duplicate batch in a CreateTime topic",
+        kafka: "`LogAppendTimeMs` is the batch's maximum timestamp",
+        fencepost: "-1, as for the original",
+        reason: "The protocol specifies -1 for CreateTime. With Kafka's value, clients report a wrong timestamp for the other records.",
+        covers: |it| {
+            it.is("Produce", "LogAppendTimeMs") && it.kafka.is_number() && it.fencepost == -1
+        },
+    },
+    Allowed {
+        case: "Produce: `LogStartOffset` of a rejected batch",
+        kafka: "set for some errors, -1 for others",
+        fencepost: "-1",
+        reason: "Its purpose is to interpret UNKNOWN_PRODUCER_ID, which neither broker returns (KIP-360).",
+        covers: |it| it.is("Produce", "LogStartOffset") && it.error_code != 0 && it.fencepost == -1,
+    },
+    Allowed {
+        case: "Produce: an invalid transactional batch",
+        kafka: "verifies the transaction first; from version 12 that adds the partition to it",
+        fencepost: "validates the batch first, and adds no partition",
+        reason: "Both reject the batch. The client then resends the records or aborts, which works on both.",
+        covers: |it| it.errors("Produce", &[47, 48, 49, 120], INVALID_BATCH),
+    },
+    Allowed {
+        case: "Produce: an invalid batch or `acks` value, together with a second error",
+        kafka: "one of the errors",
+        fencepost: "may report the other",
+        reason: "Both reject the batch with an error that applies to it.",
+        covers: |it| {
+            let has_two_defects = it.changed(&[
+                "Acks",
+                "Base",
+                "CrcIsValid",
+                "Entries",
+                "LastOffsetDelta",
+                "Producer",
+                "Record",
+                "Key=null",
+            ]);
+            has_two_defects && it.errors("Produce", &[10, 49, 76, 87], &[2, 10, 21, 47, 87])
+        },
+    },
+    Allowed {
+        case: "Produce: offset deltas that are not consecutive from 0",
+        kafka: "stores an uncompressed batch; UNKNOWN_SERVER_ERROR for a compressed one",
+        fencepost: "INVALID_RECORD",
+        reason: "Consumers of such a batch would see repeated or out-of-range offsets.",
+        covers: |it| {
+            it.changed(&["OffsetDelta"])
+                && it.is_status()
+                && (it.fencepost == 87 || it.fencepost == CLOSED)
+        },
+    },
+    Allowed {
+        case: "Produce: a timestamp near -2^63",
+        kafka: "INVALID_TIMESTAMP, because its age overflows",
+        fencepost: "accepted, like any other old timestamp",
+        reason: "`message.timestamp.before.max.ms` is unlimited by default.",
+        covers: |it| {
+            it.changed(&["BaseTimestamp=-922", "TimestampDelta=-922"])
+                && it.is_status()
+                && (it.kafka == 32 || it.kafka == CLOSED)
+        },
+    },
+    Allowed {
+        case: "InitProducerId or WriteTxnMarkers with a negative ID or epoch, or a transaction version, that the protocol does not define",
+        kafka: "treats it as an ordinary value, or fails with UNKNOWN_SERVER_ERROR",
+        fencepost: "INVALID_REQUEST",
+        reason: "No broker issues such a value, and it must not reach a log.",
+        covers: |it| {
+            (it.is("InitProducerId", "ErrorCode") || it.is("WriteTxnMarkers", "ErrorCode"))
+                && it.fencepost == 42
+                && it.changed(&["ProducerId=-", "ProducerEpoch=-", "TransactionVersion"])
+        },
+    },
+    Allowed {
+        case: "An undefined isolation level",
+        kafka: "UNKNOWN_SERVER_ERROR",
+        fencepost: "closes the connection and logs the value",
+        reason: "Both reject the request, which is malformed.",
+        covers: |it| {
+            it.changed(&["IsolationLevel"])
+                && it.fencepost == CLOSED
+                && find(&it.kafka, "ErrorCode").contains(&json!(-1))
+        },
+    },
+    Allowed {
+        case: "Fetch with a negative byte limit",
+        kafka: "UNKNOWN_SERVER_ERROR",
+        fencepost: "treats the limit as 0",
+        reason: "Kafka's error is an unhandled exception.",
+        covers: |it| it.changed(&["MaxBytes=-", "PartitionMaxBytes=-"]),
+    },
+    Allowed {
+        case: "Fetch without aborted transactions, or without records",
+        kafka: "`AbortedTransactions` is null or empty, depending on the code path",
+        fencepost: "sometimes a list where Kafka's is null",
+        reason: "Either way the consumer has nothing to filter.",
+        covers: |it| {
+            it.is("Fetch", "AbortedTransactions")
+                && it.kafka.is_null()
+                && (it.fencepost == json!([]) || it.parent["Records"] == json!([]))
+        },
+    },
+    Allowed {
+        case: "Fetch: aborted transactions without a record in the response",
+        kafka: "may list those that start later, or that compaction has emptied",
+        fencepost: "may omit them",
+        reason: "Consumers use the list only to filter the returned records.",
+        covers: |it| {
+            let is_part = |batch: &Value| {
+                batch["ProducerId"] == it.kafka["ProducerId"]
+                    && int(&batch["BaseOffset"]) >= int(&it.kafka["FirstOffset"])
+                    && int(&batch["Attributes"]) & CONTROL == 0
+                    && batch["RecordCount"] != 0
+                    && find(&it.fencepost_parent["Records"], "BaseOffset")
+                        .contains(&batch["BaseOffset"])
+            };
+            it.is("Fetch", "AbortedTransactions")
+                && it.kafka.is_object()
+                && it.fencepost.is_null()
+                && !items(&it.parent["Records"]).iter().any(is_part)
+        },
+    },
+    Allowed {
+        case: "Compaction removes the first record of a batch",
+        kafka: "`BaseTimestamp` becomes that of the first remaining record, or -1",
+        fencepost: "keeps `BaseTimestamp`",
+        reason: "It is only the base of the deltas. Every record's timestamp is the same.",
+        covers: |it| {
+            it.is("Fetch", "BaseTimestamp")
+                && it.kafka.is_number()
+                && it.parent["Entries"][0]["Offset"] != it.parent["BaseOffset"]
+        },
+    },
+    Allowed {
+        case: "Compaction removes the last record of a transaction",
+        kafka: "sets the marker's delete horizon in a later pass",
+        fencepost: "sets it in the same pass",
+        reason: "The marker still outlives its records by `delete.retention.ms`.",
+        covers: |it| {
+            it.parent["Attributes"] == 0x30
+                && (it.is("Fetch", "Attributes") && it.fencepost == 0x70
+                    || it.is("Fetch", "BaseTimestamp") && it.fencepost == "delete horizon")
+        },
+    },
+    Allowed {
+        case: "Fetch of records from before a restart",
+        kafka: "reads to the end of the segment or the byte limit",
+        fencepost: "may stop before the records written since, which leaves more of `MaxBytes` to later partitions",
+        reason: "A fetch may return any prefix, and the next one continues from there.",
+        covers: |it| {
+            let is_later_batch = int(&it.kafka["LeaderEpoch"]) > 0
+                && it.keys.last().is_some_and(|index| index != "0");
+            let shares_limit = it.kafka.is_null() && items(&it.request.body["Topics"]).len() > 1;
+            it.is_after_restart && it.is("Fetch", "Records") && (is_later_batch || shares_limit)
+        },
+    },
+    Allowed {
+        case: "Fetch: a transaction marker in a LogAppendTime topic",
+        kafka: "has the LogAppendTime attribute",
+        fencepost: "does not",
+        reason: "A marker's timestamp is the broker's time either way, and consumers do not return markers.",
+        covers: |it| it.is("Fetch", "Attributes") && it.kafka == 0x38 && it.fencepost == 0x30,
+    },
+    Allowed {
+        case: "ListOffsets for the maximum timestamp after DeleteRecords",
+        kafka: "may return a deleted record",
+        fencepost: "considers only records from the log start offset",
+        reason: "A deleted record cannot be fetched.",
+        covers: |it| {
+            // The workloads never truncate partition 0 of topic `a`.
+            let is_intact =
+                matches!(&it.keys[..], [topic, index] if topic.ends_with("-a") && index == "0");
+            it.is("ListOffsets", "")
+                && !it.is_status()
+                && !is_intact
+                && find(&it.request.body, "Timestamp") == [-3]
+        },
+    },
+    Allowed {
+        case: "ListOffsets for the earliest offset after a restart",
+        kafka: "the leader epoch of the first record",
+        fencepost: "the current leader epoch",
+        reason: "Clients use it to detect truncation, and one node never truncates what they have read.",
+        covers: |it| {
+            it.is("ListOffsets", "LeaderEpoch")
+                && it.kafka == 0
+                && int(&it.fencepost) > 0
+                && find(&it.request.body, "Timestamp")
+                    .iter()
+                    .all(|time| matches!(int(time), -2 | -4))
+        },
+    },
+    Allowed {
+        case: "IncrementalAlterConfigs with an undefined operation",
+        kafka: "UNKNOWN_SERVER_ERROR",
+        fencepost: "INVALID_REQUEST",
+        reason: "Both reject it, and the specific error names the cause.",
+        covers: |it| {
+            it.changed(&["ConfigOperation"]) && it.errors("IncrementalAlterConfigs", &[-1], &[42])
+        },
+    },
+    Allowed {
+        case: "OffsetFetch of a committed leader epoch below -1",
+        kafka: "returns it unchanged",
+        fencepost: "-1",
+        reason: "Every negative value means that the epoch is unknown.",
+        covers: |it| {
+            it.is("OffsetFetch", "CommittedLeaderEpoch")
+                && int(&it.kafka) < -1
+                && it.fencepost == -1
+        },
+    },
+    Allowed {
+        case: "DescribeGroups during a rebalance that interrupted another",
+        kafka: "empty member assignments",
+        fencepost: "the last completed assignments",
+        reason: "Assignments are final only in a Stable group, and both report the state.",
+        covers: |it| {
+            it.is("DescribeGroups", "MemberAssignment")
+                && it.kafka == ""
+                && it.parent["MemberMetadata"] == ""
+        },
+    },
+    Allowed {
+        case: "DescribeConfigs with `IncludeDocumentation`",
+        kafka: "the text of its manual",
+        fencepost: "null",
+        reason: "The field is optional and only displayed.",
+        covers: |it| it.is("DescribeConfigs", "Documentation") && it.fencepost.is_null(),
+    },
+    Allowed {
+        case: "DescribeConfigs of a dynamic broker setting",
+        kafka: "keeps the case and spaces that were sent, in synonyms and cluster-wide values",
+        fencepost: "the normalized value",
+        reason: "Both spellings parse to the same value.",
+        covers: |it| {
+            let sent = it.kafka.as_str().map(|sent| sent.trim().to_lowercase());
+            it.is("DescribeConfigs", "Value") && sent.is_some_and(|sent| it.fencepost == sent)
+        },
+    },
+    Allowed {
+        case: "Without an authorizer, an ACL request with an UNKNOWN enum value",
+        kafka: "closes the connection",
+        fencepost: "SECURITY_DISABLED, as for every ACL request",
+        reason: "Both reject it.",
+        covers: |it| {
+            it.change.ends_with("=0")
+                && it.kafka == CLOSED
+                && find(&it.fencepost, "ErrorCode").contains(&json!(54))
+        },
+    },
+    Allowed {
+        case: "CreateAcls with ANY or MATCH, or a SCRAM credential with an empty salted password",
+        kafka: "UNKNOWN_SERVER_ERROR",
+        fencepost: "INVALID_REQUEST, or UNACCEPTABLE_CREDENTIAL",
+        reason: "Both reject it, and the specific error names the cause.",
+        covers: |it| {
+            it.errors("CreateAcls", &[-1], &[42])
+                || it.errors("AlterUserScramCredentials", &[-1], &[93])
+        },
+    },
+    Allowed {
+        case: "DescribeLogDirs: the size of an internal topic",
+        kafka: "its own",
+        fencepost: "its own",
+        reason: "It depends on how each coordinator batches and compacts its records.",
+        covers: |it| {
+            it.is("DescribeLogDirs", "PartitionSize")
+                && it.has_key(&["__consumer_offsets", "__transaction_state"])
+        },
+    },
+    Allowed {
+        case: "DescribeLogDirs: `TotalBytes` and `UsableBytes`",
+        kafka: "those of its volume",
+        fencepost: "those of its volume",
+        reason: "Free space changes between the two responses, and the volumes may differ.",
+        covers: |it| {
+            it.is("DescribeLogDirs", "Bytes") && int(&it.kafka) > 0 && int(&it.fencepost) > 0
+        },
+    },
+    Allowed {
+        case: "ConsumerGroupHeartbeat with a regex: the member epoch",
+        kafka: "one epoch for joining, and another once it has resolved the regex in the background",
+        fencepost: "one epoch, because it resolves the regex in the request",
+        reason: "Clients adopt any epoch, and the assignments are equal.",
+        covers: |it| {
+            it.is("ConsumerGroupHeartbeat", "MemberEpoch")
+                && it.request.body["SubscribedTopicRegex"].is_string()
+                && int(&it.kafka) == int(&it.fencepost) + 1
+        },
+    },
+    Allowed {
+        case: "DescribeQuorum: offsets and the voter's port",
+        kafka: "those of the metadata log and the controller",
+        fencepost: "those of the replicated journal and the peer listener",
+        reason: "The two quorums replicate different logs.",
+        covers: |it| {
+            let fields = ["HighWatermark", "LogEndOffset", "Port"];
+            fields.iter().any(|field| it.is("DescribeQuorum", field)) && int(&it.fencepost) > 0
+        },
+    },
+    Allowed {
+        case: "AddRaftVoter or RemoveRaftVoter with a directory ID of zero, or AddRaftVoter with a voter's node ID",
+        kafka: "INVALID_REQUEST, or DUPLICATE_VOTER",
+        fencepost: "zero matches any directory, and a new directory replaces an unreachable voter",
+        reason: "An operator can replace a lost disk in one step, without knowing directory IDs.",
+        covers: |it| {
+            let is_zero = it.changed(&["VoterDirectoryId=null"]);
+            let is_invalid = it.errors("AddRaftVoter", &[42], &[7])
+                || it.errors("RemoveRaftVoter", &[42], &[127]);
+            is_zero && is_invalid || it.errors("AddRaftVoter", &[126], &[7])
+        },
+    },
+    Allowed {
+        case: "AddRaftVoter whose listener is not named like the controller's",
+        kafka: "INVALID_REQUEST",
+        fencepost: "uses the first listener",
+        reason: "A member has only one peer address.",
+        covers: |it| it.changed(&["Name"]) && it.errors("AddRaftVoter", &[42], &[7]),
+    },
+    Allowed {
+        case: "RemoveRaftVoter of the only voter, or of a negative node ID",
+        kafka: "VOTER_NOT_FOUND for the first, INVALID_REQUEST for the second",
+        fencepost: "the reverse",
+        reason: "Both reject it.",
+        covers: |it| match int(&it.request.body["VoterId"]) {
+            1 => it.errors("RemoveRaftVoter", &[127], &[42]),
+            id => id < 0 && it.errors("RemoveRaftVoter", &[42], &[127]),
+        },
+    },
+    Allowed {
+        case: "EndQuorumEpoch",
+        kafka: "closes the connection, because only controllers serve it",
+        fencepost: "a cluster member lists it and transfers leadership, with Alter on the cluster",
+        reason: "Kafka has no request that moves a quorum's leader.",
+        covers: |it| {
+            it.request.api == "EndQuorumEpoch" && it.kafka == CLOSED
+                || it.is("ApiVersions", "ApiKeys") && it.fencepost["ApiKey"] == 54
+        },
+    },
+];
+
+/// Known differences that the workloads avoid, because the brokers' states or designs diverge.
+const AVOIDED: &[[&str; 4]] = &[
+    [
+        "A group's first JoinGroup is rejected for its protocols, or its first commit for its metadata size",
+        "leaves an empty group behind",
+        "creates no group",
+        "The group has no member or offset, and Kafka's next expiry check removes it.",
+    ],
+    [
+        "A consumer rejoins under its member ID with another instance ID",
+        "returns an empty assignment",
+        "returns the member's assignment",
+        "A rejoining member must accept either, and each partition still has one owner.",
+    ],
+    [
+        "Produce: a transactional batch with a negative sequence",
+        "remembers that sequence and rejects the producer's next valid batch",
+        "accepts the next valid batch",
+        "Both reject the invalid batch, and it should not affect later ones.",
+    ],
+    [
+        "A clean restart while a producer's record timestamps are older than `producer.id.expiration.ms`",
+        "expires the producer when it loads the snapshot",
+        "keeps it until the next periodic check",
+        "A retry across the restart is still deduplicated.",
+    ],
+    [
+        "Altering a log level, or a broker setting outside [the dynamic ones](../guides/run-the-broker.md#configuration)",
+        "applies some at run time",
+        "rejects the change, and describes the setting as read-only",
+        "They configure Java classes, thread pools and listeners. A restart applies those that exist here.",
+    ],
+    [
+        "An out-of-range cluster-wide setting that the broker overrides",
+        "may accept it",
+        "rejects it",
+        "It would take effect when the override is removed.",
+    ],
+    [
+        "DescribeClientQuotas with an invalid filter",
+        "an error",
+        "no quotas",
+        "There are no quotas, so no filter matches one.",
+    ],
+    [
+        "InitProducerId with `KeepPreparedTxn`",
+        "UNSUPPORTED_VERSION",
+        "keeps the transaction",
+        "KIP-939 specifies it, and Kafka has not released that part.",
+    ],
+    [
+        "Fetch from a log of several segments",
+        "reads one segment",
+        "may return more",
+        "A fetch may return any prefix within its limits.",
+    ],
+    [
+        "The uniform assignor of KIP-848",
+        "its own balanced assignment",
+        "may choose another",
+        "Each partition has one owner, and clients accept any assignment.",
+    ],
+];
+
+/// A difference, and the request that caused it.
+pub struct Case<'a> {
+    pub request: &'a Request,
+    /// The boundary value in the request, as `FIELD=VALUE`.
+    pub change: &'a str,
+    pub is_after_restart: bool,
+    pub difference: &'a Difference,
+}
+
+impl Deref for Case<'_> {
+    type Target = Difference;
+
+    fn deref(&self) -> &Difference {
+        self.difference
+    }
+}
+
+impl Case<'_> {
+    fn is(&self, api: &str, field: &str) -> bool {
+        self.request.api == api && self.field.ends_with(field)
+    }
+
+    fn errors(&self, api: &str, kafka: &[i64], fencepost: &[i64]) -> bool {
+        self.is(api, "ErrorCode")
+            && kafka.contains(&int(&self.kafka))
+            && fencepost.contains(&int(&self.fencepost))
+    }
+
+    fn changed(&self, starts: &[&str]) -> bool {
+        starts.iter().any(|it| self.change.starts_with(it))
+    }
+
+    /// Whether the difference is in an error code, or in the presence of a response.
+    fn is_status(&self) -> bool {
+        self.field.is_empty() || self.field.ends_with("ErrorCode")
+    }
+
+    fn has_key(&self, keys: &[&str]) -> bool {
+        self.keys.iter().any(|it| keys.contains(&it.as_str()))
+    }
+
+    fn is_missing_element(&self) -> bool {
+        matches!(
+            (&self.kafka, &self.fencepost),
+            (Value::Null, Value::Object(_)) | (Value::Object(_), Value::Null)
+        )
+    }
+}
+
+#[test]
+fn the_documented_differences_are_the_allow_list() {
+    const HEADER: &str = "| Case | Kafka 4.4 | Fencepost | Reason |\n|---|---|---|---|\n";
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/reference/kafka-differences.md"
+    );
+    let page = fs::read_to_string(path).expect("the page");
+    let (before, rest) = page.split_once(HEADER).expect("the table");
+    let (documented, after) = rest.split_once("\n\n").expect("text after the table");
+    let rows: Vec<_> = ALLOWED
+        .iter()
+        .map(|it| [it.case, it.kafka, it.fencepost, it.reason])
+        .chain(AVOIDED.iter().copied())
+        .map(|cells| format!("| {} |", cells.join(" | ")))
+        .collect();
+    let rows = rows.join("\n");
+    if std::env::var_os("FENCEPOST_RECORD").is_some() {
+        return fs::write(path, format!("{before}{HEADER}{rows}\n\n{after}"))
+            .expect("the page is writable");
+    }
+    assert_eq!(documented, rows, "FENCEPOST_RECORD=1 regenerates the table");
+}

@@ -1,0 +1,131 @@
+//! Our state machines over TCP: every level of the suite passes, a case detects each injected fault, and no malformed request
+//! crashes the broker.
+
+mod bad_responses;
+mod faults;
+mod hostile;
+mod journal;
+mod proxy;
+
+use std::net::SocketAddr;
+
+use crate::neighbour::Neighbour;
+use crate::report::settled;
+use fencepost::types::TransactionVersion;
+use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Order, Tamper};
+use fencepost_conformance::suite::{
+    Level, MUTATION, Options, OwnRun, Report, Verdict, ask_our_own, probed, run,
+};
+
+fn broker(level: TransactionVersion) -> Loopback {
+    Loopback::start(LoopbackConfig::new(level)).expect("a free port of 127.0.0.1")
+}
+
+fn at(level: Level) -> Options {
+    Options {
+        level: Some(level),
+        ..Options::default()
+    }
+}
+
+/// Runs the cases, none of which may fail or be inconclusive.
+fn all_pass(bootstrap: SocketAddr, level: Level) -> Report {
+    settled(run(bootstrap, &at(level), |_| {}).expect("a broker"))
+}
+
+/// The skip reasons for a single broker that the suite does not control.
+const ALONE: &str = "the cluster has one broker";
+const NOBODY_HALTS: &str = "a broker that the suite can pause and kill";
+
+fn skips_only_for(report: &Report, reasons: &[&str]) {
+    let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);
+    let strange: Vec<_> = skipped
+        .filter(|case| !reasons.iter().any(|it| case.reason.contains(it)))
+        .map(|case| case.line())
+        .collect();
+    assert!(strange.is_empty(), "{}", strange.join("\n"));
+}
+
+#[test]
+fn transaction_version_2() {
+    let broker = broker(TransactionVersion::V2);
+    for level in [Level::Full, Level::Admin, Level::TwoPhase, Level::Fault] {
+        let report = all_pass(broker.address(), level);
+        skips_only_for(&report, &[ALONE, NOBODY_HALTS]);
+    }
+}
+
+#[test]
+fn transaction_version_1() {
+    let broker = broker(TransactionVersion::V1);
+    for level in [Level::Full, Level::Admin, Level::TwoPhase, Level::Fault] {
+        let report = all_pass(broker.address(), level);
+        skips_only_for(&report, &[ALONE, NOBODY_HALTS, "transaction.version"]);
+    }
+}
+
+/// `--probe` predicts how many cases run on a single broker, with and without two-phase commit.
+#[test]
+fn the_probe_predicts_how_many_cases_run() {
+    let broker = broker(TransactionVersion::V2);
+    let every = &[Level::Full, Level::Admin, Level::TwoPhase][..];
+    for (two_phase, levels) in [(true, every), (false, &[Level::TwoPhase])] {
+        if !two_phase {
+            let order = Order::TwoPhase(false);
+            broker.operate(order).expect("the broker is running");
+        }
+        let timeout = Options::default().timeout;
+        let probed = probed(broker.address(), timeout).expect("a broker");
+        assert_eq!(probed.left.len(), usize::from(two_phase));
+        let probe = probed.probe;
+        for level in levels {
+            let row = probe.levels.iter().find(|it| it.level == level.name());
+            let row = row.expect("every level has a row");
+            let report = all_pass(broker.address(), *level);
+            let cases = report.cases.iter().filter(|it| it.level == level.name());
+            let played = cases.filter(|it| it.verdict != Verdict::Skip).count();
+            assert_eq!(row.can_run, played, "{}: {:?}", row.level, row.missing);
+        }
+    }
+}
+
+/// Two concurrent runs on a shared broker both pass, and affect neither each other nor the other tenant.
+#[test]
+fn concurrent_runs_do_not_affect_a_shared_broker() {
+    for version in [TransactionVersion::V2, TransactionVersion::V1] {
+        let broker = broker(version);
+        let mut neighbour = Neighbour::begin(broker.address());
+        let before = neighbour.sees("");
+        let [first, second] = std::thread::scope(|scope| {
+            [(); 2]
+                .map(|()| scope.spawn(|| all_pass(broker.address(), Level::Core)))
+                .map(|run| run.join().expect("a report"))
+        });
+        assert_ne!(first.prefix, second.prefix);
+        neighbour.finds_nothing_of(&first);
+        neighbour.finds_nothing_of(&second);
+        // Both runs' names have this prefix, and the other tenant's do not.
+        assert_eq!(neighbour.sees("fencepost-"), before);
+        neighbour.commit();
+    }
+}
+
+/// The KIP-848 cases, which also run against Apache Kafka.
+#[test]
+fn consumer_groups() {
+    let asked = OwnRun {
+        globs: &["consumer/*"],
+        ours: true,
+        ..MUTATION[0].clone()
+    };
+    let report = settled(ask_our_own(&asked, Tamper::NONE).expect("a free port"));
+    assert_eq!(report.skipped, 0, "{}", report.summary());
+    assert!(report.passed > 20, "{}", report.summary());
+}
+
+/// 98,304 InitProducerIds: the epochs of three producer ids.
+#[test]
+fn epoch_exhaustion_cases_pass() {
+    let broker = broker(TransactionVersion::V2);
+    assert_eq!(all_pass(broker.address(), Level::Slow).skipped, 0);
+}
