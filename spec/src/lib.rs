@@ -1,12 +1,37 @@
-//! An executable model of Kafka's transaction protocol, for stateright.
+//! Executable models of Kafka transactions, for stateright. `README.md` gives a reading order, and maps Kafka's methods to
+//! the functions here.
 //!
-//! A [`scenario`] fixes the actors and fault budgets, and [`rules`] selects the protocol's behaviour. [`world`] combines them into
-//! a model, whose [`properties`] a search checks. [`mutants`] are rule changes that inject bugs, and a [`trace`] records a path as
-//! text.
+//! # The protocol model
+//!
+//! | Modules | Contents |
+//! |---|---|
+//! | [`types`], [`error_code`], [`message`], [`step`] | The values that actors exchange |
+//! | [`coordinator`], [`partition`], [`group`], [`client`] | The actors, as pure step functions |
+//! | [`rules`], [`precedence`], [`mutants`] | Kafka's behaviour as a value, and edits of it that inject bugs |
+//! | [`scenario`], [`fault`] | The actors and fault budgets of a run |
+//! | [`properties`], [`coverage`] | What a search checks and counts |
+//! | [`world`] | A scenario under rules as one compact state: the model that is searched by default |
+//! | [`actor_model`] | The same step functions as stateright actors, without reductions |
+//!
+//! # The other three models
+//!
+//! Each is one module, with its own state, rules, scenarios and mutants.
+//!
+//! | Module | Subject |
+//! |---|---|
+//! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
+//! | [`cluster`] | That journal, replicated by one Raft group |
+//! | [`offsets`] | One group's committed offsets, in more detail than [`group`] |
+//!
+//! # Text
+//!
+//! A [`trace`] records a path, a [`query`] describes the states to search for, and [`spelling`] suggests corrections.
+
+#![warn(unreachable_pub)]
 
 pub mod actor_model;
-pub mod ask;
 pub mod client;
+mod clone_in_place;
 pub mod cluster;
 mod compat;
 pub mod coordinator;
@@ -24,13 +49,16 @@ pub mod partition;
 pub mod precedence;
 pub mod properties;
 mod property_id;
+pub mod query;
 pub mod rules;
 pub mod scenario;
+pub mod spelling;
 pub mod step;
 mod syntax;
 pub mod trace;
 mod transaction_metadata;
 pub mod types;
-pub mod words;
 pub mod world;
-mod written_over;
+
+// The released names.
+pub use {query as ask, spelling as words};

@@ -3,15 +3,15 @@
 
 use crate::rules::Rules;
 
+mod catalogue;
 mod guards;
-mod ledger;
 mod liveness;
 mod plan;
 mod reports;
 mod survivors;
 
+pub use catalogue::MUTANTS;
 pub use guards::{Cannot, GUARDS, Guard, NO_GUARDS, Side};
-pub use ledger::MUTANTS;
 pub use liveness::{FAIR_PLANS, FairPlan};
 pub use plan::{Expect, Plan};
 pub use survivors::{SURVIVORS, Survivor};

@@ -37,7 +37,7 @@ pub(crate) struct RequestContext<'a> {
 
 impl<'a> RequestContext<'a> {
     /// Combines the orders that the two public types, `Rules` and `Precedence`, specify.
-    pub fn new(context: Context<'a>, order: &Precedence) -> Self {
+    pub(crate) fn new(context: Context<'a>, order: &Precedence) -> Self {
         let rules = context.rules;
         let before_kafka_18660 = !rules.add.pending_before_identity && order.add == ADD_GUARDS;
         let guards = GuardOrder {

@@ -3,20 +3,20 @@
 //! Pure, like the other actors. The application's script is a [`Workload`]; where it has a choice
 //! (commit or abort, give up, crash), the choice is an action of its own.
 
-mod answers;
 mod consumer;
 mod end;
 mod errors;
 mod reconnect;
+mod responses;
 mod sending;
 
 pub use consumer::{Reader, ReaderStage};
 pub use errors::{ErrorClass, classify};
 
+use crate::clone_in_place::clone_in_place;
 use crate::message::{Correlation, RequestKind};
 use crate::rules::Rules;
 use crate::types::*;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// One step of a transaction's script.
@@ -211,7 +211,7 @@ pub struct Producer {
     pub takeover: Outcome,
 }
 
-written_over!(Producer {
+clone_in_place!(Producer {
     values: [
         index,
         phase,

@@ -37,7 +37,7 @@ pub(super) enum UnknownOutcome {
 }
 
 impl Rules {
-    pub fn correct(version: TransactionVersion) -> Self {
+    pub(super) fn correct(version: TransactionVersion) -> Self {
         Self {
             journal: journal::Rules::right(version),
             election_keeps_committed: true,

@@ -1,10 +1,10 @@
 //! The state of a cluster and its clients.
 
+use crate::clone_in_place::clone_in_place;
 use crate::journal;
 use crate::partition::Record;
 use crate::trace::{self, Fact};
 use crate::types::{List, Offset, PartitionIndex};
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// The budgets of the replication faults.
@@ -58,7 +58,7 @@ pub struct State {
     pub(super) absent: Option<Vec<Record>>,
 }
 
-written_over!(State {
+clone_in_place!(State {
     values: [faults, phase, rejoined, rejected],
     lists: [holes],
     others: [leader, deposed, absent],

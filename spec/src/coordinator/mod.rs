@@ -21,12 +21,12 @@ pub use crate::guard::{AddGuard, EndTxnGuard, InitGuard};
 pub use crate::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
 pub use transaction_log::TransactionLog;
 
+use crate::clone_in_place::clone_in_place;
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
 use crate::message::*;
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// The broker's own view of its role.
@@ -162,7 +162,7 @@ pub struct Coordinator {
     pub ghost_timed_out: List<Ghost, 1>,
 }
 
-written_over!(Coordinator {
+clone_in_place!(Coordinator {
     values: [broker, role, epoch, next_producer_id, clock_back],
     lists: [slots, ghost_timed_out],
 });

@@ -4,11 +4,11 @@
 //! reads no more than that. An election truncates what is not replicated.
 
 use super::TransactionMetadata;
+use crate::clone_in_place::clone_in_place;
 use crate::error_code::ErrorCode;
 use crate::message::{AppendTxnRecord, AppendTxnRecordAnswer, Message};
 use crate::step::{Out, Step};
 use crate::types::{BrokerId, CoordinatorEpoch, List};
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// The log of `__transaction_state`, for the ids of the scenario.
@@ -24,7 +24,7 @@ pub struct TransactionLog {
     pub appended: List<AppendTxnRecord, 2>,
 }
 
-written_over!(TransactionLog {
+clone_in_place!(TransactionLog {
     values: [leader, epoch],
     lists: [committed, appended],
 });

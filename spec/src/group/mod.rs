@@ -11,10 +11,10 @@ mod txn_offset_commit;
 pub use crate::guard::StagingGuard;
 pub use membership::MemberSet;
 
+use crate::clone_in_place::clone_in_place;
 use crate::message::WriteTxnMarkers;
 use crate::rules::GroupRules;
 use crate::types::*;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// Whether the group serves its members.
@@ -71,7 +71,7 @@ pub struct Group {
     pub ghost_published: List<Ghost, 2>,
 }
 
-written_over!(Group {
+clone_in_place!(Group {
     values: [state, generation, member, members, replaced, committed],
     lists: [staged, unapplied, ghost_published],
 });

@@ -1,11 +1,11 @@
 //! The journal: durable state, unflushed records, and the responses waiting for them.
 
+use crate::clone_in_place::clone_in_place;
 use crate::coordinator::TransactionMetadata;
 use crate::group::MemberSet;
 use crate::message::Message;
 use crate::types::*;
 use crate::world;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// A record of the journal.
@@ -75,7 +75,7 @@ pub struct Journal {
     pub reserved: ProducerId,
 }
 
-written_over!(Journal {
+clone_in_place!(Journal {
     values: [membership, trusted, reserved],
     lists: [transactions, unflushed, waiting, fetches],
 });

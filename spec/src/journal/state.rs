@@ -1,8 +1,8 @@
 //! The state of a node and its clients.
 
 use super::{Journal, Node};
+use crate::clone_in_place::clone_in_place;
 use crate::world;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// The global state.
@@ -18,7 +18,7 @@ pub struct State {
     pub kills: u8,
 }
 
-written_over!(State {
+clone_in_place!(State {
     values: [power_cuts, kills],
     lists: [],
     others: [world, journal],

@@ -22,10 +22,10 @@ pub use recovery::Snapshot;
 pub use verification::{Parked, ParkedRequest, VerificationEntry};
 pub(crate) use write_txn_markers::marker_answer;
 
+use crate::clone_in_place::clone_in_place;
 use crate::message::Message;
 use crate::step::{Context, Step};
 use crate::types::*;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// The type of a record.
@@ -108,7 +108,7 @@ pub struct Partition {
     pub pace: Pace,
 }
 
-written_over!(Partition {
+clone_in_place!(Partition {
     values: [
         index,
         log_end,

@@ -4,9 +4,9 @@
 //! SOURCE: KIP-98 (idempotence); KIP-360; KIP-890 (an epoch change clears the batches).
 
 use super::{Partition, Record, RecordKind};
+use crate::clone_in_place::clone_in_place;
 use crate::rules::{OpenRule, Rules};
 use crate::types::*;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// A cached batch, for duplicate detection.
@@ -33,7 +33,7 @@ pub struct ProducerEntry {
     pub open: Option<Offset>,
 }
 
-written_over!(ProducerEntry {
+clone_in_place!(ProducerEntry {
     values: [producer_id, epoch, coordinator_epoch, open],
     lists: [batches],
 });

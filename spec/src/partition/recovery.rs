@@ -4,12 +4,12 @@
 //! SOURCE: `UnifiedLog.rebuildProducerState`; KAFKA-6683 (a snapshot past its offset).
 
 use super::{Parked, ParkedRequest, Partition, ProducerEntry, produce};
+use crate::clone_in_place::clone_in_place;
 use crate::error_code::ErrorCode;
 use crate::message::Message;
 use crate::rules::Rules;
 use crate::step::{Out, Step};
 use crate::types::*;
-use crate::written_over::written_over;
 use serde::{Deserialize, Serialize};
 
 /// The producer state as of an offset.
@@ -21,7 +21,7 @@ pub struct Snapshot {
     pub producers: List<ProducerEntry, 2>,
 }
 
-written_over!(Snapshot {
+clone_in_place!(Snapshot {
     values: [offset],
     lists: [],
     lists_of_others: [producers],

@@ -1,6 +1,6 @@
 //! Evaluates the properties: safety in every state, liveness in terminal states and on [fair cycles](fair).
 
-mod blame;
+mod evidence;
 pub mod fair;
 mod safety;
 mod terminal;
@@ -8,7 +8,7 @@ pub mod witness;
 
 pub use crate::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
 pub use crate::world::exemptions::excused;
-pub use blame::{Place, blamed};
+pub use evidence::{Place, blamed};
 
 use crate::world::{Action, State, World};
 use stateright::{Model, Property};

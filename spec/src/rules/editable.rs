@@ -14,7 +14,7 @@ pub(super) struct EditableRules {
 }
 
 impl EditableRules {
-    pub fn kafka() -> Self {
+    pub(super) fn kafka() -> Self {
         Self {
             rules: Rules::kafka(TransactionVersion::Tv2),
             overrides: Overrides::new(),

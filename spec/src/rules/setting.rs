@@ -3,7 +3,7 @@
 use super::Rules;
 use super::compat::TooManyTables;
 use super::editable::{EditableRules, Field};
-use crate::words::nearest;
+use crate::spelling::nearest;
 use std::fmt;
 use thiserror::Error;
 

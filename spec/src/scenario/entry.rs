@@ -1,7 +1,7 @@
 //! A named scenario with its rule sets and known violations.
 
 use super::Scenario;
-use super::combination::Strike;
+use super::combination::FaultCombination;
 use super::fixes::{TV2_FIXED, fix_rules};
 use crate::fault::Fault;
 use crate::property_id::Id;
@@ -67,7 +67,7 @@ pub(super) struct Definition {
     pub fixed: bool,
     pub settings: Vec<Setting>,
     /// The fault combination that generated it.
-    pub combination: Option<Strike>,
+    pub combination: Option<FaultCombination>,
 }
 
 impl Entry {
@@ -127,7 +127,7 @@ impl Entry {
     }
 
     /// The fault combination that generated it, if any.
-    pub fn strike(&self) -> Option<Strike> {
+    pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
             Build::Coded(_) => None,
             Build::Defined(it) => it.combination,

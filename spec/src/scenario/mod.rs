@@ -5,19 +5,19 @@ mod catalogue;
 mod combination;
 mod compat;
 mod entry;
+mod file_format;
 mod fixes;
-mod known;
+mod known_violations;
 mod lookup;
 pub mod pairs;
 pub(crate) mod seed;
-mod written;
 
 pub use catalogue::CATALOGUE;
 pub use entry::{Entry, Profile, RuleSet};
+pub use file_format::{KEYS, named};
 pub use fixes::TV2_FIXED;
-pub use known::{KNOWN_BREAKS, KnownBreak};
+pub use known_violations::{KNOWN_BREAKS, KnownBreak};
 pub use lookup::find;
-pub use written::{KEYS, named};
 
 /// The scenarios that are too large to search, and are only walked at random.
 #[doc(hidden)]

@@ -6,7 +6,7 @@ mod file;
 mod keys;
 mod lasso;
 mod line;
-mod read;
+mod parse;
 mod replay;
 #[cfg(test)]
 mod tests;
@@ -21,7 +21,7 @@ pub use facts::{Fact, facts};
 pub use file::{Expect, Parts, TraceFile};
 pub use lasso::NoLasso;
 pub use line::Line;
-pub use read::actors;
+pub use parse::actors;
 pub use replay::{NotEnabled, Replayed, replay, violated_at_end};
 pub use value::ValueKind;
 pub use verbs::fault_verb;

@@ -2,18 +2,18 @@
 
 mod action;
 mod apply;
+mod arbitrary_client;
 mod assumptions;
 mod enabled;
 mod encoding;
 pub(crate) mod exemptions;
 mod monitor;
+mod normalise;
 mod part;
 mod precedence;
 mod producer_ids;
 mod rejection;
-mod settle;
 mod state;
-mod stranger;
 pub mod symmetry;
 
 pub use crate::scenario::seed::Seed;

@@ -2,6 +2,7 @@
 
 use super::part::Part;
 use crate::client::{Producer, Reader};
+use crate::clone_in_place::clone_in_place;
 use crate::coordinator::{
     Coordinator, Role, TransactionLog, TransactionMetadata, TransactionState,
 };
@@ -13,7 +14,6 @@ use crate::rules::Rules;
 use crate::scenario::Scenario;
 use crate::scenario::seed::Seed;
 use crate::types::*;
-use crate::written_over::written_over;
 use fencepost_search::Fingerprint;
 use serde::{Deserialize, Serialize};
 
@@ -57,7 +57,7 @@ pub struct State {
     pub ghost_broken: u32,
 }
 
-written_over!(State {
+clone_in_place!(State {
     values: [manager, version, budgets, ghost_newest, ghost_broken],
     lists: [network],
     // Each part skips what is equal.

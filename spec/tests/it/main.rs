@@ -2,14 +2,15 @@
 //! numbering.
 
 mod actor_model;
+mod bare_actor_model;
 mod blind_spots;
 mod catalogue;
 mod cluster;
 mod digests;
+mod file_format;
 mod fixed;
 mod granularity;
 mod guards;
-mod hosts;
 mod journal;
 mod kip_939;
 mod large;
@@ -21,4 +22,3 @@ mod search;
 mod spilled;
 mod stepping;
 mod symmetry;
-mod written;

@@ -1,5 +1,6 @@
 //! The named scenarios, with the expected violations under each rule set.
 
+mod arbitrary_client;
 mod batches;
 mod elections;
 mod epochs;
@@ -9,7 +10,6 @@ mod markers;
 mod nightly;
 mod offsets;
 mod requests;
-mod strangers;
 mod unverified;
 
 use super::entry::{Build, Entry, Profile, RuleSet};
@@ -77,14 +77,14 @@ pub const CATALOGUE: &[Entry] = &[
     epochs::TWO_PHASE_ROTATION,
     epochs::TWO_PHASE_DOUBLE_OVERFLOW,
     markers::LEADERLESS,
-    strangers::ANY_CLIENT,
-    strangers::ANY_CLIENT_LAST_EPOCH,
-    strangers::ANY_CLIENT_KEPT,
-    strangers::ANY_CLIENT_ELECTION,
+    arbitrary_client::ANY_CLIENT,
+    arbitrary_client::ANY_CLIENT_LAST_EPOCH,
+    arbitrary_client::ANY_CLIENT_KEPT,
+    arbitrary_client::ANY_CLIENT_ELECTION,
     epochs::FAILED_FENCE,
     batches::PIPELINE_VERIFICATION,
-    strangers::CROWD,
-    strangers::CROWD_WIDE,
+    arbitrary_client::CROWD,
+    arbitrary_client::CROWD_WIDE,
     elections::ABANDONED,
     unverified::ZOMBIE,
     unverified::TIMER,

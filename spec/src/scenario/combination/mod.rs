@@ -1,9 +1,9 @@
 //! Builds a scenario from a set of clients and a set of faults.
 
-mod cast;
+mod client_set;
 mod faults;
 
-pub use cast::Cast;
+pub use client_set::ClientSet;
 pub use faults::Faults;
 
 use super::Scenario;
@@ -12,21 +12,21 @@ use std::fmt;
 
 /// A fault combination with the clients that it runs against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Strike {
+pub struct FaultCombination {
     /// The clients.
-    pub cast: Cast,
+    pub cast: ClientSet,
     /// The faults.
     pub faults: Faults,
 }
 
-impl Strike {
+impl FaultCombination {
     /// The scenario. An upgrade comes from its rule set.
     pub(super) fn scenario(self) -> Scenario {
         let faults = self.faults.iter();
-        let mut scenario = faults.fold(self.cast.scenario(self.faults), cast::with);
+        let mut scenario = faults.fold(self.cast.scenario(self.faults), client_set::with);
         // A crashed member's open transaction blocks the next member until it times out.
-        if self.cast == Cast::Group && self.faults.contains(Fault::ProducerCrash) {
-            scenario = cast::with(scenario, Fault::Timer);
+        if self.cast == ClientSet::Group && self.faults.contains(Fault::ProducerCrash) {
+            scenario = client_set::with(scenario, Fault::Timer);
         }
         match self.has_late_answers() {
             true => scenario,
@@ -38,10 +38,10 @@ impl Strike {
     /// the state space stays small enough.
     fn has_late_answers(self) -> bool {
         let by_cast = match self.cast {
-            Cast::Alone => !self.faults.contains(Fault::Stranger),
-            Cast::Gone => true,
-            Cast::Two => self.faults.contains(Fault::Upgrade),
-            Cast::Group => false,
+            ClientSet::Alone => !self.faults.contains(Fault::Stranger),
+            ClientSet::Gone => true,
+            ClientSet::Two => self.faults.contains(Fault::Upgrade),
+            ClientSet::Group => false,
         };
         // Otherwise a lost marker would be resent immediately.
         by_cast || self.faults.contains(Fault::LoseMarker)
@@ -49,7 +49,7 @@ impl Strike {
 }
 
 /// The name of its scenario, as in `two.timer.election`.
-impl fmt::Display for Strike {
+impl fmt::Display for FaultCombination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.cast.name(), self.faults)
     }

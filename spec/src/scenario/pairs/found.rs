@@ -8,7 +8,7 @@
 //! S7 is violated under `tv1`; in a group they never interact. The searches generate the file
 //! (`cargo run --release -p fencepost-runs --example pairs`), and `check --profile pairs` compares each run with it.
 
-use super::{Cast, Faults, Strike};
+use super::{ClientSet, FaultCombination, Faults};
 use crate::property_id::Id;
 use crate::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,23 +25,23 @@ pub struct Found {
 }
 
 /// What was found, by faults and rules.
-pub type Table = BTreeMap<(Strike, RuleSet), Found>;
+pub type Table = BTreeMap<(FaultCombination, RuleSet), Found>;
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
     read(include_str!("found.txt")).expect("found.txt is valid, as a test checks")
 });
 
 /// The recorded result of a run; `None` for more than two faults.
-pub fn of(strike: Strike, rules: RuleSet) -> Option<&'static Found> {
+pub fn of(strike: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
     TABLE.get(&(strike, rules))
 }
 
 /// A run's known violations. For more than two faults, the union of those of its pairs.
-pub fn breaks(strike: Strike, rules: RuleSet) -> Vec<Id> {
+pub fn breaks(strike: FaultCombination, rules: RuleSet) -> Vec<Id> {
     if let Some(known) = of(strike, rules) {
         return known.breaks.clone();
     }
-    let Strike { cast, faults } = strike;
+    let FaultCombination { cast, faults } = strike;
     // If one fault is an upgrade, a pair of the others may occur before or after it.
     let is_under = |set: RuleSet| set == rules || rules == RuleSet::Upgrade;
     let of_two = TABLE.iter().filter(|((pair, set), _)| {
@@ -63,10 +63,12 @@ pub fn read(text: &str) -> Option<Table> {
         for part in parts {
             let mut words = part.split_whitespace();
             let name = words.next()?;
-            let cast = Cast::ALL.into_iter().find(|cast| cast.name() == name)?;
+            let cast = ClientSet::ALL
+                .into_iter()
+                .find(|cast| cast.name() == name)?;
             for word in words {
                 let (rules, found) = run(word)?;
-                table.insert((Strike { cast, faults }, rules), found);
+                table.insert((FaultCombination { cast, faults }, rules), found);
             }
         }
     }

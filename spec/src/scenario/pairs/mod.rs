@@ -1,22 +1,25 @@
 //! Generated scenarios for every fault and every pair of faults.
 //!
-//! Each pair has a scenario for each [`Cast`] that it applies to, such as `two.timer.election`, with a budget of one per
+//! Each pair has a scenario for each [`ClientSet`] that it applies to, such as `two.timer.election`, with a budget of one per
 //! fault. [`found`] records their violations and [`reasons`] explains them. Larger combinations are built on demand.
 
-mod apart;
 pub mod found;
+mod independent;
+mod matrix;
 pub mod reasons;
-mod square;
 
-pub use super::combination::{Cast, Faults, Strike};
-pub use apart::{APART, Apart, apart};
-pub use square::{News, Square};
+pub use super::combination::{ClientSet, FaultCombination, Faults};
+pub use independent::{APART, Apart, apart};
+pub use matrix::{News, Square};
+
+// The released names.
+pub use self::{ClientSet as Cast, FaultCombination as Strike};
 
 use super::entry::{Definition, Entry, RuleSet};
 use crate::fault::Fault;
 use std::sync::LazyLock;
 
-impl Strike {
+impl FaultCombination {
     /// The rule sets that it runs under.
     fn rules(self) -> &'static [RuleSet] {
         match self.faults.contains(Fault::Upgrade) {
@@ -46,7 +49,7 @@ static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     let mut sets = [Faults::sets(1), Faults::sets(2)].concat();
     sets.sort();
     let strikes = sets.into_iter().flat_map(strikes);
-    strikes.map(Strike::entry).copied().collect()
+    strikes.map(FaultCombination::entry).copied().collect()
 });
 
 /// The scenarios of every pair, and of each fault alone.
@@ -58,28 +61,30 @@ pub fn all() -> &'static [Entry] {
 pub fn sets(size: usize) -> Vec<&'static Entry> {
     let apart = |faults: &Faults| APART.iter().any(|it| it.separates(*faults));
     let sets = Faults::sets(size).into_iter().filter(|it| !apart(it));
-    sets.flat_map(strikes).map(Strike::entry).collect()
+    sets.flat_map(strikes)
+        .map(FaultCombination::entry)
+        .collect()
 }
 
 /// These faults with every cast that they apply to.
-fn strikes(faults: Faults) -> impl Iterator<Item = Strike> {
-    let struck = Cast::ALL.into_iter();
+fn strikes(faults: Faults) -> impl Iterator<Item = FaultCombination> {
+    let struck = ClientSet::ALL.into_iter();
     let struck = struck.filter(move |cast| cast.is_struck(faults));
-    struck.map(move |cast| Strike { cast, faults })
+    struck.map(move |cast| FaultCombination { cast, faults })
 }
 
 /// The scenarios with this name: `two.timer.election` for one cast, or `timer.election` for all. The faults may be in
 /// any order.
 pub fn named(name: &str) -> Vec<&'static Entry> {
     let (first, rest) = name.split_once('.').unwrap_or((name, ""));
-    let cast = Cast::ALL
+    let cast = ClientSet::ALL
         .into_iter()
         .find(|cast| cast.name().eq_ignore_ascii_case(first));
     let Some(faults) = Faults::parse(if cast.is_some() { rest } else { name }) else {
         return Vec::new();
     };
     let wanted = strikes(faults).filter(|it| cast.is_none_or(|cast| cast == it.cast));
-    wanted.map(Strike::entry).collect()
+    wanted.map(FaultCombination::entry).collect()
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Why Kafka's own rules violate a property under these faults, with each reason listed once. A test checks that every
 //! violation in [`found`](super::found) has a reason, and that every reason is used.
 
-use super::{Cast, Faults, Strike};
+use super::{ClientSet, FaultCombination, Faults};
 use crate::fault::Fault;
 use crate::property_id::Id::{self, *};
 use crate::property_id::PROPERTIES;
@@ -13,7 +13,7 @@ pub struct Reason {
     /// The one or two faults that it requires.
     pub faults: &'static [Fault],
     /// The casts that it applies to; all if empty.
-    pub casts: &'static [Cast],
+    pub casts: &'static [ClientSet],
     /// The rule sets that it applies to.
     pub rules: &'static [RuleSet],
     /// The violated properties.
@@ -79,7 +79,7 @@ pub const REASONS: &[Reason] = &[
     },
     Reason {
         faults: &[Fault::ResendMarker],
-        casts: &[Cast::Two],
+        casts: &[ClientSet::Two],
         rules: &[Tv2],
         breaks: &[S7],
         says: "a duplicate fencing marker clears the new instance's verification guard",
@@ -103,7 +103,7 @@ pub const REASONS: &[Reason] = &[
     },
     Reason {
         faults: &[Fault::ResendRequest, Fault::GiveUp],
-        casts: &[Cast::Group],
+        casts: &[ClientSet::Group],
         rules: OLD,
         breaks: &[L1, L3, L4],
         says: SWAPPED,
@@ -135,7 +135,7 @@ pub const REASONS: &[Reason] = &[
     },
     Reason {
         faults: &[Fault::Election, Fault::Upgrade],
-        casts: &[Cast::Alone, Cast::Group],
+        casts: &[ClientSet::Alone, ClientSet::Group],
         rules: &[Upgrade],
         breaks: &[S7],
         says: RETRY_AFTER_FAIL_OVER,
@@ -143,7 +143,7 @@ pub const REASONS: &[Reason] = &[
     },
     Reason {
         faults: &[Fault::CoordinatorCrash, Fault::Upgrade],
-        casts: &[Cast::Alone, Cast::Group],
+        casts: &[ClientSet::Alone, ClientSet::Group],
         rules: &[Upgrade],
         breaks: &[S7],
         says: RETRY_AFTER_FAIL_OVER,
@@ -167,7 +167,7 @@ pub const REASONS: &[Reason] = &[
     },
     Reason {
         faults: &[Fault::Upgrade],
-        casts: &[Cast::Two],
+        casts: &[ClientSet::Two],
         rules: &[Upgrade],
         breaks: &[S8],
         says: "a fenced instance's EndTxn v5 passes as a retry of its successor's v4, and returns the successor's producer ID and epoch",
@@ -175,7 +175,7 @@ pub const REASONS: &[Reason] = &[
     },
     Reason {
         faults: &[Fault::GiveUp, Fault::Upgrade],
-        casts: &[Cast::Two],
+        casts: &[ClientSet::Two],
         rules: &[Upgrade],
         breaks: &[L1],
         says: "a fenced instance's TV2 verification entry lets its successor's TV1 guard survive a marker",
@@ -214,7 +214,7 @@ pub const CROWDED: &[Reason] = &[
 
 impl Reason {
     /// Whether it explains this run's violation of this property.
-    pub fn explains(&self, strike: Strike, rules: RuleSet, id: Id) -> bool {
+    pub fn explains(&self, strike: FaultCombination, rules: RuleSet, id: Id) -> bool {
         self.faults
             .iter()
             .all(|fault| strike.faults.contains(*fault))
@@ -225,7 +225,7 @@ impl Reason {
 }
 
 /// Why this run violates this property.
-pub fn of(strike: Strike, rules: RuleSet, id: Id) -> Option<&'static Reason> {
+pub fn of(strike: FaultCombination, rules: RuleSet, id: Id) -> Option<&'static Reason> {
     REASONS
         .iter()
         .find(|reason| reason.explains(strike, rules, id))
@@ -239,7 +239,9 @@ pub fn breaks(faults: Faults, rules: RuleSet) -> Vec<Id> {
         .filter(|set| *set == rules || rules == Upgrade)
         .collect();
     let of_any = |id: &Id| {
-        let strikes = Cast::ALL.into_iter().map(|cast| Strike { cast, faults });
+        let strikes = ClientSet::ALL
+            .into_iter()
+            .map(|cast| FaultCombination { cast, faults });
         let mut runs = strikes.flat_map(|strike| sets.iter().map(move |set| (strike, *set)));
         runs.any(|(strike, set)| {
             let mut reasons = REASONS.iter().chain(CROWDED);

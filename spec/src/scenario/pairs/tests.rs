@@ -25,7 +25,7 @@ fn larger_fault_combinations_are_built_on_demand() {
 }
 
 /// Every run that has been searched.
-fn searched() -> impl Iterator<Item = (Strike, RuleSet, &'static found::Found)> {
+fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
     all().iter().flat_map(|entry| {
         let strike = entry.strike().expect("the scenario is a fault combination");
         entry.runs.iter().map(move |(rules, _)| {

@@ -1,12 +1,12 @@
 //! Applies one action: finds the actor, spends the fault budget and collects the messages sent.
 
+mod consumer;
 mod coordinator;
 mod delivery;
 mod group;
 mod loss;
 mod partition;
 mod producer;
-mod reader;
 
 use super::{Action, State, World};
 use crate::fault::Fault;

@@ -55,7 +55,7 @@ pub(super) enum Watch {
 
 impl Node {
     /// Compiles a condition. Sets `end` if it refers to a terminal state.
-    pub fn of(condition: &Condition, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
+    pub(super) fn of(condition: &Condition, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
         match condition {
             Condition::Is(fact @ (Fact::Answered(..) | Fact::Happened(_))) => {
                 Self::seen(Watch::Step(*fact), watches)
@@ -91,7 +91,7 @@ impl Node {
     }
 
     /// Whether it holds.
-    pub fn holds<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
+    pub(super) fn holds<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
         match self {
             Self::All(parts) => parts.iter().all(|it| it.holds(world, state, seen)),
             Self::Any(parts) => parts.iter().any(|it| it.holds(world, state, seen)),
@@ -104,7 +104,7 @@ impl Node {
 
 impl Watch {
     /// Whether the watch fires in this state.
-    pub fn sees<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
+    pub(super) fn sees<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
         match self {
             Self::State(node) => node.holds(world, state, seen),
             Self::Step(_) => false,
@@ -112,7 +112,7 @@ impl Watch {
     }
 
     /// Whether the watch fires on this step, which took the decision-table cell `cell`.
-    pub fn notes<M: Observable>(
+    pub(super) fn notes<M: Observable>(
         &self,
         from: &M::State,
         action: &M::Action,

@@ -5,7 +5,7 @@ use crate::types::List;
 
 /// Implements `Clone` for a struct. Every field must be listed: plain values, lists of plain values and, optionally,
 /// lists of items with their own `Clone` and other such fields.
-macro_rules! written_over {
+macro_rules! clone_in_place {
     ($name:ident {
         values: [$($value:ident),* $(,)?],
         lists: [$($list:ident),* $(,)?],
@@ -24,15 +24,15 @@ macro_rules! written_over {
 
             fn clone_from(&mut self, source: &Self) {
                 $(self.$value = source.$value;)*
-                $($crate::written_over::write_over(&mut self.$list, &source.$list);)*
-                $($($crate::written_over::write_over(&mut self.$item, &source.$item);)*)?
+                $($crate::clone_in_place::write_over(&mut self.$list, &source.$list);)*
+                $($($crate::clone_in_place::write_over(&mut self.$item, &source.$item);)*)?
                 $($(self.$other.clone_from(&source.$other);)*)?
             }
         }
     };
 }
 
-pub(crate) use written_over;
+pub(crate) use clone_in_place;
 
 /// Copies a list over another, element by element: lists are short, and their length rarely changes.
 #[inline]
@@ -65,7 +65,7 @@ mod tests {
         other: Vec<u8>,
     }
 
-    written_over!(Sample {
+    clone_in_place!(Sample {
         values: [value],
         lists: [list],
         others: [other],

@@ -1,16 +1,16 @@
 //! The mutant catalogue, in the order of the mutation plan. Each mutant's edit and checks are in the file for its part
 //! of the protocol.
 
+mod add_partitions_to_txn;
 mod client;
 mod completion;
 mod end_txn;
 mod fetch;
 mod group;
-mod identity;
+mod init_producer_id;
 mod limits;
 mod log;
 mod partition;
-mod registration;
 mod storage;
 
 use super::Mutant;
@@ -26,16 +26,16 @@ pub const MUTANTS: &[Mutant] = &[
     partition::M04B,
     partition::M05,
     partition::M06A,
-    identity::M07,
+    init_producer_id::M07,
     log::M08,
-    registration::M09A,
+    add_partitions_to_txn::M09A,
     completion::M09B,
     completion::M10,
     completion::M12,
     log::M13A,
     log::M13B,
-    registration::M14A,
-    registration::M14B,
+    add_partitions_to_txn::M14A,
+    add_partitions_to_txn::M14B,
     partition::M14C,
     end_txn::M16A,
     end_txn::M16A_TV2,
@@ -43,11 +43,11 @@ pub const MUTANTS: &[Mutant] = &[
     end_txn::M16B_TV2,
     end_txn::M17,
     end_txn::M17_TV2,
-    identity::M19A,
-    identity::M19B,
+    init_producer_id::M19A,
+    init_producer_id::M19B,
     end_txn::M19C,
     end_txn::M19D,
-    identity::M20,
+    init_producer_id::M20,
     limits::M21,
     client::M22,
     group::M23A,
@@ -87,14 +87,14 @@ pub const MUTANTS: &[Mutant] = &[
     client::M47,
     limits::M49,
     client::M50,
-    registration::M55,
+    add_partitions_to_txn::M55,
     log::M57,
     log::M60,
     completion::M61,
     completion::M62,
     limits::M62B,
     partition::M66A,
-    identity::M66B,
+    init_producer_id::M66B,
     group::M68,
     log::M70,
     partition::M72,
@@ -104,8 +104,8 @@ pub const MUTANTS: &[Mutant] = &[
     log::X13,
     log::M08_M05,
     completion::M10_M31,
-    identity::M14D_B51,
-    identity::M14D,
+    init_producer_id::M14D_B51,
+    init_producer_id::M14D,
     end_txn::M16A_COMMIT,
     end_txn::M17_M46,
     group::M70B,

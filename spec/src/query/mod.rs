@@ -7,19 +7,24 @@ mod cluster;
 mod condition;
 mod examples;
 mod journal;
-mod judge;
-mod moment;
+mod key_steps;
+mod model;
 mod observable;
 mod offsets;
-mod read;
+mod parse;
+mod protocol;
 #[cfg(test)]
 mod tests;
-mod turns;
-mod words;
+mod tokens;
 
 pub use condition::{Condition, Fact, Fate, Kind, Number, Order, Stage, Txn};
 pub use examples::{EXAMPLES, Example};
-pub use moment::{Asked, Moment};
+pub use key_steps::{KeyStep, turns, turns_in};
+pub use model::{QueryModel, QueryState};
 pub use observable::Observable;
-pub use read::NotUnderstood;
-pub use turns::{Turn, turns, turns_in};
+pub use parse::ParseError;
+
+// The released names.
+pub use self::{
+    KeyStep as Turn, ParseError as NotUnderstood, QueryModel as Asked, QueryState as Moment,
+};

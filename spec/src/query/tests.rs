@@ -15,8 +15,7 @@ use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 fn read(text: &str) -> Result<Condition, String> {
-    text.parse()
-        .map_err(|error: NotUnderstood| error.to_string())
+    text.parse().map_err(|error: ParseError| error.to_string())
 }
 
 /// The length of the shortest trace that satisfies a condition.
@@ -29,11 +28,12 @@ fn way(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
     let condition = read(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = find(scenario).unwrap_or_else(|| panic!("no scenario {scenario}"));
     let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
-    let asked = Asked::of(world, &condition).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
+    let asked =
+        QueryModel::of(world, &condition).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
     let checks = Checks::new(
         ["condition"],
-        |asked: &Asked, moment| u64::from(asked.holds(moment)),
-        |asked: &Asked, moment| u64::from(asked.holds_at_end(moment)),
+        |asked: &QueryModel, moment| u64::from(asked.holds(moment)),
+        |asked: &QueryModel, moment| u64::from(asked.holds_at_end(moment)),
     );
     let checks = checks
         .expect("one condition")
@@ -210,7 +210,7 @@ fn facts() -> impl Strategy<Value = Fact> {
     let kind = select(vec![Kind::Data, Kind::CommitMarker, Kind::AbortMarker]);
     let asked = (
         proptest::option::of(who()),
-        proptest::option::of(select(read::REQUESTS.to_vec())),
+        proptest::option::of(select(parse::REQUESTS.to_vec())),
     );
     prop_oneof![
         (numbers(), select(Order::ALL.to_vec()), numbers())

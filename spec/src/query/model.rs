@@ -7,14 +7,14 @@ use stateright::Model;
 
 /// A state with the history of the path to it.
 #[derive(Debug, PartialEq, Eq, Hash)]
-pub struct Moment<S = State> {
+pub struct QueryState<S = State> {
     /// The state.
     pub state: S,
     /// One bit for each event on the path that the query refers to.
     seen: u64,
 }
 
-impl<S: Clone> Clone for Moment<S> {
+impl<S: Clone> Clone for QueryState<S> {
     fn clone(&self) -> Self {
         Self {
             state: self.state.clone(),
@@ -30,14 +30,14 @@ impl<S: Clone> Clone for Moment<S> {
 
 /// A model combined with a query.
 #[derive(Clone, Debug)]
-pub struct Asked<M = World> {
+pub struct QueryModel<M = World> {
     world: M,
     condition: Node,
     watches: Vec<Watch>,
     end: bool,
 }
 
-impl<M: Observable> Asked<M> {
+impl<M: Observable> QueryModel<M> {
     /// Compiles the query for a model; `None` if it refers to something that the model lacks, or needs too many history
     /// bits.
     pub fn of(world: M, condition: &Condition) -> Option<Self> {
@@ -65,7 +65,7 @@ impl<M: Observable> Asked<M> {
     }
 
     /// Whether the condition holds in a non-terminal state.
-    pub fn holds(&self, moment: &Moment<M::State>) -> bool {
+    pub fn holds(&self, moment: &QueryState<M::State>) -> bool {
         !self.end
             && self
                 .condition
@@ -73,7 +73,7 @@ impl<M: Observable> Asked<M> {
     }
 
     /// Whether the condition holds in a terminal state.
-    pub fn holds_at_end(&self, moment: &Moment<M::State>) -> bool {
+    pub fn holds_at_end(&self, moment: &QueryState<M::State>) -> bool {
         self.condition
             .holds(&self.world, &moment.state, moment.seen)
     }
@@ -81,9 +81,9 @@ impl<M: Observable> Asked<M> {
     /// Overwrites `to` with the successor. Returns false if the action is not enabled.
     pub fn step(
         &self,
-        from: &Moment<M::State>,
+        from: &QueryState<M::State>,
         action: &M::Action,
-        to: &mut Moment<M::State>,
+        to: &mut QueryState<M::State>,
     ) -> bool {
         let mut cell = None;
         let taken = self
@@ -108,23 +108,27 @@ impl<M: Observable> Asked<M> {
     }
 }
 
-impl<M: Observable> Model for Asked<M> {
-    type State = Moment<M::State>;
+impl<M: Observable> Model for QueryModel<M> {
+    type State = QueryState<M::State>;
     type Action = M::Action;
 
-    fn init_states(&self) -> Vec<Moment<M::State>> {
-        let moment = |state| Moment {
+    fn init_states(&self) -> Vec<QueryState<M::State>> {
+        let moment = |state| QueryState {
             seen: self.seen(0, |_| false, &state),
             state,
         };
         self.world.init_states().into_iter().map(moment).collect()
     }
 
-    fn actions(&self, moment: &Moment<M::State>, actions: &mut Vec<M::Action>) {
+    fn actions(&self, moment: &QueryState<M::State>, actions: &mut Vec<M::Action>) {
         self.world.actions(&moment.state, actions);
     }
 
-    fn next_state(&self, moment: &Moment<M::State>, action: M::Action) -> Option<Moment<M::State>> {
+    fn next_state(
+        &self,
+        moment: &QueryState<M::State>,
+        action: M::Action,
+    ) -> Option<QueryState<M::State>> {
         let mut next = moment.clone();
         self.step(moment, &action, &mut next).then_some(next)
     }

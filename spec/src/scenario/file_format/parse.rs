@@ -10,9 +10,9 @@ use crate::scenario::entry::Definition;
 use crate::scenario::fixes::{TV2_FIXED, fix_routing};
 use crate::scenario::lookup::find;
 use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
+use crate::spelling::nearest;
 use crate::syntax::{Unreadable, header_line, lines};
 use crate::types::IsolationLevel;
-use crate::words::nearest;
 
 /// The keys of a scenario, each with an example value.
 pub const KEYS: &[(&str, &str)] = &[
@@ -57,7 +57,7 @@ struct Field<'a> {
 
 impl Definition {
     /// An editable copy of an entry.
-    pub fn of(entry: &Entry) -> Self {
+    pub(crate) fn of(entry: &Entry) -> Self {
         let runs = entry.runs.iter().map(|(set, ids)| (*set, ids.to_vec()));
         Self {
             name: entry.name.to_owned(),
@@ -73,7 +73,7 @@ impl Definition {
     }
 
     /// Parses and validates a scenario.
-    pub fn read(text: &str) -> Result<Self, Unreadable> {
+    pub(crate) fn read(text: &str) -> Result<Self, Unreadable> {
         let fields = fields(text)?;
         let last = text.lines().count().max(1);
         let mut draft = Self::base(&fields, last)?;
@@ -96,7 +96,7 @@ impl Definition {
     }
 
     /// Like [`Self::read`], but rejects contradictory rules.
-    pub fn read_file(text: &str) -> Result<Self, Unreadable> {
+    pub(crate) fn read_file(text: &str) -> Result<Self, Unreadable> {
         let mut settings = Vec::new();
         for it in fields(text)?.iter().filter(|it| it.key == "rule") {
             let invalid = |NoSetting { what, expected }| Unreadable {
@@ -196,7 +196,7 @@ impl Definition {
     }
 
     /// Selects `tv2-fixed`, keeping only those known violations of TV2 that are waived.
-    pub fn fix(&mut self) {
+    pub(crate) fn fix(&mut self) {
         let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
         let known = tv2.flat_map(|(_, ids)| ids).copied();
         let waived = known.filter(|id| self.scenario.waiver(*id).is_some());
@@ -206,7 +206,7 @@ impl Definition {
     }
 
     /// Changes a rule.
-    pub fn set(&mut self, setting: Setting) {
+    pub(crate) fn set(&mut self, setting: Setting) {
         if setting.rule.key == "verification" {
             self.scenario.verification = setting.value() == "on";
         }

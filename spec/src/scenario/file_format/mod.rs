@@ -16,10 +16,10 @@
 
 mod bounds;
 mod clauses;
+mod parse;
 mod print;
-mod read;
 
-pub use read::KEYS;
+pub use parse::KEYS;
 
 use super::entry::{Definition, Entry, RuleSet};
 use super::fixes::TV2_FIXED;

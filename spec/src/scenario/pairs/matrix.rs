@@ -1,7 +1,7 @@
 //! A cell of the fault-pair matrix: where two faults interact, and the violations that neither causes alone.
 
 use super::found;
-use super::{Apart, Cast, Faults, Strike, apart};
+use super::{Apart, ClientSet, FaultCombination, Faults, apart};
 use crate::fault::Fault;
 use crate::property_id::Id;
 use crate::scenario::RuleSet;
@@ -12,7 +12,7 @@ pub struct Square {
     /// The faults.
     pub faults: Faults,
     /// The runs in which they interact.
-    pub meets: Vec<(Cast, RuleSet)>,
+    pub meets: Vec<(ClientSet, RuleSet)>,
     /// The new violations in those runs.
     pub news: Vec<News>,
 }
@@ -21,7 +21,7 @@ pub struct Square {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct News {
     /// The clients.
-    pub cast: Cast,
+    pub cast: ClientSet,
     /// The rule set.
     pub rules: RuleSet,
     /// The properties.
@@ -30,9 +30,9 @@ pub struct News {
 
 impl News {
     /// Its run, for the faults of its square.
-    pub fn strike(&self, faults: Faults) -> Strike {
+    pub fn strike(&self, faults: Faults) -> FaultCombination {
         let cast = self.cast;
-        Strike { cast, faults }
+        FaultCombination { cast, faults }
     }
 }
 
@@ -40,8 +40,8 @@ impl Square {
     /// The square of these faults.
     pub fn of(faults: Faults) -> Self {
         let (mut meets, mut all) = (Vec::new(), Vec::new());
-        let rows = Cast::ALL.into_iter().flat_map(|cast| {
-            let strike = Strike { cast, faults };
+        let rows = ClientSet::ALL.into_iter().flat_map(|cast| {
+            let strike = FaultCombination { cast, faults };
             let known = move |rules| Some((strike, rules, found::of(strike, rules)?));
             RuleSet::ALL.into_iter().filter_map(known)
         });
@@ -96,7 +96,7 @@ impl Square {
 }
 
 /// The violations that each fault of a pair causes alone in the same run.
-fn breaks_alone(strike: Strike, rules: RuleSet) -> Vec<Id> {
+fn breaks_alone(strike: FaultCombination, rules: RuleSet) -> Vec<Id> {
     if strike.faults.count() == 1 {
         return Vec::new();
     }
@@ -109,7 +109,7 @@ fn breaks_alone(strike: Strike, rules: RuleSet) -> Vec<Id> {
             (rules, _) => vec![rules],
         };
         let faults = Faults::of([fault]);
-        let known = move |set| found::of(Strike { faults, ..strike }, set);
+        let known = move |set| found::of(FaultCombination { faults, ..strike }, set);
         sets.into_iter()
             .filter_map(known)
             .flat_map(|it| it.breaks.clone())

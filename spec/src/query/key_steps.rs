@@ -1,14 +1,14 @@
 //! The steps of a run that make a condition true.
 
 use super::condition::Condition;
-use super::moment::Asked;
+use super::model::QueryModel;
 use super::observable::Observable;
 use crate::world::{Action, World};
 use stateright::Model;
 
 /// A part of a condition that holds from a step on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Turn {
+pub struct KeyStep {
     /// The index of the step, from 0.
     pub step: usize,
     /// The part.
@@ -16,7 +16,7 @@ pub struct Turn {
 }
 
 /// The last step that makes each part of a condition true, in order. Parts that held throughout are omitted.
-pub fn turns(world: &World, condition: &Condition, actions: &[Action]) -> Vec<Turn> {
+pub fn turns(world: &World, condition: &Condition, actions: &[Action]) -> Vec<KeyStep> {
     turns_in(world, condition, actions)
 }
 
@@ -25,13 +25,13 @@ pub fn turns_in<M: Observable<Action: Copy>>(
     world: &M,
     condition: &Condition,
     actions: &[M::Action],
-) -> Vec<Turn> {
-    let mut turns: Vec<Turn> = Vec::new();
+) -> Vec<KeyStep> {
+    let mut turns: Vec<KeyStep> = Vec::new();
     for part in parts(world, &condition.about_one(world), actions) {
         let along = along(world, &part, actions);
         let turned = along.windows(2).rposition(|pair| pair == [false, true]);
         if let Some(step) = turned.filter(|_| along.last() == Some(&true)) {
-            turns.push(Turn { step, part });
+            turns.push(KeyStep { step, part });
         }
     }
     turns.sort_by_key(|turn| turn.step);
@@ -67,7 +67,7 @@ fn along<M: Observable<Action: Copy>>(
     condition: &Condition,
     actions: &[M::Action],
 ) -> Vec<bool> {
-    let Some(asked) = Asked::of(world.clone(), condition) else {
+    let Some(asked) = QueryModel::of(world.clone(), condition) else {
         return Vec::new();
     };
     let Some(mut moment) = asked.init_states().pop() else {

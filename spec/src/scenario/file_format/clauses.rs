@@ -3,9 +3,9 @@
 use crate::client::{Item, Workload};
 use crate::message::RequestKind;
 use crate::scenario::seed::Seed;
+use crate::spelling::nearest;
 use crate::syntax::request_word;
 use crate::types::*;
-use crate::words::nearest;
 
 /// What is invalid, and what was expected.
 pub(super) type Wrong = (String, String);

@@ -2,14 +2,14 @@
 
 use super::condition::*;
 use super::examples::EXAMPLES;
-use super::words::{fate, known, meant, spelled, words};
+use super::tokens::{fate, known, meant, spelled, words};
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
 use crate::properties::Id;
+use crate::spelling::nearest;
 use crate::trace::vocabulary::VERBS;
 use crate::types::{PartitionIndex, ProducerIndex};
-use crate::words::nearest;
 use std::str::FromStr;
 use thiserror::Error;
 
@@ -35,7 +35,7 @@ const DEEPEST: usize = 32;
 /// A query that could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{what}; expected {expected}")]
-pub struct NotUnderstood {
+pub struct ParseError {
     /// What is wrong.
     pub what: String,
     /// What was expected: the nearest right words, or an example.
@@ -43,17 +43,17 @@ pub struct NotUnderstood {
 }
 
 impl FromStr for Condition {
-    type Err = NotUnderstood;
+    type Err = ParseError;
 
-    fn from_str(text: &str) -> Result<Self, NotUnderstood> {
+    fn from_str(text: &str) -> Result<Self, ParseError> {
         if text.len() > LONGEST {
-            return Err(NotUnderstood {
+            return Err(ParseError {
                 what: "the condition is too long".to_owned(),
                 expected: format!("at most {LONGEST} bytes"),
             });
         }
         let words = words(text);
-        let mut reader = Reader {
+        let mut reader = Parser {
             words: &words,
             at: 0,
             depth: 0,
@@ -63,12 +63,12 @@ impl FromStr for Condition {
         match reader.peek() {
             None => match reader.repaired {
                 None => Ok(condition),
-                Some(what) => Err(NotUnderstood {
+                Some(what) => Err(ParseError {
                     what,
                     expected: format!("a condition as in `{condition:#}`"),
                 }),
             },
-            Some(word) => Err(NotUnderstood {
+            Some(word) => Err(ParseError {
                 what: format!("`{word}` has no matching ("),
                 expected: "balanced parentheses".to_owned(),
             }),
@@ -76,7 +76,7 @@ impl FromStr for Condition {
     }
 }
 
-struct Reader<'a> {
+struct Parser<'a> {
     words: &'a [String],
     at: usize,
     depth: usize,
@@ -84,7 +84,7 @@ struct Reader<'a> {
     repaired: Option<String>,
 }
 
-impl Reader<'_> {
+impl Parser<'_> {
     fn peek(&self) -> Option<&str> {
         self.words.get(self.at).map(String::as_str)
     }
@@ -97,7 +97,7 @@ impl Reader<'_> {
         is_it
     }
 
-    fn any(&mut self) -> Result<Condition, NotUnderstood> {
+    fn any(&mut self) -> Result<Condition, ParseError> {
         let mut parts = vec![self.all()?];
         while self.takes("or") {
             parts.push(self.all()?);
@@ -105,7 +105,7 @@ impl Reader<'_> {
         Ok(one_or(parts, Condition::Any))
     }
 
-    fn all(&mut self) -> Result<Condition, NotUnderstood> {
+    fn all(&mut self) -> Result<Condition, ParseError> {
         let mut parts = vec![self.part()?];
         loop {
             let comma = self.takes(",");
@@ -124,10 +124,10 @@ impl Reader<'_> {
         Ok(one_or(parts, Condition::All))
     }
 
-    fn part(&mut self) -> Result<Condition, NotUnderstood> {
+    fn part(&mut self) -> Result<Condition, ParseError> {
         self.depth += 1;
         if self.depth > DEEPEST {
-            return Err(NotUnderstood {
+            return Err(ParseError {
                 what: "conditions are nested too deeply".to_owned(),
                 expected: format!("at most {DEEPEST}"),
             });
@@ -143,7 +143,7 @@ impl Reader<'_> {
         } else if self.takes("(") {
             let inner = self.any()?;
             if !self.takes(")") {
-                return Err(NotUnderstood {
+                return Err(ParseError {
                     what: "a ( that is not closed".to_owned(),
                     expected: "a )".to_owned(),
                 });
@@ -159,7 +159,7 @@ impl Reader<'_> {
         Ok(part)
     }
 
-    fn fact(&mut self) -> Result<Condition, NotUnderstood> {
+    fn fact(&mut self) -> Result<Condition, ParseError> {
         const ENDS: [&str; 6] = ["and", "or", ",", "(", ")", "forever"];
         let rest = &self.words[self.at..];
         let ends = |word: &String| ENDS.iter().any(|end| word.eq_ignore_ascii_case(end));
@@ -351,7 +351,7 @@ fn kind(word: &str) -> Option<Kind> {
 }
 
 /// Reports the unknown word or, if every word is known, a similar valid query.
-fn unknown(words: &[&str]) -> NotUnderstood {
+fn unknown(words: &[&str]) -> ParseError {
     let known = known();
     let is_known = |word: &str| {
         word.parse::<i32>().is_ok()
@@ -366,7 +366,7 @@ fn unknown(words: &[&str]) -> NotUnderstood {
     let text: Vec<_> = words.iter().map(|word| spelled(word)).collect();
     let text = text.join(" ");
     let near = nearest(&text, EXAMPLES.iter().map(|example| example.asks));
-    NotUnderstood {
+    ParseError {
         what: match words.iter().find(|word| !is_known(word)) {
             Some(word) => format!("unknown word `{word}`"),
             None if words.is_empty() => "a condition is missing".to_owned(),

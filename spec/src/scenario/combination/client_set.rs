@@ -22,7 +22,7 @@ const OF_MEMBERS: [Fault; 3] = [
 
 /// A set of clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Cast {
+pub enum ClientSet {
     /// One producer that keeps running.
     Alone,
     /// One producer that crashes and never restarts, so only the coordinator can end its open transaction.
@@ -33,7 +33,7 @@ pub enum Cast {
     Group,
 }
 
-impl Cast {
+impl ClientSet {
     /// Every cast.
     pub const ALL: [Self; 4] = [Self::Alone, Self::Gone, Self::Two, Self::Group];
 
