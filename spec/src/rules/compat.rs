@@ -3,6 +3,9 @@
 //! `Rules` cannot gain a field, yet `Setting::apply` promises that overrides accumulate in it. A table of several is
 //! therefore interned for the life of the process, and the field holds its key: a cell that no request reaches, because
 //! TV1 has no retry epoch. There are a few hundred keys.
+//!
+//! Rules with at most one override, which include every built-in scenario and mutant, never touch the interned tables. A table
+//! is written once, so a search with several overrides takes no lock either.
 
 use super::editable::EditableRules;
 use super::overrides::{Override, Overrides};
@@ -11,12 +14,15 @@ use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
 use crate::transaction_metadata::TransactionState;
 use crate::types::{TransactionResult, TransactionVersion};
-use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
+use std::sync::OnceLock;
 use thiserror::Error;
 
-/// Equal tables share a key, so that equal rules compare equal.
-static TABLES: RwLock<BTreeMap<Override, Overrides>> = RwLock::new(BTreeMap::new());
+const RESULTS: [TransactionResult; 2] = [TransactionResult::Abort, TransactionResult::Commit];
+
+const KEYS: usize = TransactionState::ALL.len() * RESULTS.len() * ErrorCode::ALL.len();
+
+/// In the order of [`keys`]. Equal tables share a key, so that equal rules compare equal.
+static TABLES: [OnceLock<Overrides>; KEYS] = [const { OnceLock::new() }; KEYS];
 
 #[derive(Debug, Error)]
 #[error("too many distinct EndTxn tables in one process")]
@@ -26,7 +32,7 @@ impl From<&Rules> for EditableRules {
     fn from(rules: &Rules) -> Self {
         let mut rules = rules.clone();
         let cell = rules.end_txn.cell.take();
-        let interned = cell.and_then(|key| tables().get(&key).cloned());
+        let interned = cell.and_then(interned).cloned();
         let overrides = interned.unwrap_or_else(|| Overrides::from_iter(cell));
         Self { rules, overrides }
     }
@@ -56,20 +62,24 @@ impl EndTxnRules {
     /// The override of a cell; `None` where Kafka's row applies.
     pub(crate) fn overridden_row(&self, cell: EndTxnCell) -> Option<EndTxnRow> {
         match self.cell? {
-            key if is_key(&key.0) => tables().get(&key)?.get(&cell).copied(),
+            key if is_key(&key.0) => interned(key)?.get(&cell).copied(),
             (overridden, row) => (overridden == cell).then_some(row),
         }
     }
 }
 
 fn intern(table: Overrides) -> Result<Override, TooManyTables> {
-    let mut tables = TABLES.write().unwrap_or_else(PoisonError::into_inner);
-    let key = keys().find(|key| *tables.entry(*key).or_insert_with(|| table.clone()) == table);
-    key.ok_or(TooManyTables)
+    let mut slots = keys().zip(&TABLES);
+    let found = slots.find(|(_, slot)| *slot.get_or_init(|| table.clone()) == table);
+    found.map(|(key, _)| key).ok_or(TooManyTables)
 }
 
-fn tables() -> RwLockReadGuard<'static, BTreeMap<Override, Overrides>> {
-    TABLES.read().unwrap_or_else(PoisonError::into_inner)
+/// The table that `key` stands for; `None` for an ordinary override.
+fn interned(key: Override) -> Option<&'static Overrides> {
+    if !is_key(&key.0) {
+        return None;
+    }
+    TABLES[keys().position(|it| it == key)?].get()
 }
 
 fn is_key(cell: &EndTxnCell) -> bool {
@@ -77,9 +87,8 @@ fn is_key(cell: &EndTxnCell) -> bool {
 }
 
 fn keys() -> impl Iterator<Item = Override> {
-    let results = [TransactionResult::Abort, TransactionResult::Commit];
     let errors = ErrorCode::ALL.iter().copied();
-    itertools::iproduct!(TransactionState::ALL, results, errors).map(|(state, result, error)| {
+    itertools::iproduct!(TransactionState::ALL, RESULTS, errors).map(|(state, result, error)| {
         let cell = EndTxnCell {
             version: TransactionVersion::Tv1,
             state,
@@ -88,4 +97,25 @@ fn keys() -> impl Iterator<Item = Override> {
         };
         (cell, EndTxnRow::Refuse(error))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_key;
+    use crate::mutants::MUTANTS;
+    use crate::scenario::CATALOGUE;
+
+    #[test]
+    fn no_built_in_scenario_or_mutant_is_interned() {
+        let mut overridden = 0;
+        for (entry, mutant) in itertools::iproduct!(CATALOGUE, MUTANTS) {
+            let mut rules = entry.rules(entry.runs[0].0);
+            (mutant.edit)(&mut rules);
+            if let Some((cell, _)) = rules.end_txn.cell {
+                assert!(!is_key(&cell), "{} in {}", mutant.id, entry.name);
+                overridden += 1;
+            }
+        }
+        assert!(overridden > 0);
+    }
 }
