@@ -151,6 +151,14 @@ impl FactList {
         self.add(name, format!("{prefix} state"), format!("{:?}", m.state));
         self.add(name, format!("{prefix} identity"), m.identity());
         self.some(name, format!("{prefix} next identity"), m.next);
+        // Until the producer ID is rotated, these only repeat the previous value of `identity`.
+        if m.prev_producer_id != m.producer_id {
+            let epoch = m
+                .last_producer_epoch
+                .map_or_else(|| "none".to_owned(), |it| it.0.to_string());
+            let field = format!("{prefix} PrevProducerId/LastProducerEpoch");
+            self.add(name, field, format!("{}/{epoch}", m.prev_producer_id.0));
+        }
         if !m.partitions.is_empty() {
             self.add(name, format!("{prefix} partitions"), m.partitions);
         }

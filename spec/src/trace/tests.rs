@@ -290,3 +290,27 @@ fn the_changes_of_a_step_cover_its_actor_and_the_network() {
         "{changed:?}"
     );
 }
+
+#[test]
+fn the_previous_producer_id_is_shown_after_a_rotation() {
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../tests/traces/tour/8_last_epoch.trace"
+    );
+    let text = &std::fs::read_to_string(path).expect("a saved trace");
+    let run = TraceFile::read(text)
+        .expect("a saved trace parses")
+        .replay()
+        .expect("a saved trace replays");
+    let shown = |state| {
+        let facts = facts(state).into_iter().map(|it| it.to_string());
+        facts
+            .filter(|it| it.starts_with("coordinator/0 id 0 Prev"))
+            .collect::<Vec<_>>()
+    };
+    assert!(shown(&run.states[0]).is_empty());
+    assert_eq!(
+        shown(run.last()),
+        ["coordinator/0 id 0 PrevProducerId/LastProducerEpoch = 42/32766"]
+    );
+}
