@@ -5,6 +5,7 @@ use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::properties::Id;
 use crate::types::{PartitionIndex, ProducerIndex};
+use std::convert::Infallible;
 use std::fmt;
 
 /// The faults that only the journal, cluster and offsets models have.
@@ -21,8 +22,9 @@ pub(super) const OTHER_FAULTS: [&str; 7] = [
 /// A predicate on a state and the path to it.
 ///
 /// `{}` formats it in the stable wording of JSON reports, and `{:#}` in Kafka's terms. Both parse back to it.
+/// A [`Query`](super::Query) is a condition with more kinds of atom than [`Fact`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Condition {
+pub enum Condition<A = Fact> {
     /// Each of them holds.
     All(Vec<Self>),
     /// One of them holds.
@@ -36,7 +38,46 @@ pub enum Condition {
     /// It holds in a terminal state.
     End(Box<Self>),
     /// A fact holds.
-    Is(Fact),
+    Is(A),
+}
+
+impl<A: Copy> Condition<A> {
+    /// Its atoms, from left to right.
+    pub(super) fn atoms(&self) -> Vec<A> {
+        match self {
+            Self::All(parts) | Self::Any(parts) => parts.iter().flat_map(Self::atoms).collect(),
+            Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => {
+                part.atoms()
+            }
+            Self::Is(atom) => vec![*atom],
+        }
+    }
+
+    /// The same with each atom replaced; the first error if one cannot be.
+    pub(super) fn try_map<B, E>(&self, f: &impl Fn(A) -> Result<B, E>) -> Result<Condition<B>, E> {
+        let list = |parts: &[Self]| {
+            parts
+                .iter()
+                .map(|it| it.try_map(f))
+                .collect::<Result<_, E>>()
+        };
+        let one = |part: &Self| part.try_map(f).map(Box::new);
+        Ok(match self {
+            Self::All(parts) => Condition::All(list(parts)?),
+            Self::Any(parts) => Condition::Any(list(parts)?),
+            Self::Not(part) => Condition::Not(one(part)?),
+            Self::Ever(part) => Condition::Ever(one(part)?),
+            Self::Always(part) => Condition::Always(one(part)?),
+            Self::End(part) => Condition::End(one(part)?),
+            Self::Is(atom) => Condition::Is(f(*atom)?),
+        })
+    }
+
+    /// The same with each atom replaced.
+    pub(super) fn map<B>(&self, f: impl Fn(A) -> B) -> Condition<B> {
+        let Ok(mapped) = self.try_map(&|atom| Ok::<_, Infallible>(f(atom)));
+        mapped
+    }
 }
 
 /// An atomic proposition.
@@ -239,7 +280,7 @@ impl Order {
 }
 
 /// The text of a value in a list.
-fn word<T: PartialEq>(all: &[(&'static str, T)], value: &T) -> &'static str {
+pub(super) fn word<T: PartialEq>(all: &[(&'static str, T)], value: &T) -> &'static str {
     let found = all.iter().find(|(_, known)| known == value);
     found.map_or("", |(word, _)| word)
 }
@@ -361,7 +402,7 @@ impl fmt::Display for Fact {
 }
 
 /// Parenthesizes compound conditions.
-impl fmt::Display for Condition {
+impl<A: fmt::Display> fmt::Display for Condition<A> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // Calling `fmt` directly passes `{:#}` on to the parts.
         let operand = |f: &mut fmt::Formatter<'_>, part: &Self, is_compound: bool| {

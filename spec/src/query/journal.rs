@@ -2,6 +2,7 @@
 
 use super::condition::{Fact, Txn};
 use super::observable::Observable;
+use super::term::Term;
 use crate::coverage::Cell;
 use crate::fault::Fault;
 use crate::journal::{Action, Node, State};
@@ -31,6 +32,14 @@ impl Observable for Node {
             }
             _ => self.world.holds_in(fact, &state.world),
         }
+    }
+
+    fn observes_term(&self, term: Term) -> bool {
+        self.world.observes_term(term)
+    }
+
+    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
+        self.world.value_in(term, &state.world)
     }
 
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {

@@ -13,16 +13,18 @@ mod observable;
 mod offsets;
 mod parse;
 mod protocol;
+mod term;
 #[cfg(test)]
 mod tests;
 mod tokens;
 
 pub use condition::{Condition, Fact, Fate, Kind, Number, Order, Stage, Txn};
 pub use examples::{EXAMPLES, Example};
-pub use key_steps::{KeyStep, turns, turns_in};
+pub use key_steps::{KeyStep, key_steps, turns, turns_in};
 pub use model::{QueryModel, QueryState};
 pub use observable::Observable;
 pub use parse::ParseError;
+pub use term::{MetadataField, Query, Term};
 
 // The released names.
 pub use self::{

@@ -2,6 +2,8 @@
 
 use super::condition::{Condition, Fact, Txn};
 use super::observable::{Node, Observable, Watch};
+use super::term::{Atom, Query};
+use crate::types::ProducerIndex;
 use crate::world::{State, World};
 use stateright::Model;
 
@@ -41,14 +43,21 @@ impl<M: Observable> QueryModel<M> {
     /// Compiles the query for a model; `None` if it refers to something that the model lacks, or needs too many history
     /// bits.
     pub fn of(world: M, condition: &Condition) -> Option<Self> {
-        if !condition
-            .facts()
-            .into_iter()
-            .all(|fact| world.observes(fact))
-        {
+        Self::new(world, &condition.into())
+    }
+
+    /// The same for a [`Query`].
+    pub fn new(world: M, query: &Query) -> Option<Self> {
+        let is_observed = |atom| match atom {
+            Atom::Fact(fact) => world.observes(fact),
+            Atom::Compare(left, _, right) => {
+                world.observes_term(left) && world.observes_term(right)
+            }
+        };
+        if !query.0.atoms().into_iter().all(is_observed) {
             return None;
         }
-        let condition = condition.about_one(&world);
+        let condition = query.0.about_one(&world);
         let (mut watches, mut end) = (Vec::new(), false);
         let condition = Node::of(&condition, &mut watches, &mut end);
         (watches.len() <= 64).then_some(Self {
@@ -134,30 +143,11 @@ impl<M: Observable> Model for QueryModel<M> {
     }
 }
 
-impl Condition {
-    /// Its facts.
-    fn facts(&self) -> Vec<Fact> {
-        match self {
-            Self::All(parts) | Self::Any(parts) => parts.iter().flat_map(Self::facts).collect(),
-            Self::Not(part) | Self::Ever(part) | Self::Always(part) | Self::End(part) => {
-                part.facts()
-            }
-            Self::Is(fact) => vec![*fact],
-        }
-    }
-
+impl Condition<Atom> {
     /// Instantiates `it`, if the condition uses it, with each transaction in turn.
     pub(super) fn about_one(&self, world: &impl Observable) -> Self {
-        let speaks = |fact: &Fact| {
-            matches!(
-                fact,
-                Fact::Told(Txn::It, _)
-                    | Fact::Holds(_, _, Some(Txn::It))
-                    | Fact::PassedBy(_, Txn::It)
-                    | Fact::Returned(_, Txn::It)
-            )
-        };
-        if !self.facts().iter().any(speaks) {
+        // Any transaction serves to find out whether something is substituted.
+        if self.about(Txn::Of(ProducerIndex(0), 0)) == *self {
             return self.clone();
         }
         let all = world.transactions().into_iter();
@@ -165,22 +155,14 @@ impl Condition {
     }
 
     fn about(&self, txn: Txn) -> Self {
-        let list = |parts: &[Self]| parts.iter().map(|it| it.about(txn)).collect();
-        let one = |part: &Self| Box::new(part.about(txn));
-        match self {
-            Self::All(parts) => Self::All(list(parts)),
-            Self::Any(parts) => Self::Any(list(parts)),
-            Self::Not(part) => Self::Not(one(part)),
-            Self::Ever(part) => Self::Ever(one(part)),
-            Self::Always(part) => Self::Always(one(part)),
-            Self::End(part) => Self::End(one(part)),
-            Self::Is(fact) => Self::Is(match *fact {
-                Fact::Told(Txn::It, fate) => Fact::Told(txn, fate),
-                Fact::Holds(p, kind, Some(Txn::It)) => Fact::Holds(p, kind, Some(txn)),
-                Fact::PassedBy(who, Txn::It) => Fact::PassedBy(who, txn),
-                Fact::Returned(who, Txn::It) => Fact::Returned(who, txn),
-                other => other,
-            }),
-        }
+        self.map(|atom| {
+            Atom::Fact(match atom {
+                Atom::Fact(Fact::Told(Txn::It, fate)) => Fact::Told(txn, fate),
+                Atom::Fact(Fact::Holds(p, kind, Some(Txn::It))) => Fact::Holds(p, kind, Some(txn)),
+                Atom::Fact(Fact::PassedBy(who, Txn::It)) => Fact::PassedBy(who, txn),
+                Atom::Fact(Fact::Returned(who, Txn::It)) => Fact::Returned(who, txn),
+                other => return other,
+            })
+        })
     }
 }

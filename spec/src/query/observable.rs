@@ -1,6 +1,7 @@
 //! Evaluates a condition on any model that can evaluate its atomic facts.
 
 use super::condition::{Condition, Fact, Txn};
+use super::term::{Atom, Term};
 use crate::coverage::Cell;
 use stateright::Model;
 
@@ -14,6 +15,16 @@ pub trait Observable: Model<State: Clone> + Clone {
 
     /// Evaluates a fact about a state.
     fn holds_in(&self, fact: Fact, state: &Self::State) -> bool;
+
+    /// Whether the model has what `term` refers to. Only such terms are evaluated.
+    fn observes_term(&self, _term: Term) -> bool {
+        false
+    }
+
+    /// Evaluates a term; `None` where it is undefined, which makes a comparison false.
+    fn value_in(&self, _term: Term, _state: &Self::State) -> Option<i32> {
+        None
+    }
 
     /// Evaluates a fact about a step, which took the decision-table cell `cell`.
     fn happens_in(
@@ -41,7 +52,7 @@ pub(super) enum Node {
     Not(Box<Self>),
     /// The watch at this index has fired.
     Seen(u32),
-    Is(Fact),
+    Is(Atom),
 }
 
 /// An event to record during a run.
@@ -55,12 +66,16 @@ pub(super) enum Watch {
 
 impl Node {
     /// Compiles a condition. Sets `end` if it refers to a terminal state.
-    pub(super) fn of(condition: &Condition, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
+    pub(super) fn of(
+        condition: &Condition<Atom>,
+        watches: &mut Vec<Watch>,
+        end: &mut bool,
+    ) -> Self {
         match condition {
-            Condition::Is(fact @ (Fact::Answered(..) | Fact::Happened(_))) => {
+            Condition::Is(Atom::Fact(fact @ (Fact::Answered(..) | Fact::Happened(_)))) => {
                 Self::seen(Watch::Step(*fact), watches)
             }
-            Condition::Is(fact) => Self::Is(*fact),
+            Condition::Is(atom) => Self::Is(*atom),
             Condition::All(parts) => {
                 Self::All(parts.iter().map(|it| Self::of(it, watches, end)).collect())
             }
@@ -97,7 +112,13 @@ impl Node {
             Self::Any(parts) => parts.iter().any(|it| it.holds(world, state, seen)),
             Self::Not(part) => !part.holds(world, state, seen),
             Self::Seen(bit) => seen >> bit & 1 == 1,
-            Self::Is(fact) => world.holds_in(*fact, state),
+            Self::Is(Atom::Fact(fact)) => world.holds_in(*fact, state),
+            Self::Is(Atom::Compare(left, order, right)) => {
+                let values = world
+                    .value_in(*left, state)
+                    .zip(world.value_in(*right, state));
+                values.is_some_and(|(left, right)| order.holds(left, right))
+            }
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::condition::*;
 use super::examples::EXAMPLES;
+use super::term::{Atom, MetadataField, Query, Term};
 use super::tokens::{fate, known, meant, spelled, words};
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
@@ -46,6 +47,18 @@ impl FromStr for Condition {
     type Err = ParseError;
 
     fn from_str(text: &str) -> Result<Self, ParseError> {
+        let query: Query = text.parse()?;
+        query.0.try_map(&Atom::fact).map_err(|atom| ParseError {
+            what: format!("a `Condition` cannot hold `{atom}`"),
+            expected: "it to be parsed as a `Query`".to_owned(),
+        })
+    }
+}
+
+impl FromStr for Query {
+    type Err = ParseError;
+
+    fn from_str(text: &str) -> Result<Self, ParseError> {
         if text.len() > LONGEST {
             return Err(ParseError {
                 what: "the condition is too long".to_owned(),
@@ -62,7 +75,7 @@ impl FromStr for Condition {
         let condition = reader.any()?;
         match reader.peek() {
             None => match reader.repaired {
-                None => Ok(condition),
+                None => Ok(Self(condition)),
                 Some(what) => Err(ParseError {
                     what,
                     expected: format!("a condition as in `{condition:#}`"),
@@ -97,7 +110,7 @@ impl Parser<'_> {
         is_it
     }
 
-    fn any(&mut self) -> Result<Condition, ParseError> {
+    fn any(&mut self) -> Result<Condition<Atom>, ParseError> {
         let mut parts = vec![self.all()?];
         while self.takes("or") {
             parts.push(self.all()?);
@@ -105,7 +118,7 @@ impl Parser<'_> {
         Ok(one_or(parts, Condition::Any))
     }
 
-    fn all(&mut self) -> Result<Condition, ParseError> {
+    fn all(&mut self) -> Result<Condition<Atom>, ParseError> {
         let mut parts = vec![self.part()?];
         loop {
             let comma = self.takes(",");
@@ -124,7 +137,7 @@ impl Parser<'_> {
         Ok(one_or(parts, Condition::All))
     }
 
-    fn part(&mut self) -> Result<Condition, ParseError> {
+    fn part(&mut self) -> Result<Condition<Atom>, ParseError> {
         self.depth += 1;
         if self.depth > DEEPEST {
             return Err(ParseError {
@@ -159,7 +172,7 @@ impl Parser<'_> {
         Ok(part)
     }
 
-    fn fact(&mut self) -> Result<Condition, ParseError> {
+    fn fact(&mut self) -> Result<Condition<Atom>, ParseError> {
         const ENDS: [&str; 6] = ["and", "or", ",", "(", ")", "forever"];
         let rest = &self.words[self.at..];
         let ends = |word: &String| ENDS.iter().any(|end| word.eq_ignore_ascii_case(end));
@@ -170,8 +183,8 @@ impl Parser<'_> {
             .iter()
             .position(|word| word.eq_ignore_ascii_case("never"));
         let never = never.map(|at| words.remove(at)).is_some();
-        let condition = match fact(&words) {
-            Some(fact) => Condition::Is(fact),
+        let condition = match atom(&words) {
+            Some(atom) => Condition::Is(atom),
             None => {
                 let error = unknown(&words);
                 self.repaired.get_or_insert_with(|| error.what.clone());
@@ -187,11 +200,47 @@ impl Parser<'_> {
     }
 }
 
-fn one_or(mut parts: Vec<Condition>, list: fn(Vec<Condition>) -> Condition) -> Condition {
+fn one_or<T>(mut parts: Vec<T>, list: fn(Vec<T>) -> T) -> T {
     match parts.len() {
         1 => parts.remove(0),
         _ => list(parts),
     }
+}
+
+fn atom(words: &[&str]) -> Option<Atom> {
+    if let Some(fact) = fact(words) {
+        return Some(Atom::Fact(fact));
+    }
+    let at = words.iter().position(|word| order(word).is_some())?;
+    let left = term(&words[..at], None)?;
+    let right = term(&words[at + 1..], Some(left))?;
+    Some(Atom::Compare(left, order(words[at])?, right))
+}
+
+/// Parses a term. On the right of a comparison, the transactional ID of a field may be omitted.
+fn term(words: &[&str], left: Option<Term>) -> Option<Term> {
+    let named = match (words, left) {
+        (["id", id, name], _) => id
+            .parse()
+            .ok()
+            .zip(field(name))
+            .map(|(id, it)| Term::Logged(id, it)),
+        ([name], Some(Term::Logged(id, _) | Term::Number(Number::IdEpoch(id)))) => {
+            field(name).map(|it| Term::Logged(id, it))
+        }
+        ([who, name], _) if field(name) == Some(MetadataField::ProducerId) => {
+            producer(who).map(Term::ProducerId)
+        }
+        (_, _) => None,
+    };
+    named.or_else(|| number(words, None).map(Term::Number))
+}
+
+/// Accepts Kafka's name of a field or its spelling in traces, such as `prev_producer_id`.
+fn field(word: &str) -> Option<MetadataField> {
+    let word = word.replace('_', "");
+    let is_it = |field: &MetadataField| format!("{field:?}").eq_ignore_ascii_case(&word);
+    MetadataField::ALL.into_iter().find(is_it)
 }
 
 fn fact(words: &[&str]) -> Option<Fact> {
@@ -361,6 +410,7 @@ fn unknown(words: &[&str]) -> ParseError {
             || reader(word).is_some()
             || word.starts_with("coordinator/")
             || request(word).is_some()
+            || field(word).is_some()
             || known.iter().any(|it| it.eq_ignore_ascii_case(word))
     };
     let text: Vec<_> = words.iter().map(|word| spelled(word)).collect();
@@ -380,11 +430,11 @@ fn unknown(words: &[&str]) -> ParseError {
 }
 
 /// The condition that was probably meant: a known paraphrase, or the same words with one of them corrected.
-fn guess(tokens: &[&str]) -> Option<Condition> {
+fn guess(tokens: &[&str]) -> Option<Condition<Atom>> {
     /// No fact has more words.
     const LONGEST_FACT: usize = 12;
     if let Some(meant) = tokens.iter().find_map(|token| meant(token)) {
-        return meant.parse().ok();
+        return meant.parse().ok().map(|it: Query| it.0);
     }
     let known = known();
     let corrections = |token: &str| {
@@ -404,7 +454,7 @@ fn guess(tokens: &[&str]) -> Option<Condition> {
             let mut corrected = tokens.to_vec();
             corrected[at] = correction;
             let corrected = words(&corrected.join(" "));
-            fact(&corrected.iter().map(String::as_str).collect::<Vec<_>>()).map(Condition::Is)
+            atom(&corrected.iter().map(String::as_str).collect::<Vec<_>>()).map(Condition::Is)
         })
     })
 }

@@ -2,6 +2,7 @@
 
 use super::condition::*;
 use super::observable::Observable;
+use super::term::{MetadataField, Term};
 use crate::client::Outcome;
 use crate::coverage::{Cell, CellRequest};
 use crate::fault::Fault;
@@ -59,6 +60,32 @@ impl Observable for World {
 
     fn holds_in(&self, fact: Fact, state: &State) -> bool {
         is(fact, self, state)
+    }
+
+    fn observes_term(&self, term: Term) -> bool {
+        let number = match term {
+            Term::Number(number) => number,
+            Term::ProducerId(producer) => Number::ProducerEpoch(producer),
+            Term::Logged(id, _) => Number::IdEpoch(id),
+        };
+        self.observes(Fact::Compare(number, Order::Equal, number))
+    }
+
+    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
+        match term {
+            Term::Number(it) => number(it, state),
+            Term::ProducerId(who) => Some(
+                state.producers[usize::from(who.0)]
+                    .identity?
+                    .producer_id
+                    .0
+                    .into(),
+            ),
+            Term::Logged(id, field @ MetadataField::LastProducerEpoch) => {
+                field.of(&state.leader()?.slots[usize::from(id)].metadata?)
+            }
+            Term::Logged(id, field) => field.of(&state.log.committed[usize::from(id)]?),
+        }
     }
 
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {

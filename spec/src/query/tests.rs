@@ -25,11 +25,13 @@ fn shortest(text: &str, scenario: &str) -> Option<usize> {
 
 /// The world and the shortest trace that satisfies a condition.
 fn way(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
-    let condition = read(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    let query: Query = text
+        .parse()
+        .unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = find(scenario).unwrap_or_else(|| panic!("no scenario {scenario}"));
     let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
     let asked =
-        QueryModel::of(world, &condition).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
+        QueryModel::new(world, &query).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
     let checks = Checks::new(
         ["condition"],
         |asked: &QueryModel, moment| u64::from(asked.holds(moment)),
@@ -328,5 +330,46 @@ fn a_response_after_verification_belongs_to_its_producer() {
             shortest(&format!("P {response}"), "offsets-late"),
             to_anyone
         );
+    }
+}
+
+#[test]
+fn queries_name_the_producer_ids_of_an_epoch_overflow() {
+    let found = |text: &str| shortest(text, "two-phase-rotation").is_some();
+    assert!(found(
+        "id 0 ProducerId = 42 and id 0 ProducerEpoch = 32767 and id 0 NextProducerId = 73"
+    ));
+    assert!(found(
+        "id 0 Ongoing and id 0 NextProducerEpoch = 1 and R ProducerId = id 0 NextProducerId"
+    ));
+    assert!(!found(
+        "id 0 NextProducerId = ProducerId and id 0 epoch = 32766"
+    ));
+    assert!(!found("P Prepared and P ProducerId != 42"));
+    let rotated = "id 0 PrevProducerId != ProducerId and id 0 last_producer_epoch = 32766";
+    assert!(shortest(rotated, "rotation").is_some());
+    assert_eq!(shortest("id 0 PrevProducerId != ProducerId", "smoke"), None);
+    // An absent field makes every comparison false.
+    assert_eq!(shortest("id 0 NextProducerId != 0", "smoke"), None);
+}
+
+#[test]
+fn queries_with_producer_ids_round_trip_and_get_suggestions() {
+    let query: Query = "not id 0 prev_producer_id < nextproducerid"
+        .parse()
+        .expect("a query");
+    assert_eq!(
+        query.to_string(),
+        "not id 0 PrevProducerId < id 0 NextProducerId"
+    );
+    assert_eq!(query.to_string().parse(), Ok(query.clone()));
+    assert!(read(&query.to_string()).is_err_and(|it| it.contains("`Query`")));
+    assert!(
+        read("id 0 PrevProducrId = 1").is_err_and(|it| it.contains("`id 0 PrevProducerId = 1`"))
+    );
+    let entry = find("smoke").expect("a scenario");
+    let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
+    for absent in ["id 1 ProducerId = 1", "Q ProducerId = 1"] {
+        assert!(QueryModel::new(world.clone(), &absent.parse().expect("a query")).is_none());
     }
 }

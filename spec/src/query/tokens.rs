@@ -1,6 +1,7 @@
 //! The query tokenizer: multi-word phrases and ignored words.
 
 use super::condition::{Fate, OTHER_FAULTS, Stage};
+use super::term::MetadataField;
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
@@ -37,6 +38,7 @@ const PHRASES: &[(&[&str], &str)] = &[
     (&["told", "nothing", "certain"], "unknown"),
     (&["passed", "by"], "passed"),
     (&["record"], "data"),
+    (&["producerepoch"], "epoch"),
     (&["timed", "out"], "timed_out"),
     (&["times", "out"], "timed_out"),
     (&["violated"], "broken"),
@@ -167,6 +169,7 @@ pub(super) fn known() -> Vec<String> {
     known.extend(VERBS.iter().map(|verb| verb.word.to_owned()));
     known.extend(Fault::ALL.iter().map(|fault| fault.name().to_owned()));
     known.extend(NAMES.iter().map(|name| (*name).to_owned()));
+    known.extend(MetadataField::ALL.map(|field| format!("{field:?}")));
     known.extend(OTHER_FAULTS.map(str::to_owned));
     known
 }
