@@ -36,7 +36,6 @@ pub struct QueryModel<M = World> {
     world: M,
     condition: Node,
     watches: Vec<Watch>,
-    end: bool,
 }
 
 impl<M: Observable> QueryModel<M> {
@@ -58,13 +57,12 @@ impl<M: Observable> QueryModel<M> {
             return None;
         }
         let condition = query.0.about_one(&world);
-        let (mut watches, mut end) = (Vec::new(), false);
-        let condition = Node::of(&condition, &mut watches, &mut end);
+        let mut watches = Vec::new();
+        let condition = Node::compile(&condition, &mut watches);
         (watches.len() <= 64).then_some(Self {
             world,
             condition,
             watches,
-            end,
         })
     }
 
@@ -75,10 +73,8 @@ impl<M: Observable> QueryModel<M> {
 
     /// Whether the condition holds in a non-terminal state.
     pub fn holds(&self, moment: &QueryState<M::State>) -> bool {
-        !self.end
-            && self
-                .condition
-                .holds(&self.world, &moment.state, moment.seen)
+        self.condition
+            .holds_before_end(&self.world, &moment.state, moment.seen)
     }
 
     /// Whether the condition holds in a terminal state.

@@ -53,6 +53,8 @@ pub(super) enum Node {
     /// The watch at this index has fired.
     Seen(u32),
     Is(Atom),
+    /// It refers to terminal states, so it is false in any other.
+    AtEnd(Box<Self>),
 }
 
 /// An event to record during a run.
@@ -65,12 +67,27 @@ pub(super) enum Watch {
 }
 
 impl Node {
-    /// Compiles a condition. Sets `end` if it refers to a terminal state.
-    pub(super) fn of(
-        condition: &Condition<Atom>,
-        watches: &mut Vec<Watch>,
-        end: &mut bool,
-    ) -> Self {
+    /// Compiles a condition. An operand of `and` or `or` that refers to a terminal state does not restrict the other operands.
+    pub(super) fn compile(condition: &Condition<Atom>, watches: &mut Vec<Watch>) -> Self {
+        let mut list =
+            |parts: &[Condition<Atom>]| parts.iter().map(|it| Self::compile(it, watches)).collect();
+        match condition {
+            Condition::All(parts) => Self::All(list(parts)),
+            Condition::Any(parts) => Self::Any(list(parts)),
+            _ => {
+                let mut end = false;
+                let node = Self::of(condition, watches, &mut end);
+                if end {
+                    Self::AtEnd(Box::new(node))
+                } else {
+                    node
+                }
+            }
+        }
+    }
+
+    /// Compiles an operand. Sets `end` if it refers to a terminal state.
+    fn of(condition: &Condition<Atom>, watches: &mut Vec<Watch>, end: &mut bool) -> Self {
         match condition {
             Condition::Is(Atom::Fact(fact @ (Fact::Answered(..) | Fact::Happened(_)))) => {
                 Self::seen(Watch::Step(*fact), watches)
@@ -105,12 +122,29 @@ impl Node {
         Self::Seen(watches.len() as u32 - 1)
     }
 
-    /// Whether it holds.
+    /// Whether it holds in a state that is not terminal.
+    pub(super) fn holds_before_end<M: Observable>(
+        &self,
+        world: &M,
+        state: &M::State,
+        seen: u64,
+    ) -> bool {
+        let holds = |part: &Self| part.holds_before_end(world, state, seen);
+        match self {
+            Self::All(parts) => parts.iter().all(holds),
+            Self::Any(parts) => parts.iter().any(holds),
+            Self::AtEnd(_) => false,
+            Self::Not(_) | Self::Seen(_) | Self::Is(_) => self.holds(world, state, seen),
+        }
+    }
+
+    /// Whether it holds if the state is terminal.
     pub(super) fn holds<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
         match self {
             Self::All(parts) => parts.iter().all(|it| it.holds(world, state, seen)),
             Self::Any(parts) => parts.iter().any(|it| it.holds(world, state, seen)),
             Self::Not(part) => !part.holds(world, state, seen),
+            Self::AtEnd(part) => part.holds(world, state, seen),
             Self::Seen(bit) => seen >> bit & 1 == 1,
             Self::Is(Atom::Fact(fact)) => world.holds_in(*fact, state),
             Self::Is(Atom::Compare(left, order, right)) => {

@@ -373,3 +373,15 @@ fn queries_with_producer_ids_round_trip_and_get_suggestions() {
         assert!(QueryModel::new(world.clone(), &absent.parse().expect("a query")).is_none());
     }
 }
+
+#[test]
+fn forever_restricts_only_its_own_alternative() {
+    let (passing, lasting) = ("id 0 PrepareCommit", "p0 has an open transaction forever");
+    let alone = shortest(passing, "smoke");
+    assert!(alone.is_some());
+    assert_eq!(shortest(&format!("{passing} or {lasting}"), "smoke"), alone);
+    assert_eq!(
+        shortest(&format!("{passing} and P Done forever"), "smoke"),
+        None
+    );
+}
