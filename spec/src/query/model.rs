@@ -95,7 +95,7 @@ impl<M: Observable> QueryModel<M> {
             .world
             .step_into(&from.state, action, &mut to.state, &mut cell);
         if taken {
-            let notes = |watch: &Watch| watch.notes::<M>(&from.state, action, cell);
+            let notes = |watch: &Watch| watch.notes(&self.world, &from.state, action, cell);
             to.seen = self.seen(from.seen, notes, &to.state);
         }
         taken

@@ -34,6 +34,17 @@ pub trait Observable: Model<State: Clone> + Clone {
         cell: Option<Cell>,
     ) -> bool;
 
+    /// [`happens_in`](Self::happens_in), for a model that needs itself to decide. Searches call this.
+    fn happens(
+        &self,
+        fact: Fact,
+        from: &Self::State,
+        action: &Self::Action,
+        cell: Option<Cell>,
+    ) -> bool {
+        Self::happens_in(fact, from, action, cell)
+    }
+
     /// Overwrites `to` with the successor and sets `cell` if the step took one. False if the action is not enabled.
     fn step_into(
         &self,
@@ -169,13 +180,14 @@ impl Watch {
     /// Whether the watch fires on this step, which took the decision-table cell `cell`.
     pub(super) fn notes<M: Observable>(
         &self,
+        world: &M,
         from: &M::State,
         action: &M::Action,
         cell: Option<Cell>,
     ) -> bool {
         match self {
             Self::State(_) => false,
-            Self::Step(fact) => M::happens_in(*fact, from, action, cell),
+            Self::Step(fact) => world.happens(*fact, from, action, cell),
         }
     }
 }

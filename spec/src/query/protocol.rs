@@ -5,12 +5,22 @@ use super::observable::Observable;
 use super::term::{MetadataField, Term};
 use crate::client::Outcome;
 use crate::coverage::{Cell, CellRequest};
+use crate::error_code::ErrorCode;
 use crate::fault::Fault;
+use crate::message::{Message, RequestKind};
 use crate::partition::{ParkedRequest, Partition, Record, RecordKind, read_committed_view};
 use crate::properties;
-use crate::trace::fault_verb;
+use crate::trace::{fault_verb, request_word};
 use crate::types::*;
 use crate::world::{Action, State, World};
+
+/// The requests whose successful response may wait for the transaction log.
+const DEFERRED: [RequestKind; 4] = [
+    RequestKind::InitProducerId,
+    RequestKind::AddPartitionsToTxn,
+    RequestKind::AddOffsetsToTxn,
+    RequestKind::EndTxn,
+];
 
 impl Observable for World {
     fn observes(&self, fact: Fact) -> bool {
@@ -100,6 +110,25 @@ impl Observable for World {
         }
     }
 
+    fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+        let Fact::Answered(who, request, ErrorCode::None) = fact else {
+            return Self::happens_in(fact, from, action, cell);
+        };
+        // The coordinator accepts a request in one step, but reports success only once its record is replicated.
+        let is_deferred = |cell: &Cell| {
+            DEFERRED
+                .iter()
+                .any(|it| request_word(*it) == request_of(cell.request))
+        };
+        let reports_success = |message: &Message| {
+            matches!(message, Message::CoordinatorAnswer(it) if it.error == ErrorCode::None
+                && who.is_none_or(|who| who == it.correlation.producer)
+                && request.is_none_or(|word| word == request_word(it.request)))
+        };
+        Self::happens_in(fact, from, action, cell.filter(|it| !is_deferred(it)))
+            || self.sent(from, action).iter().any(reports_success)
+    }
+
     fn step_into(
         &self,
         from: &State,
@@ -123,7 +152,6 @@ fn is_fault(action: &Action, name: &str) -> bool {
 
 /// The sender of the request that a step delivers, or resumes after verification.
 fn asker(from: &State, action: &Action) -> Option<ProducerIndex> {
-    use crate::message::Message;
     let (Action::Deliver { message, .. } | Action::FailVerification(message)) = action else {
         return None;
     };

@@ -385,3 +385,15 @@ fn forever_restricts_only_its_own_alternative() {
         None
     );
 }
+
+#[test]
+fn end_txn_succeeds_only_after_its_decision_is_logged() {
+    let undecided = "not ever id 0 PrepareAbort and not ever id 0 PrepareCommit";
+    for success in ["EndTxn returns NONE", "P EndTxn returns NONE"] {
+        assert!(shortest(success, "timer-once").is_some());
+        assert_eq!(
+            shortest(&format!("{success} and {undecided}"), "timer-once"),
+            None
+        );
+    }
+}
