@@ -156,9 +156,15 @@ fn out_of_order(world: &World, committed: &[&Record]) -> bool {
     committed.iter().enumerate().any(|(i, record)| {
         committed[..i]
             .iter()
-            .filter(|earlier| inputs || earlier.ghost == record.ghost)
+            .filter(|earlier| inputs || is_same_sender(earlier, record))
             .any(|earlier| earlier.payload >= record.payload)
     })
+}
+
+/// Whether two records belong to one transaction, or to one producer without transactions.
+fn is_same_sender(one: &Record, other: &Record) -> bool {
+    one.ghost == other.ghost
+        && (one.ghost != Ghost::NONE || one.identity.producer_id == other.identity.producer_id)
 }
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instance that took it over

@@ -7,6 +7,7 @@ mod blind_spots;
 mod catalogue;
 mod cluster;
 mod digests;
+mod false_alarms;
 mod file_format;
 mod fixed;
 mod granularity;
