@@ -139,6 +139,12 @@ impl Producer {
         }
     }
 
+    /// Whether EndTxn is in flight to commit a transaction that this instance did not take over.
+    pub(super) fn commits_own_transaction(&self) -> bool {
+        self.phase == Phase::Ending(TransactionResult::Commit)
+            && self.takeover != Outcome::CommitAsked
+    }
+
     /// Aborts after a failed send, once no request is in flight.
     pub(super) fn abort_if_possible(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         if self.phase != Phase::AbortableError || self.request.is_some() {

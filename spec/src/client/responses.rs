@@ -147,6 +147,15 @@ impl Producer {
             ErrorClass::Fine => self.ended(ctx, answer.identity, out),
             ErrorClass::Retriable if !self.in_flight.is_empty() => self.write_first(ctx, out),
             ErrorClass::Retriable => self.ask_again(ctx, out),
+            // KIP-890: the application aborts the transaction that it could not commit, and continues.
+            ErrorClass::Abortable
+                if answer.error == ErrorCode::TransactionAbortable
+                    && self.commits_own_transaction() =>
+            {
+                self.request = None;
+                self.refused_now();
+                self.fail_transaction(ctx, out);
+            }
             ErrorClass::Abortable | ErrorClass::Fatal => {
                 // If the request was sent twice, the error may apply only to the second copy. INVALID_TXN_STATE is
                 // definite either way.

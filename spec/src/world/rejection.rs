@@ -90,6 +90,8 @@ impl Rejection {
             (Tv1, ProducerFenced) => !self.is_write(),
             // The first in Kafka 4.4.0, the second since KAFKA-20785.
             (Tv2, InvalidTxnState | ProducerFenced) => is_end_txn,
+            // No release returns it, but it lets the producer abort and continue.
+            (Tv2, ErrorCode::TransactionAbortable) => is_end_txn,
             // The abort has rotated the producer ID (KAFKA-20090), which only EndTxn v5 recognizes.
             (Tv1, InvalidProducerIdMapping) => self.is_last_epoch,
             (Tv2, InvalidProducerIdMapping) => self.is_last_epoch && self.is_write(),

@@ -24,3 +24,15 @@ fn records_of_two_idempotent_producers_are_not_duplicates() {
         [""; 0]
     );
 }
+
+#[test]
+fn transaction_abortable_lets_a_late_commit_abort_and_continue() {
+    let abortable =
+        |cell| format!("like: timer;rule: end_txn.cell=tv2:{cell}:TRANSACTION_ABORTABLE");
+    assert_eq!(
+        violated(&abortable("complete_abort:commit:retry"), Tv2),
+        [""; 0]
+    );
+    // Without a timeout, nothing justifies it.
+    assert_eq!(violated(&abortable("ongoing:commit:current"), Tv2), ["S7"]);
+}
