@@ -18,6 +18,7 @@ mod large;
 mod liveness;
 mod numbering;
 mod patched;
+mod readme;
 mod repaired;
 mod search;
 mod spilled;
