@@ -6,7 +6,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 use std::time::Duration;
 
-use fencepost_conformance::suite::wire::{ClientConfig, Connection, Endpoint, WireError};
+use fencepost_wire::{ClientConfig, Connection, Endpoint, WireError};
 
 use crate::args::ClientArgs;
 use fencepost_model::exit::Failure;
@@ -61,19 +61,6 @@ pub fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint,
         }
     }
     Ok(endpoints.swap_remove(0))
-}
-
-/// Explains a failure: a SASL listener responds to ApiVersions, and closes the connection on any other request.
-pub fn check_sasl_is_not_required(endpoint: &Endpoint) -> Result<(), Failure> {
-    let lacks_sasl = !endpoint.config().protocol().starts_with("SASL");
-    if lacks_sasl
-        && Connection::connect(endpoint, CONNECT_TIMEOUT).is_ok_and(Connection::requires_sasl)
-    {
-        return Err(Failure::Usage(format!(
-            "{endpoint} requires SASL; set security.protocol and the credentials in --command-config"
-        )));
-    }
-    Ok(())
 }
 
 /// The addresses of a plaintext `HOST:PORT`: at least one.

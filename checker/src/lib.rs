@@ -6,6 +6,7 @@
 mod args;
 mod bootstrap;
 mod commands;
+mod failure;
 mod open_files;
 
 pub use args::Arguments;

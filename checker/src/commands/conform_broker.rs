@@ -1,8 +1,9 @@
 //! `fencepost conform --bootstrap`, `--probe` and `--list`: tests any broker's transactions, rule by rule.
 
 use crate::args::{ClientArgs, Conform};
-use crate::bootstrap::{CONNECT_TIMEOUT, check_sasl_is_not_required, first_reachable};
-use fencepost_conformance::suite::wire::{ApiVersionsAnswer, Connection, Endpoint};
+use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable};
+use crate::failure;
+use fencepost_admin::check_sasl_is_not_required;
 use fencepost_conformance::suite::{
     self as cases, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report,
     SuiteError, Walks,
@@ -13,6 +14,7 @@ use fencepost_model::input;
 use fencepost_model::output::{say, say_json};
 use fencepost_model::traces;
 use fencepost_spec::trace::TraceFile;
+use fencepost_wire::{ApiVersionsAnswer, Connection, Endpoint};
 use std::env;
 use std::fmt::Write;
 use std::path::Path;
@@ -281,7 +283,7 @@ fn add_command_config(report: &mut Report, client: &ClientArgs) {
 fn endpoint(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
     let endpoint = first_reachable(bootstrap, client)?;
     if Connection::connect(&endpoint, CONNECT_TIMEOUT).is_ok_and(|mut it| it.brokers().is_err()) {
-        check_sasl_is_not_required(&endpoint)?;
+        check_sasl_is_not_required(&endpoint).map_err(failure::of)?;
     }
     Ok(endpoint)
 }

@@ -3,9 +3,9 @@
 use crate::args::Record;
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable, resolved};
 use fencepost_conformance::recording::Proxy;
-use fencepost_conformance::suite::wire::Connection;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::say;
+use fencepost_wire::Connection;
 use std::fs::File;
 use std::io::{self, Write};
 use std::net::TcpListener;

@@ -2,27 +2,23 @@
 
 mod abort;
 mod audit;
-mod cluster;
-mod coordinators;
 mod describe;
-mod error;
 mod hanging;
-mod producers;
-mod text;
-mod verdict;
 
 use crate::args::{Txn, TxnCommand};
-use crate::bootstrap::{check_sasl_is_not_required, endpoints};
-use cluster::Cluster;
+use crate::bootstrap::endpoints;
+use crate::failure;
+use fencepost_admin::check_sasl_is_not_required;
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_wire::Cluster;
 
 /// Runs the subcommand.
 pub fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {
     let cluster = || {
         let bootstrap = endpoints(&args.bootstrap, &args.client)?;
         Cluster::connect(bootstrap.clone(), args.timeout).or_else(|error| {
-            check_sasl_is_not_required(&bootstrap[0])?;
-            Err(Failure::from(error))
+            check_sasl_is_not_required(&bootstrap[0]).map_err(failure::of)?;
+            Err(failure::of(error))
         })
     };
     match &args.command {

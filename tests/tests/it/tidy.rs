@@ -80,6 +80,7 @@ const ACYCLIC: &[&str] = &[
     "conformance/lockstep/src",
     "conformance/simulation/src",
     "impl/src",
+    "impl/admin/src",
     "impl/broker/src",
     "impl/cluster/src",
     "impl/storage/src",

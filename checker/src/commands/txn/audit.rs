@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fencepost::types::TransactionResult;
-use fencepost_conformance::audit::{Finding, Flaw, LiveError, LogAudit, read_live, read_partition};
-use fencepost_conformance::suite::wire::TopicPartition;
+use fencepost_admin::audit::{Finding, Flaw, LogAudit, read_partition};
+use fencepost_admin::txn::{self, partition_name};
+use fencepost_wire::{Cluster, RequestError, TopicPartition};
 use serde::Serialize;
 
-use super::cluster::Cluster;
-use super::error::{Error, check};
-use super::text::{named, printable};
 use crate::args::Audit;
+use crate::failure;
+use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several, utc};
 use fencepost_model::output::{say, say_json};
@@ -25,7 +24,7 @@ struct Report {
     not_read: Vec<String>,
     /// The cause for each entry of `not_read`.
     #[serde(skip)]
-    errors: Vec<Error>,
+    errors: Vec<RequestError>,
 }
 
 #[derive(Debug, Serialize)]
@@ -71,7 +70,7 @@ pub fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure> {
     report.print(json)
 }
 
-/// Scans the partitions of a cluster. A partition whose leader moves is scanned again from the start.
+/// Scans the partitions of a cluster.
 pub fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Exit, Failure> {
     let exists = |topic: &String| cluster.partitions().any(|it| it.topic == *topic);
     if let Some(unknown) = args.topics.iter().find(|it| !exists(it)) {
@@ -85,20 +84,22 @@ pub fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Exit, Fai
         let message = "inconclusive: this client sees no topic in the cluster";
         return Err(Failure::Usage(message.to_owned()));
     }
-    let since = args.last.map(before_now);
     progress::begin(partitions.len());
     let pace = Pace::of(false);
     let mut report = Report::default();
-    let results = cluster.on_each_leader(partitions, |leader, partition| {
-        pace.tell(|| named(partition));
-        let mut audit = LogAudit::default();
-        read_live(leader, partition, since, |batch| audit.take(batch)).map_err(classify)?;
-        progress::done();
-        // Only the summary is kept: the audit holds state for every producer in the log.
-        let mut part = Report::default();
-        part.add(named(partition), &audit);
-        Ok(part)
-    });
+    let on_start = |partition: &_| pace.tell(|| partition_name(partition));
+    let results = txn::audit(
+        cluster,
+        partitions,
+        args.last,
+        on_start,
+        |partition, audit| {
+            progress::done();
+            let mut part = Report::default();
+            part.add(partition_name(partition), audit);
+            part
+        },
+    );
     for (partition, result) in results {
         match result {
             Ok(part) => {
@@ -106,26 +107,12 @@ pub fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Exit, Fai
                 report.partitions.extend(part.partitions);
             }
             Err(error) => {
-                report.not_read.push(named(&partition));
+                report.not_read.push(partition_name(&partition));
                 report.errors.push(error);
             }
         }
     }
     report.print(json)
-}
-
-fn classify(error: LiveError) -> Error {
-    match error {
-        LiveError::Wire(error) => error.into(),
-        LiveError::Refused(code) if let Err(error) = check("the leader", code.0) => error,
-        other => Error::Permanent(other.to_string()),
-    }
-}
-
-fn before_now(time: Duration) -> i64 {
-    let then = SystemTime::now().checked_sub(time);
-    let then = then.and_then(|it| it.duration_since(UNIX_EPOCH).ok());
-    then.map_or(0, |it| i64::try_from(it.as_millis()).unwrap_or(i64::MAX))
 }
 
 /// Kafka names a partition's directory after the partition.
@@ -148,11 +135,13 @@ impl Report {
 
     fn print(&self, json: bool) -> Result<Exit, Failure> {
         for (partition, error) in self.not_read.iter().zip(&self.errors) {
-            error
-                .about(&format!("{} was not read", printable(partition)))
-                .tell();
+            failure::about(&format!("{} was not read", printable(partition)), error).tell();
         }
-        let exit = match self.errors.iter().all(|it| matches!(it, Error::NoLeader)) {
+        let exit = match self
+            .errors
+            .iter()
+            .all(|it| matches!(it, RequestError::NoLeader))
+        {
             true => Exit::of_report(self.findings.is_empty() && self.not_read.is_empty()),
             false => Exit::Unreachable,
         };

@@ -2,13 +2,12 @@
 
 use std::cmp::Reverse;
 
-use fencepost_conformance::suite::wire::TransactionDescription;
+use fencepost_wire::{Cluster, TransactionDescription};
 use serde::Serialize;
 
-use super::cluster::Cluster;
-use super::coordinators;
-use super::text::{age_ms, named, printable};
-use fencepost_incident::evidence::is_open;
+use crate::failure;
+use fencepost_admin::txn::{self, age_ms, partition_name};
+use fencepost_incident::evidence::{is_open, printable};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
 use fencepost_model::output::{say, say_json};
@@ -34,7 +33,7 @@ impl Row {
             producer_id: found.producer.id,
             producer_epoch: found.producer.epoch,
             timeout_ms: found.timeout_ms,
-            partitions: found.partitions.iter().map(named).collect(),
+            partitions: found.partitions.iter().map(partition_name).collect(),
         }
     }
 }
@@ -48,9 +47,9 @@ struct Report {
 
 /// Lists every transactional ID, the oldest open transaction first.
 pub fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
-    let listing = coordinators::list(cluster, &[]);
+    let listing = txn::list(cluster, &[]);
     let mut report = Report {
-        incomplete: listing.doubt(),
+        incomplete: listing.why_incomplete(),
         transactions: listing.transactions.into_iter().map(Row::new).collect(),
     };
     report
@@ -67,7 +66,10 @@ pub fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
         }
     }
     match listing.unavailable {
-        Some((subject, error)) => Err(error.about(&format!("the list is incomplete: {subject}"))),
+        Some((subject, error)) => Err(failure::about(
+            &format!("the list is incomplete: {subject}"),
+            &error,
+        )),
         None => Ok(Exit::AsExpected),
     }
 }
@@ -92,8 +94,8 @@ fn table(rows: &[Row]) -> String {
 
 /// Describes one transactional ID.
 pub fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
-    let found = cluster.on_coordinator(id, |it| coordinators::describe(it, id));
-    let found = found.map_err(|error| error.about(&printable(id)))?;
+    let found = txn::describe(cluster, id);
+    let found = found.map_err(|error| failure::about(&printable(id), &error))?;
     let row = Row::new((id.to_owned(), found));
     if json {
         say_json(true, &row)?;

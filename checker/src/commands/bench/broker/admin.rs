@@ -4,9 +4,7 @@ use std::error::Error;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fencepost_conformance::suite::wire::{
-    Connection, CoordinatorAnswer, CoordinatorKey, ErrorCode,
-};
+use fencepost_wire::{Connection, CoordinatorAnswer, CoordinatorKey, ErrorCode};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use fencepost_conformance::suite::wire::{
+use fencepost_wire::{
     self, Batch, Connection, ErrorCode, Frame, InitProducerId, TransactionResult,
 };
 use kafka_protocol::ResponseError;

@@ -7,7 +7,7 @@ use std::{env, io, thread};
 
 use fencepost_conformance::suite::Serve;
 use fencepost_conformance::suite::kafka_server::{KafkaServer, StartError};
-use fencepost_conformance::suite::wire::{ClientConfig, Endpoint};
+use fencepost_wire::{ClientConfig, Endpoint};
 use tempfile::TempDir;
 
 use super::usage::{self, Used};

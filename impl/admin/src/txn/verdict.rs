@@ -1,6 +1,6 @@
 //! Decides from the coordinator's state whether an open transaction is hanging, and whether aborting it is safe.
 
-use fencepost_conformance::suite::wire::{TopicPartition, TransactionDescription};
+use fencepost_wire::{TopicPartition, TransactionDescription};
 
 /// The coordinator-side evidence about a producer ID.
 #[derive(Clone, Copy)]
@@ -55,7 +55,7 @@ pub fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<'_>) ->
 
 #[cfg(test)]
 mod tests {
-    use fencepost_conformance::suite::wire::{ErrorCode, Producer};
+    use fencepost_wire::{ErrorCode, Producer};
 
     use super::*;
 

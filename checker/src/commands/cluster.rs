@@ -1,35 +1,39 @@
 //! `fencepost cluster`: founds a replicated cluster, and shows or changes its members.
 
-mod admin;
-mod status;
-
 use std::sync::Arc;
 
 use fencepost_storage::{Disk, RealDisk};
 use serde_json::json;
 
-use crate::args::{Cluster, ClusterInit};
-use admin::Admin;
+use crate::args::{Cluster, ClusterAccess, ClusterInit};
+use crate::{bootstrap, failure};
+use fencepost_admin::cluster::Admin;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{say, say_json};
 
 pub fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = match args {
         Cluster::Init(args) => return report_init(args, json),
-        Cluster::Status(access) => Admin::new(access)?.status(),
+        Cluster::Status(access) => admin(access)?.status(),
         Cluster::Add {
             member: (node, address),
             access,
-        } => Admin::new(access)?.add(*node, address),
-        Cluster::Remove { node, access } => Admin::new(access)?.remove(*node),
-        Cluster::TransferLeader { node, access } => Admin::new(access)?.transfer_leader(*node),
-    }?;
+        } => admin(access)?.add(*node, address, || eprintln!("node {node} is catching up")),
+        Cluster::Remove { node, access } => admin(access)?.remove(*node),
+        Cluster::TransferLeader { node, access } => admin(access)?.transfer_leader(*node),
+    };
+    let status = status.map_err(failure::of)?;
     let has_leader = status.leader.is_some();
     match json {
         true => say_json(has_leader, &status)?,
         false => say(&status.to_string())?,
     }
     Ok(Exit::of_report(has_leader))
+}
+
+fn admin(access: &ClusterAccess) -> Result<Admin, Failure> {
+    let endpoints = bootstrap::endpoints(&access.bootstrap, &access.client)?;
+    Ok(Admin::new(endpoints, access.timeout))
 }
 
 pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Failure> {

@@ -1,9 +1,12 @@
+//! Shows and changes the members of a Fencepost cluster.
+//!
 //! Sends quorum requests to any member, which forwards them to the leader. Changes are retried through elections.
 
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+mod status;
 
-use fencepost_conformance::suite::wire::{Connection, Endpoint, WireError};
+use std::time::Duration;
+
+use fencepost_wire::{Backoff, Connection, Endpoint, WireError};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{
     AddRaftVoterRequest, DescribeQuorumRequest, EndQuorumEpochRequest, MetadataRequest,
@@ -12,40 +15,37 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Request, StrBytes};
 
-use super::status::Status;
-use crate::args::ClusterAccess;
-use crate::bootstrap;
-use fencepost_model::exit::Failure;
+use crate::error::{Error, check_sasl_is_not_required};
+pub use status::Status;
 
 /// How long one AddRaftVoter waits for the new member.
 const ADD_TIMEOUT_MS: i32 = 3000;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 const BACKOFF: Duration = Duration::from_millis(100);
 
-/// [`Failure::Unreachable`] is retriable, and every other failure is final.
-pub(super) struct Admin {
+/// [`Error::Unreachable`] is retriable, and every other failure is final.
+pub struct Admin {
     /// The first one is used until it fails.
     endpoints: Vec<Endpoint>,
-    timeout: Duration,
-    last_progress: Instant,
+    backoff: Backoff,
 }
 
 impl Admin {
-    pub(super) fn new(access: &ClusterAccess) -> Result<Self, Failure> {
-        Ok(Self {
-            endpoints: bootstrap::endpoints(&access.bootstrap, &access.client)?,
-            timeout: access.timeout,
-            last_progress: Instant::now(),
-        })
+    /// `endpoints` must not be empty. A change fails once it has made no progress for `timeout`.
+    pub fn new(endpoints: Vec<Endpoint>, timeout: Duration) -> Self {
+        Self {
+            endpoints,
+            backoff: Backoff::constant(BACKOFF, timeout),
+        }
     }
 
     /// The leader's view if any endpoint reaches it. The second round covers a request that was forwarded to a lost leader.
-    pub(super) fn status(&mut self) -> Result<Status, Failure> {
+    pub fn status(&mut self) -> Result<Status, Error> {
         let mut best = self.describe();
         for _ in 1..2 * self.endpoints.len() {
             if !matches!(
                 best,
-                Ok(Status { leader: None, .. }) | Err(Failure::Unreachable(_))
+                Ok(Status { leader: None, .. }) | Err(Error::Unreachable(_))
             ) {
                 break;
             }
@@ -55,7 +55,13 @@ impl Admin {
         best
     }
 
-    pub(super) fn add(&mut self, node: i32, address: &str) -> Result<Status, Failure> {
+    /// Adds a voter. Calls `on_progress` before each attempt while the node is catching up.
+    pub fn add(
+        &mut self,
+        node: i32,
+        address: &str,
+        on_progress: impl Fn(),
+    ) -> Result<Status, Error> {
         let (host, port) = address.rsplit_once(':').unwrap_or_default();
         let listener = add_raft_voter_request::Listener::default()
             .with_name("CONTROLLER".into())
@@ -69,8 +75,8 @@ impl Admin {
         self.prepare()?;
         self.retry(|admin, status| {
             if status.is_catching_up(node) {
-                eprintln!("node {node} is catching up");
-                admin.last_progress = Instant::now();
+                on_progress();
+                admin.backoff.restart();
             }
             let response = admin.call(0, &request)?;
             check(response.error_code, response.error_message)
@@ -78,9 +84,9 @@ impl Admin {
         self.retry(|_, status| Ok(status))
     }
 
-    pub(super) fn remove(&mut self, node: i32) -> Result<Status, Failure> {
+    pub fn remove(&mut self, node: i32) -> Result<Status, Error> {
         if !self.prepare()?.has(node) {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Rejected(format!(
                 "node {node} is not a member of the cluster"
             )));
         }
@@ -96,13 +102,11 @@ impl Admin {
             } else if status.leader != Some(node) {
                 return Ok(status);
             }
-            Err(Failure::Unreachable(format!(
-                "node {node} has not left yet"
-            )))
+            Err(Error::Unreachable(format!("node {node} has not left yet")))
         })
     }
 
-    pub(super) fn transfer_leader(&mut self, to: Option<i32>) -> Result<Status, Failure> {
+    pub fn transfer_leader(&mut self, to: Option<i32>) -> Result<Status, Error> {
         let from = self.prepare()?.leader;
         self.retry(|admin, status| {
             if to.map_or(status.leader != from, |_| status.leader == to) {
@@ -125,18 +129,18 @@ impl Admin {
                 let reason = "the successor must be another voter that responds and has caught up";
                 check(code, Some(reason.into()))?;
             }
-            Err(Failure::Unreachable(
+            Err(Error::Unreachable(
                 "leadership has not moved yet".to_owned(),
             ))
         })
     }
 
     /// Waits for a leader, and learns the other members' addresses in case the change removes the bootstrap node.
-    fn prepare(&mut self) -> Result<Status, Failure> {
+    fn prepare(&mut self) -> Result<Status, Error> {
         self.retry(|admin, status| {
             // Kafka's brokers serve the other quorum APIs too, where they change its controllers.
             if !admin.connect()?.supports::<EndQuorumEpochRequest>() {
-                return Err(Failure::Usage(format!(
+                return Err(Error::Rejected(format!(
                     "{} is not a Fencepost broker",
                     admin.endpoints[0]
                 )));
@@ -159,23 +163,21 @@ impl Admin {
     /// Runs `attempt` with the leader's current view until it succeeds.
     fn retry<T>(
         &mut self,
-        attempt: impl Fn(&mut Self, Status) -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
+        attempt: impl Fn(&mut Self, Status) -> Result<T, Error>,
+    ) -> Result<T, Error> {
         loop {
             let result = self.status().and_then(|status| match status.leader {
                 Some(_) => attempt(self, status),
-                None => Err(Failure::Unreachable("the cluster has no leader".to_owned())),
+                None => Err(Error::Unreachable("the cluster has no leader".to_owned())),
             });
             match result {
-                Err(Failure::Unreachable(_)) if self.last_progress.elapsed() < self.timeout => {
-                    sleep(BACKOFF)
-                }
+                Err(Error::Unreachable(_)) if self.backoff.wait() => {}
                 result => return result,
             }
         }
     }
 
-    fn describe(&self) -> Result<Status, Failure> {
+    fn describe(&self) -> Result<Status, Error> {
         let topic = describe_quorum_request::TopicData::default()
             .with_topic_name(quorum_topic())
             .with_partitions(vec![Default::default()]);
@@ -185,40 +187,40 @@ impl Admin {
         )?;
         check(response.error_code, response.error_message.clone())?;
         Status::new(&response)
-            .ok_or_else(|| Failure::Unreachable(format!("{} knows no voters", self.endpoints[0])))
+            .ok_or_else(|| Error::Unreachable(format!("{} knows no voters", self.endpoints[0])))
     }
 
-    fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Failure> {
+    fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Error> {
         let mut connection = self.connect()?;
         if connection.version::<R>(version..=version).is_err() {
-            return Err(Failure::Usage(format!(
+            return Err(Error::Rejected(format!(
                 "{} is not a member of a cluster; see `fencepost help cluster init`",
                 self.endpoints[0]
             )));
         }
         connection.call(version, request).or_else(|error| {
-            bootstrap::check_sasl_is_not_required(&self.endpoints[0])?;
+            check_sasl_is_not_required(&self.endpoints[0])?;
             Err(self.failure(error))
         })
     }
 
-    fn connect(&self) -> Result<Connection, Failure> {
+    fn connect(&self) -> Result<Connection, Error> {
         Connection::connect(&self.endpoints[0], RESPONSE_TIMEOUT)
             .and_then(Connection::negotiate)
             .map_err(|error| self.failure(error))
     }
 
-    fn failure(&self, error: WireError) -> Failure {
+    fn failure(&self, error: WireError) -> Error {
         use std::io::ErrorKind::{PermissionDenied, UnexpectedEof};
         let endpoint = &self.endpoints[0];
         match error {
             WireError::Io(error) if error.kind() == PermissionDenied => {
-                Failure::Usage(format!("{endpoint}: {error}"))
+                Error::Rejected(format!("{endpoint}: {error}"))
             }
-            WireError::Io(error) if error.kind() == UnexpectedEof => Failure::Unreachable(format!(
+            WireError::Io(error) if error.kind() == UnexpectedEof => Error::Unreachable(format!(
                 "{endpoint} closed the connection, as a node does until it has joined a cluster with a leader; see its log"
             )),
-            error => Failure::Unreachable(format!("{endpoint}: {error}")),
+            error => Error::Unreachable(format!("{endpoint}: {error}")),
         }
     }
 }
@@ -227,7 +229,7 @@ fn quorum_topic() -> TopicName {
     TopicName("__cluster_metadata".into())
 }
 
-fn check(code: i16, message: Option<StrBytes>) -> Result<(), Failure> {
+fn check(code: i16, message: Option<StrBytes>) -> Result<(), Error> {
     let Some(error) = ResponseError::try_from_code(code) else {
         return Ok(());
     };
@@ -240,8 +242,8 @@ fn check(code: i16, message: Option<StrBytes>) -> Result<(), Failure> {
         None => error.to_string(),
     };
     Err(if error.is_retriable() {
-        Failure::Unreachable(message)
+        Error::Unreachable(message)
     } else {
-        Failure::Usage(message)
+        Error::Rejected(message)
     })
 }

@@ -6,8 +6,8 @@ use kafka_protocol::messages::DescribeQuorumResponse;
 use serde::Serialize;
 
 #[derive(Debug, Serialize)]
-pub(super) struct Status {
-    pub(super) leader: Option<i32>,
+pub struct Status {
+    pub leader: Option<i32>,
     pub(super) term: i32,
     committed_entries: i64,
     members: Vec<Member>,

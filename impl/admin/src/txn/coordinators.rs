@@ -7,14 +7,13 @@
 use std::collections::BTreeMap;
 
 use fencepost::coordinator::partition_for;
-use fencepost_conformance::suite::wire::{Connection, TransactionDescription};
+use fencepost_wire::cluster::BrokerId;
+use fencepost_wire::{Cluster, Connection, RequestError, TransactionDescription};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::DescribeAclsRequest;
 use kafka_protocol::protocol::StrBytes;
 
-use super::cluster::{Backoff, BrokerId, Cluster, TRANSACTION_STATE};
-use super::error::{Error, Result, check};
-use super::text::named;
+use super::{Result, TRANSACTION_STATE, partition_name};
 
 const DESCRIBE_BATCH: usize = 500;
 const DENIED: ResponseError = ResponseError::TransactionalIdAuthorizationFailed;
@@ -25,14 +24,14 @@ pub struct Listing {
     /// By transactional ID.
     pub transactions: BTreeMap<String, TransactionDescription>,
     /// A broker or a partition of the transaction log whose IDs are missing, and the cause.
-    pub unavailable: Option<(String, Error)>,
+    pub unavailable: Option<(String, RequestError)>,
     /// Why IDs may be missing although every request succeeded.
     pub caveat: Option<&'static str>,
 }
 
 impl Listing {
     /// Why a producer that is not listed may exist all the same.
-    pub fn doubt(&self) -> Option<String> {
+    pub fn why_incomplete(&self) -> Option<String> {
         match &self.unavailable {
             Some((subject, error)) => Some(format!("{subject}: {error}")),
             None => self.caveat.map(str::to_owned),
@@ -40,15 +39,22 @@ impl Listing {
     }
 }
 
-/// Describes one transactional ID on its coordinator.
-pub fn describe(coordinator: &mut Connection, id: &str) -> Result<TransactionDescription> {
+/// Describes one transactional ID.
+pub fn describe(cluster: &mut Cluster, id: &str) -> Result<TransactionDescription> {
+    cluster.on_coordinator(id, |coordinator| describe_on(coordinator, id))
+}
+
+pub(super) fn describe_on(
+    coordinator: &mut Connection,
+    id: &str,
+) -> Result<TransactionDescription> {
     let description = coordinator.describe_transaction(id)?;
-    check("DescribeTransactions", description.error.0).map(|()| description)
+    RequestError::check("DescribeTransactions", description.error.0).map(|()| description)
 }
 
 /// Lists the transactional IDs of these distinct producer IDs, or all for an empty filter. Retries while some may be missing.
 pub fn list(cluster: &mut Cluster, producer_ids: &[i64]) -> Listing {
-    let mut backoff = Backoff::default();
+    let mut backoff = cluster.backoff();
     loop {
         let listing = attempt(cluster, producer_ids);
         let found_all =
@@ -69,7 +75,7 @@ fn attempt(cluster: &mut Cluster, producer_ids: &[i64]) -> Listing {
             count += 1;
             match cluster.leader(partition) {
                 Ok(leader) => leaders.extend([(partition.partition, leader)]),
-                Err(error) => listing.unavailable = Some((named(partition), error)),
+                Err(error) => listing.unavailable = Some((partition_name(partition), error)),
             }
         }
     }
@@ -98,7 +104,7 @@ fn attempt(cluster: &mut Cluster, producer_ids: &[i64]) -> Listing {
             for (id, description) in list_on(connection, producer_ids)? {
                 // Either the metadata or this broker is stale, and a stale state is no evidence.
                 if !coordinates(broker, &id) {
-                    return Err(Error::CoordinatorMoved);
+                    return Err(RequestError::CoordinatorMoved);
                 }
                 listing.transactions.insert(id, description);
             }
@@ -116,12 +122,12 @@ fn list_on(
     producer_ids: &[i64],
 ) -> Result<Vec<(String, TransactionDescription)>> {
     let (error, listed) = broker.list_transactions(&[], producer_ids, -1)?;
-    check("ListTransactions", error.0)?;
+    RequestError::check("ListTransactions", error.0)?;
     let ids: Vec<&str> = listed.iter().map(|it| &*it.transactional_id).collect();
     let mut transactions = Vec::new();
     for batch in ids.chunks(DESCRIBE_BATCH) {
         for (id, description) in broker.describe_transactions(batch)? {
-            match check("DescribeTransactions", description.error.0) {
+            match RequestError::check("DescribeTransactions", description.error.0) {
                 Ok(()) => transactions.push((id, description)),
                 // It expired after it was listed.
                 Err(error) if error.is(ResponseError::TransactionalIdNotFound) => {}
@@ -156,7 +162,7 @@ fn probe(broker: &mut Connection, ids: &[&str]) -> Result<()> {
         return Ok(());
     }
     for (_, description) in broker.describe_transactions(ids)? {
-        match check("DescribeTransactions", description.error.0) {
+        match RequestError::check("DescribeTransactions", description.error.0) {
             Err(error) if error.is(ResponseError::TransactionalIdNotFound) => {}
             result => result?,
         }

@@ -1,15 +1,15 @@
 //! Open transactions as partition leaders hold them, and the abort marker that ends one (KIP-664).
 
-use fencepost_conformance::suite::wire::{
-    Connection, Marker, Producer, TopicPartition, TransactionResult,
+use fencepost_wire::cluster::{PerPartition, take};
+use fencepost_wire::{
+    Cluster, Connection, Marker, Producer, RequestError, TopicPartition, TransactionResult,
 };
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::describe_producers_response::ProducerState;
 use kafka_protocol::messages::{DescribeProducersRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
-use super::cluster::{Cluster, PerPartition, take};
-use super::error::{Error, Result, check};
+use super::Result;
 
 /// Partitions per DescribeProducers request, as in Kafka's `TransactionsCommand`.
 const BATCH_SIZE: usize = 500;
@@ -64,12 +64,15 @@ pub fn abort(
         )?;
         let reason = match expected.find_in(&open) {
             Some(current) if current == *expected => {
-                return check("WriteTxnMarkers", leader.write_txn_markers(1, &marker)?.0);
+                return RequestError::check(
+                    "WriteTxnMarkers",
+                    leader.write_txn_markers(1, &marker)?.0,
+                );
             }
             Some(_) => "its producer has written again",
             None => "it is no longer open",
         };
-        Err(Error::Permanent(reason.to_owned()))
+        Err(RequestError::Permanent(reason.to_owned()))
     });
     take(&mut Ok(results), partition)
 }
@@ -87,7 +90,7 @@ fn describe(
     let mut results = PerPartition::new();
     for topic in leader.call_within(0..=0, &request)?.topics {
         for it in topic.partitions {
-            let accepted = check("DescribeProducers", it.error_code);
+            let accepted = RequestError::check("DescribeProducers", it.error_code);
             results.insert(
                 TopicPartition::new(&topic.name, it.partition_index),
                 accepted.and_then(|()| open_among(it.active_producers)),
@@ -101,7 +104,8 @@ fn open_among(mut producers: Vec<ProducerState>) -> Result<Vec<OpenTransaction>>
     producers.retain(|it| it.current_txn_start_offset >= 0);
     producers.sort_by_key(|it| it.current_txn_start_offset);
     let convert = |it: ProducerState| {
-        let invalid = |_| Error::Permanent(format!("invalid producer epoch {}", it.producer_epoch));
+        let invalid =
+            |_| RequestError::Permanent(format!("invalid producer epoch {}", it.producer_epoch));
         Ok(OpenTransaction {
             producer: Producer {
                 id: it.producer_id.0,

@@ -1,0 +1,43 @@
+//! Audits the partition logs of a running cluster.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use fencepost_wire::cluster::PerPartition;
+use fencepost_wire::{Cluster, RequestError, TopicPartition};
+
+use crate::audit::{LiveError, LogAudit, read_live};
+
+/// Scans each partition on its leader, from the start or over the `last` period. A partition whose leader moves is scanned again.
+///
+/// Only the result of `summarize` is retained, because an audit holds state for every producer in the log.
+pub fn audit<T>(
+    cluster: &mut Cluster,
+    partitions: Vec<TopicPartition>,
+    last: Option<Duration>,
+    on_start: impl Fn(&TopicPartition),
+    summarize: impl Fn(&TopicPartition, &LogAudit) -> T,
+) -> PerPartition<T> {
+    let since = last.map(before_now);
+    cluster.on_each_leader(partitions, |leader, partition| {
+        on_start(partition);
+        let mut audit = LogAudit::default();
+        read_live(leader, partition, since, |batch| audit.take(batch)).map_err(classify)?;
+        Ok(summarize(partition, &audit))
+    })
+}
+
+fn classify(error: LiveError) -> RequestError {
+    match error {
+        LiveError::Wire(error) => error.into(),
+        LiveError::Refused(code) if let Err(error) = RequestError::check("the leader", code.0) => {
+            error
+        }
+        other => RequestError::Permanent(other.to_string()),
+    }
+}
+
+fn before_now(time: Duration) -> i64 {
+    let then = SystemTime::now().checked_sub(time);
+    let then = then.and_then(|it| it.duration_since(UNIX_EPOCH).ok());
+    then.map_or(0, |it| i64::try_from(it.as_millis()).unwrap_or(i64::MAX))
+}
