@@ -1,6 +1,5 @@
 //! The command line, as clap reads it.
 
-mod bench;
 mod broker;
 mod chaos;
 mod client;
@@ -9,17 +8,17 @@ mod conform;
 mod simulate;
 mod txn;
 
-pub use bench::{Bench, BrokerLoad, ClientArg, FsyncArg, LoadArg, Rival, Subject};
-pub use broker::Serve;
-pub use chaos::{Chaos, Compared};
-pub use client::ClientArgs;
-pub use cluster::{Cluster, ClusterAccess, ClusterInit};
-pub use conform::{Conform, ConformProfile};
-pub use simulate::Simulate;
-pub use txn::{Audit, Hanging, Txn, TxnCommand};
+pub(crate) use broker::Serve;
+pub(crate) use chaos::{Chaos, Compared};
+pub(crate) use client::ClientArgs;
+pub(crate) use cluster::{Cluster, ClusterAccess, ClusterInit};
+pub(crate) use conform::{Conform, ConformProfile};
+pub(crate) use simulate::Simulate;
+pub(crate) use txn::{Audit, Hanging, Txn, TxnCommand};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use fencepost_bench::Bench;
 use fencepost_incident::Explain;
 use fencepost_model::args::{OutputOptions, help};
 use std::path::PathBuf;
@@ -42,7 +41,7 @@ pub struct Arguments {
 
 /// The commands.
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     #[command(flatten)]
     Model(fencepost_model::args::Command),
     #[command(flatten)]
@@ -106,7 +105,7 @@ pub enum Command {
 
 /// Which scenarios to run where none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ProfileArg {
+pub(crate) enum ProfileArg {
     /// The quick set.
     Default,
     /// The large set.
@@ -115,7 +114,7 @@ pub enum ProfileArg {
 
 /// `fencepost answers`.
 #[derive(Debug, Args)]
-pub struct Answers {
+pub(crate) struct Answers {
     /// Words that a line must have: a request, its version, a state, an error. Without any, the areas are listed.
     #[arg(value_name = "WORD")]
     pub words: Vec<String>,
@@ -129,7 +128,7 @@ pub struct Answers {
 
 /// The replay target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum On {
+pub(crate) enum On {
     /// The model.
     Spec,
     /// The implementation.
@@ -139,7 +138,7 @@ pub enum On {
 /// `fencepost replay`.
 #[derive(Debug, Args)]
 #[command(mut_arg("command_config", |it| it.requires("bootstrap")))]
-pub struct Replay {
+pub(crate) struct Replay {
     /// The trace: a file, or one of those that --list names.
     #[arg(required_unless_present = "list")]
     pub trace: Option<PathBuf>,
@@ -159,7 +158,7 @@ pub struct Replay {
 
 /// `fencepost record`.
 #[derive(Debug, Args)]
-pub struct Record {
+pub(crate) struct Record {
     /// The bootstrap broker of the cluster to record.
     #[arg(long, value_name = "HOST:PORT")]
     pub bootstrap: String,
@@ -177,7 +176,7 @@ pub struct Record {
 
 /// `fencepost validate`.
 #[derive(Debug, Args)]
-pub struct Validate {
+pub(crate) struct Validate {
     /// A recording written by `fencepost record`; `-` for stdin.
     pub recording: PathBuf,
     /// The cluster's finalized `transaction.version`.
@@ -191,7 +190,7 @@ pub struct Validate {
 
 /// `fencepost completions`.
 #[derive(Debug, Args)]
-pub struct Completions {
+pub(crate) struct Completions {
     /// The shell.
     pub shell: Shell,
 }

@@ -13,11 +13,11 @@ use fencepost_model::exit::Failure;
 use fencepost_model::input;
 
 /// A broker that accepts no connection within this time counts as unreachable.
-pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_CONFIG_MIB: u64 = 4;
 
 /// The endpoints of `[PROTOCOL://]HOST:PORT[,...]`: at least one.
-pub fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endpoint>, Failure> {
+pub(crate) fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endpoint>, Failure> {
     let config = client
         .command_config
         .as_deref()
@@ -41,7 +41,7 @@ pub fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endpoint>, 
 /// The first endpoint that accepts a connection. If none does, the first of all, whose failure the caller then reports.
 ///
 /// A rejected certificate or password is a usage error.
-pub fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
+pub(crate) fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint, Failure> {
     let mut endpoints = endpoints(bootstrap, client)?;
     if endpoints.len() > 1 || endpoints[0].config().is_secured() {
         for endpoint in &endpoints {
@@ -64,7 +64,7 @@ pub fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<Endpoint,
 }
 
 /// The addresses of a plaintext `HOST:PORT`: at least one.
-pub fn resolved(text: &str) -> Result<Vec<SocketAddr>, Failure> {
+pub(crate) fn resolved(text: &str) -> Result<Vec<SocketAddr>, Failure> {
     let text = without_protocol(text, "PLAINTEXT")?;
     let resolved = text
         .to_socket_addrs()

@@ -4,7 +4,7 @@ use fencepost_admin::Error;
 use fencepost_model::exit::Failure;
 use fencepost_wire::RequestError;
 
-pub fn of(error: impl Into<Error>) -> Failure {
+pub(crate) fn of(error: impl Into<Error>) -> Failure {
     match error.into() {
         Error::Unreachable(message) => Failure::Unreachable(message),
         Error::Rejected(message) => Failure::Usage(message),
@@ -12,6 +12,6 @@ pub fn of(error: impl Into<Error>) -> Failure {
 }
 
 /// A failed request, with its subject in front.
-pub fn about(subject: &str, error: &RequestError) -> Failure {
+pub(crate) fn about(subject: &str, error: &RequestError) -> Failure {
     of(Error::about(subject, error))
 }

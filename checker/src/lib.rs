@@ -1,7 +1,10 @@
 //! The implementation of the `fencepost` command: parse [`Arguments`] with clap and pass them to [`execute`].
 //!
 //! This crate holds arguments, dispatch and printing. The model's commands are in `fencepost-model`, `explore` in
-//! `fencepost-explorer`, and `explain` in `fencepost-incident`.
+//! `fencepost-explorer`, `explain` in `fencepost-incident`, `txn` and `cluster` in `fencepost-admin`, and `bench` in
+//! `fencepost-bench`.
+
+#![warn(unreachable_pub)]
 
 mod args;
 mod bootstrap;

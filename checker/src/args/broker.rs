@@ -7,7 +7,7 @@ use std::path::PathBuf;
 ///
 /// Settings have Kafka's names. The command line overrides the environment, which overrides the file.
 #[derive(Debug, Args)]
-pub struct Serve {
+pub(crate) struct Serve {
     /// Data directory. Defaults to a temporary directory that is deleted at shutdown.
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,

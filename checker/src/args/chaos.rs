@@ -11,7 +11,7 @@ use fencepost_model::args::time;
 
 /// `fencepost chaos`.
 #[derive(Debug, Args)]
-pub struct Chaos {
+pub(crate) struct Chaos {
     /// The topic that the application consumes.
     #[arg(long, value_name = "TOPIC")]
     pub input: String,
@@ -76,7 +76,7 @@ pub struct Chaos {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum Compared {
+pub(crate) enum Compared {
     /// Keys and values.
     Record,
     /// Keys.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 #[derive(Debug, Args)]
-pub struct ClientArgs {
+pub(crate) struct ClientArgs {
     /// A client properties file with the TLS and SASL settings, under Java's or librdkafka's names.
     #[arg(long, value_name = "FILE", global = true)]
     pub command_config: Option<PathBuf>,

@@ -12,7 +12,7 @@ use fencepost_model::args::time;
 
 /// `fencepost cluster`.
 #[derive(Debug, Subcommand)]
-pub enum Cluster {
+pub(crate) enum Cluster {
     /// Make a data directory a member of a cluster.
     ///
     /// Run it once on each founding node, with the same voters, then start all of them with `fencepost serve`. A single
@@ -62,7 +62,7 @@ pub enum Cluster {
 
 /// `fencepost cluster init`.
 #[derive(Debug, Args)]
-pub struct ClusterInit {
+pub(crate) struct ClusterInit {
     /// Data directory. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
@@ -82,7 +82,7 @@ pub struct ClusterInit {
 
 /// How the other subcommands reach the cluster.
 #[derive(Debug, Args)]
-pub struct ClusterAccess {
+pub(crate) struct ClusterAccess {
     /// Client addresses of one or more members.
     #[arg(long, value_name = "HOST:PORT,...", default_value = "127.0.0.1:9092")]
     pub bootstrap: String,

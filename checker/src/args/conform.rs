@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 /// Which scenarios `conform` takes where none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ConformProfile {
+pub(crate) enum ConformProfile {
     /// The default scenarios.
     Default,
     /// A few small scenarios that cover every action, random walks through large ones, and the wire-level cases against
@@ -22,7 +22,7 @@ pub enum ConformProfile {
 
 /// `fencepost conform`.
 #[derive(Debug, Args)]
-pub struct Conform {
+pub(crate) struct Conform {
     /// Scenario names. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
@@ -87,13 +87,13 @@ pub struct Conform {
 
 /// A report to write: `FORMAT=FILE`.
 #[derive(Clone, Debug)]
-pub struct ReportFile {
+pub(crate) struct ReportFile {
     pub format: Format,
     pub path: PathBuf,
 }
 
 /// Reads `FORMAT=FILE`.
-pub fn report_file(text: &str) -> Result<ReportFile, String> {
+pub(super) fn report_file(text: &str) -> Result<ReportFile, String> {
     let (format, path) = text
         .split_once('=')
         .ok_or_else(|| format!("`{text}` is not FORMAT=FILE"))?;
@@ -104,7 +104,7 @@ pub fn report_file(text: &str) -> Result<ReportFile, String> {
 }
 
 /// Parses a level name.
-pub fn level(word: &str) -> Result<Level, String> {
+pub(super) fn level(word: &str) -> Result<Level, String> {
     Level::parse(word).ok_or_else(|| {
         let words: Vec<_> = Level::ALL.into_iter().map(Level::name).collect();
         format!("no level `{word}`; expected one of {}", words.join(", "))
@@ -112,7 +112,7 @@ pub fn level(word: &str) -> Result<Level, String> {
 }
 
 /// Parses a configuration name.
-pub fn configuration(word: &str) -> Result<Configuration, String> {
+pub(super) fn configuration(word: &str) -> Result<Configuration, String> {
     Configuration::parse(word).ok_or_else(|| {
         let words: Vec<_> = Configuration::ALL
             .into_iter()

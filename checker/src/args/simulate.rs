@@ -15,7 +15,7 @@ fn nodes(text: &str) -> Result<u8, &'static str> {
 
 /// `fencepost simulate`.
 #[derive(Debug, Args)]
-pub struct Simulate {
+pub(crate) struct Simulate {
     /// The number of nodes: 1, or a replicated cluster of 3 to 7.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = nodes)]
     pub nodes: u8,

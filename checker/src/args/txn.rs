@@ -9,7 +9,7 @@ use fencepost_model::args::time;
 
 /// `fencepost txn`.
 #[derive(Debug, Args)]
-pub struct Txn {
+pub(crate) struct Txn {
     /// The subcommand.
     #[command(subcommand)]
     pub command: TxnCommand,
@@ -31,7 +31,7 @@ pub struct Txn {
 
 /// The subcommands of `fencepost txn`.
 #[derive(Debug, Subcommand)]
-pub enum TxnCommand {
+pub(crate) enum TxnCommand {
     /// List transactional IDs with their states, the oldest open transaction first.
     #[command(after_help = "Example:\n  fencepost txn list --bootstrap localhost:9092")]
     List,
@@ -67,7 +67,7 @@ pub enum TxnCommand {
 
 /// `fencepost txn hanging`.
 #[derive(Debug, Args)]
-pub struct Hanging {
+pub(crate) struct Hanging {
     /// Write abort markers. read_committed consumers will never receive the aborted records.
     #[arg(long)]
     pub abort: bool,
@@ -82,7 +82,7 @@ pub struct Hanging {
 
 /// `fencepost txn audit`.
 #[derive(Debug, Args)]
-pub struct Audit {
+pub(crate) struct Audit {
     /// The topics to scan; by default all.
     #[arg(value_name = "TOPIC")]
     pub topics: Vec<String>,

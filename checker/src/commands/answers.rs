@@ -27,7 +27,7 @@ struct Line {
 }
 
 /// Runs the command.
-pub fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
     let asked_for = |cluster: &&Cluster| cluster.transaction_version == args.transaction_version;
     let clusters: Vec<&Cluster> = CLUSTERS.iter().filter(asked_for).collect();
     if args.words.is_empty() && !args.differing && !json {

@@ -11,7 +11,7 @@ use fencepost_admin::cluster::Admin;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{say, say_json};
 
-pub fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = match args {
         Cluster::Init(args) => return report_init(args, json),
         Cluster::Status(access) => admin(access)?.status(),

@@ -6,7 +6,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::say;
 
 /// Prints the script of a shell.
-pub fn run(args: &Completions) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Completions) -> Result<Exit, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(
         args.shell,

@@ -43,7 +43,7 @@ struct Walks {
 const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
 
 /// Runs the command.
-pub fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     if args.list {
         return conform_broker::list(args, json);
     }

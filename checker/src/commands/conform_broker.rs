@@ -25,7 +25,7 @@ const WALKS_AT_ONCE: usize = 4;
 const TRANSACTION_VERSION: i16 = 2;
 
 /// Lists the cases.
-pub fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let listing = cases::list(&args.names);
     if json {
         say_whole(&listing)?;
@@ -58,7 +58,7 @@ pub fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
 }
 
 /// Reports which levels a broker supports.
-pub fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<Exit, Failure> {
     let bootstrap = endpoint(bootstrap, client)?;
     let probed = cases::probe_on(&bootstrap, Options::default().timeout).map_err(failure)?;
     if json {
@@ -91,7 +91,7 @@ pub fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<Exit, F
 }
 
 /// Starts Apache Kafka and runs the suite against it.
-pub fn judge_kafka(
+pub(crate) fn judge_kafka(
     args: &Conform,
     configuration: Configuration,
     json: bool,
@@ -104,7 +104,7 @@ pub fn judge_kafka(
 }
 
 /// Runs the suite against a broker.
-pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
     let bootstrap = &endpoint(bootstrap, &args.client)?;
     if let Some(required) = args.transaction_version {
         let actual = api_versions(bootstrap)?.transaction_version();
@@ -118,7 +118,7 @@ pub fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failur
 }
 
 /// Starts this executable's `serve` and runs the suite against it.
-pub fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
     let options = options(args, None)?;
     let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
@@ -219,7 +219,7 @@ fn conclude(report: &mut Report) -> Exit {
 }
 
 /// Sends a trace's requests and checks the responses. A trace with a step that no client can cause is inconclusive.
-pub fn replay(
+pub(crate) fn replay(
     path: &Path,
     file: &TraceFile,
     bootstrap: &str,

@@ -13,13 +13,13 @@ use fencepost_spec::scenario::RuleSet;
 use std::thread::available_parallelism;
 
 #[derive(Clone, Copy)]
-pub enum Entry {
+pub(super) enum Entry {
     Journal(&'static journal::Entry),
     Cluster(&'static cluster::Entry),
 }
 
 impl Entry {
-    pub fn find(name: &str) -> Option<Self> {
+    pub(super) fn find(name: &str) -> Option<Self> {
         journal::find(name)
             .map(Self::Journal)
             .or_else(|| cluster::Entry::find(name).map(Self::Cluster))
@@ -34,7 +34,7 @@ impl Entry {
 }
 
 /// Replays the selected scenarios, printing each result unless the output is JSON.
-pub fn run(args: &Conform, json: bool) -> Result<Vec<Replay>, Failure> {
+pub(super) fn run(args: &Conform, json: bool) -> Result<Vec<Replay>, Failure> {
     if args.shard.is_some_and(|it| !it.is_first()) {
         return Ok(Vec::new());
     }
@@ -94,7 +94,7 @@ fn text(run: &Replay) -> String {
     )
 }
 
-pub fn case(run: &Replay) -> junit::Case {
+pub(super) fn case(run: &Replay) -> junit::Case {
     let name = format!("{} {}", run.scenario, run.rules);
     junit::Case::new(name, run.seconds, run.divergence.clone())
 }

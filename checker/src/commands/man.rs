@@ -8,7 +8,7 @@ use fencepost_model::output::say;
 use std::io;
 
 /// Prints the page, as `man` reads it.
-pub fn run() -> Result<Exit, Failure> {
+pub(super) fn run() -> Result<Exit, Failure> {
     say(&page().map_err(|error| Failure::Internal(error.to_string()))?)?;
     Ok(Exit::AsExpected)
 }

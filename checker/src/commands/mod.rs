@@ -1,12 +1,11 @@
 //! One file for each command.
 
 mod answers;
-mod bench;
 mod chaos;
 mod cluster;
 mod completions;
 mod conform;
-pub mod conform_broker;
+pub(crate) mod conform_broker;
 mod conform_journal;
 mod man;
 mod record;
@@ -19,10 +18,11 @@ mod txn;
 mod validate;
 
 use crate::args::{Arguments, Command};
+use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 
 /// Runs the command.
-pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (json, progress) = (arguments.output.json, arguments.output.progress);
     match &arguments.command {
         Command::Model(command) => fencepost_model::commands::run(command, arguments.output),
@@ -38,7 +38,10 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Command::Serve(args) => serve::run(args, json),
         Command::Chaos(args) => chaos::run(args, json, progress),
         Command::Txn(args) => txn::run(args, json),
-        Command::Bench(args) => bench::run(args, json),
+        Command::Bench(args) => {
+            open_files::allow_many();
+            fencepost_bench::run(args, json)
+        }
         Command::Completions(args) => completions::run(args),
         Command::Man => man::run(),
     }

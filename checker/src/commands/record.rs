@@ -18,7 +18,7 @@ use std::time::Duration;
 const ENDED_BEFORE: Duration = Duration::from_millis(200);
 
 /// Runs the command until EOF on standard input, or until the process is terminated.
-pub fn run(args: &Record) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
     let ended = end_of_input();
     let shown = args.out.display().to_string();
     let listen = resolved(&args.listen)?[0];

@@ -6,7 +6,7 @@ use fencepost_model::commands::replay as on_model;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::traces::Trace;
 
-pub fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
     let Some(path) = &args.trace else {
         return replay_list::run(json);
     };

@@ -35,7 +35,7 @@ enum Happened {
 }
 
 /// Runs the command.
-pub fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Failure> {
     let happened = match lockstep::replay(file) {
         Ok(_) => Happened::Agreed,
         Err(ReplayError::Differs(divergence)) => Happened::Diverged(divergence),

@@ -22,7 +22,7 @@ struct Row {
 }
 
 /// Runs the command.
-pub fn run(json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(json: bool) -> Result<Exit, Failure> {
     let names = builtin_traces::names().into_iter().filter_map(own_name);
     let report = Report {
         traces: names.map(row).collect::<Result<_, _>>()?,

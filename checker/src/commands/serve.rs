@@ -20,7 +20,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::say;
 
 /// Runs the broker until it receives a signal or the disk fails.
-pub fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     let mut settings = settings(args)?;
     for warning in settings.warnings() {
         eprintln!("warning: {warning}; the setting is ignored");

@@ -65,7 +65,7 @@ struct Seed {
 }
 
 /// Runs the command.
-pub fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure> {
     if let Some(path) = &args.judge {
         return judge::run(path, json);
     }

@@ -13,7 +13,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_wire::Cluster;
 
 /// Runs the subcommand.
-pub fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {
     let cluster = || {
         let bootstrap = endpoints(&args.bootstrap, &args.client)?;
         Cluster::connect(bootstrap.clone(), args.timeout).or_else(|error| {

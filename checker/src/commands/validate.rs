@@ -32,7 +32,7 @@ struct Report {
 }
 
 /// Runs the command.
-pub fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
     let version = match args.transaction_version {
         2 => TransactionVersion::Tv2,
         _ => TransactionVersion::Tv1,

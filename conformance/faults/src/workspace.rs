@@ -40,7 +40,12 @@ const LINKS: &[(&str, &str)] = &[
 ];
 
 /// The packages of the CLI that are not part of the copy.
-const COMMAND_LINE: [&str; 3] = ["checker", "checker/explorer", "checker/model"];
+const COMMAND_LINE: [&str; 4] = [
+    "checker",
+    "checker/explorer",
+    "checker/model",
+    "conformance/bench",
+];
 
 /// The CLI's own dependencies are appended, so that every package gets the same features as in the CLI's build.
 const TESTS_MANIFEST: &str = r#"[package]

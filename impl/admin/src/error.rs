@@ -6,6 +6,7 @@ use fencepost_wire::{Connection, Endpoint, RequestError};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The failure of an operation, after any retries.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The right broker was not reached in time. A later attempt may succeed.

@@ -22,7 +22,7 @@
         <configuration>
           <sourceDirectories>
             <directory>${project.basedir}/../java</directory>
-            <directory>${project.basedir}/../../../checker/src/commands/bench</directory>
+            <directory>${project.basedir}/../../../conformance/bench/src</directory>
             <directory>${project.basedir}/../applications</directory>
           </sourceDirectories>
           <inputEncoding>UTF-8</inputEncoding>

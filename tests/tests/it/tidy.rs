@@ -76,6 +76,7 @@ const ACYCLIC: &[&str] = &[
     "checker/model/src",
     "checker/search/src",
     "checker/runs/src",
+    "conformance/bench/src",
     "conformance/chaos/src",
     "conformance/lockstep/src",
     "conformance/simulation/src",

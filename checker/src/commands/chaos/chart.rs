@@ -16,7 +16,7 @@ fn excerpt(run: &Run, length: usize) -> impl Iterator<Item = (usize, &Event)> + 
         .take(length)
 }
 
-pub fn text(run: &Run) -> String {
+pub(super) fn text(run: &Run) -> String {
     let events = excerpt(run, 28);
     let requests = events.clone().filter(|(_, it)| it.response.is_some());
     let width = requests.map(|(_, it)| it.text.len() + 1).max().unwrap_or(0);
@@ -36,7 +36,7 @@ pub fn text(run: &Run) -> String {
     chart
 }
 
-pub fn svg(run: &Run) -> String {
+pub(super) fn svg(run: &Run) -> String {
     let events = excerpt(run, 400);
     let broker = events.clone().map(|(_, it)| it.instance).max().unwrap_or(0);
     let step = |(index, event): (usize, &Event)| {

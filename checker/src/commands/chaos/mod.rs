@@ -14,7 +14,7 @@ use fencepost_model::output::{say, say_json};
 use fencepost_model::progress::{self, Pace};
 use fencepost_model::{input, traces};
 
-pub fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
     let config = config(args)?;
     open_files::allow_many();
     progress::note("Running the application without faults to learn its requests and output.");

@@ -22,7 +22,7 @@ fn name(run: &Run) -> &str {
     run.fault.as_deref().unwrap_or("without a fault")
 }
 
-pub fn text(report: &Report, args: &Chaos) -> String {
+pub(super) fn text(report: &Report, args: &Chaos) -> String {
     let mut text = String::new();
     let mut untested: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for run in &report.runs {
@@ -132,7 +132,7 @@ fn replay(run: &Run, args: &Chaos) -> String {
     line
 }
 
-pub fn json(report: &Report, args: &Chaos) -> Value {
+pub(super) fn json(report: &Report, args: &Chaos) -> Value {
     let mut value = json!(report);
     for (index, run) in report.runs.iter().enumerate() {
         value["runs"][index]["replay"] = replay(run, args).into();
@@ -140,7 +140,7 @@ pub fn json(report: &Report, args: &Chaos) -> Value {
     value
 }
 
-pub fn junit(report: &Report, args: &Chaos) -> String {
+pub(super) fn junit(report: &Report, args: &Chaos) -> String {
     let case = |run: &Run| {
         let reason = run.reason.clone();
         let violation = run.violations.first().map(|it| it.message.clone());

@@ -7,7 +7,7 @@ use fencepost_broker::testing::{Control, Orders};
 use fencepost_model::output::say;
 
 /// Executes commands until stdin closes. A cluster member has no `control` and rejects them.
-pub fn obey(control: Option<Control>) {
+pub(super) fn obey(control: Option<Control>) {
     let mut orders = control.map(Orders::new);
     for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
         let response = match &mut orders {

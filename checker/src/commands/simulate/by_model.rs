@@ -17,7 +17,7 @@ const MOST_STATES: usize = 10_000;
 
 /// Statistics of the validation against the model.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Judged {
+pub(super) struct Judged {
     /// The number of seeds validated.
     pub seeds: u64,
     /// The number of events from their nodes.
@@ -55,7 +55,7 @@ impl Events for Shown {
 
 /// Validates successive node incarnations as one broker. Events lost in a crash are treated as never having happened.
 #[derive(Debug)]
-pub struct ByModel {
+pub(super) struct ByModel {
     validator: Validator,
     refusal: Option<Refusal>,
     shown: Shown,
@@ -73,7 +73,7 @@ pub struct ByModel {
 
 impl ByModel {
     /// Like `new`, but retains the validated events.
-    pub fn keeping(version: TransactionVersion) -> Self {
+    pub(super) fn keeping(version: TransactionVersion) -> Self {
         Self {
             kept: Some(Vec::new()),
             ..Self::new(version)
@@ -81,7 +81,7 @@ impl ByModel {
     }
 
     /// The validated events, as a recording.
-    pub fn recording(&self) -> String {
+    pub(super) fn recording(&self) -> String {
         let lines = self.kept.iter().flatten().filter_map(|event| {
             let line = serde_json::to_string(event).ok()?;
             Some(line + "\n")
@@ -90,7 +90,7 @@ impl ByModel {
     }
 
     /// For a cluster at this `transaction.version`.
-    pub fn new(version: TransactionVersion) -> Self {
+    pub(super) fn new(version: TransactionVersion) -> Self {
         let version = match version.supports_epoch_bump() {
             true => ModelVersion::Tv2,
             false => ModelVersion::Tv1,
@@ -109,7 +109,7 @@ impl ByModel {
     }
 
     /// The statistics so far.
-    pub fn judged(&self) -> Judged {
+    pub(super) fn judged(&self) -> Judged {
         let summary = self.validator.summary();
         Judged {
             seeds: 1,

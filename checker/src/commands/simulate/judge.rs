@@ -26,7 +26,7 @@ struct Violation {
 }
 
 /// Reports the anomalies in a history.
-pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
     let shown = path.display();
     let history = read(&input::text(path)?)
         .map_err(|unreadable| Failure::Usage(format!("{shown}: {unreadable}")))?;

@@ -17,7 +17,7 @@ struct Report<'a> {
     outcome: Outcome,
 }
 
-pub fn run(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
     let Abort { outcome, producer } = txn::abort(cluster, id);
     let shown = printable(id);
     let producer = producer.map_err(|error| match outcome {

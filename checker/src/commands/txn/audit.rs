@@ -59,7 +59,7 @@ struct Marker {
 }
 
 /// Scans partition directories.
-pub fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure> {
+pub(super) fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure> {
     let mut report = Report::default();
     for directory in directories {
         let mut audit = LogAudit::default();
@@ -71,7 +71,7 @@ pub fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure> {
 }
 
 /// Scans the partitions of a cluster.
-pub fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Exit, Failure> {
+pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Exit, Failure> {
     let exists = |topic: &String| cluster.partitions().any(|it| it.topic == *topic);
     if let Some(unknown) = args.topics.iter().find(|it| !exists(it)) {
         return Err(Failure::Usage(format!(

@@ -46,7 +46,7 @@ struct Report {
 }
 
 /// Lists every transactional ID, the oldest open transaction first.
-pub fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
+pub(super) fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
     let listing = txn::list(cluster, &[]);
     let mut report = Report {
         incomplete: listing.why_incomplete(),
@@ -93,7 +93,7 @@ fn table(rows: &[Row]) -> String {
 }
 
 /// Describes one transactional ID.
-pub fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
+pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, Failure> {
     let found = txn::describe(cluster, id);
     let found = found.map_err(|error| failure::about(&printable(id), &error))?;
     let row = Row::new((id.to_owned(), found));

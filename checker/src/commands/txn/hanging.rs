@@ -13,7 +13,7 @@ use crate::failure;
 /// One unavailable broker can account for thousands of unchecked partitions.
 const UNCHECKED_SHOWN: usize = 10;
 
-pub fn run(cluster: &mut Cluster, args: &Hanging, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(cluster: &mut Cluster, args: &Hanging, json: bool) -> Result<Exit, Failure> {
     let options = Options {
         abort: args.abort,
         min_age: args.min_age,

@@ -170,7 +170,7 @@ fn probe(broker: &mut Connection, ids: &[&str]) -> Result<()> {
     Ok(())
 }
 
-pub fn has_authorizer(broker: &mut Connection, is_secured: bool) -> Result<bool> {
+pub(super) fn has_authorizer(broker: &mut Connection, is_secured: bool) -> Result<bool> {
     const ANY: i8 = 1;
     if !broker.supports::<DescribeAclsRequest>() {
         // A managed service may enforce permissions of its own without the ACL APIs.

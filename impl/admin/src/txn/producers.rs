@@ -15,7 +15,7 @@ use super::Result;
 const BATCH_SIZE: usize = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OpenTransaction {
+pub(super) struct OpenTransaction {
     pub producer: Producer,
     pub start_offset: i64,
     pub last_sequence: i32,
@@ -26,14 +26,14 @@ pub struct OpenTransaction {
 
 impl OpenTransaction {
     /// The same transaction in a later response, which may show further writes.
-    pub fn find_in(&self, later: &[Self]) -> Option<Self> {
+    pub(super) fn find_in(&self, later: &[Self]) -> Option<Self> {
         let key = |it: &Self| (it.producer.id, it.start_offset);
         later.iter().copied().find(|it| key(it) == key(self))
     }
 }
 
 /// The open transactions of each partition, by start offset.
-pub fn open_transactions(
+pub(super) fn open_transactions(
     cluster: &mut Cluster,
     partitions: Vec<TopicPartition>,
 ) -> PerPartition<Vec<OpenTransaction>> {
@@ -44,7 +44,7 @@ pub fn open_transactions(
 ///
 /// A marker names no offset: it aborts whatever its producer has open. Every attempt therefore checks first, or a retry could
 /// abort the producer's next transaction.
-pub fn abort(
+pub(super) fn abort(
     cluster: &mut Cluster,
     partition: &TopicPartition,
     expected: &OpenTransaction,

@@ -4,7 +4,7 @@ use fencepost_wire::{TopicPartition, TransactionDescription};
 
 /// The coordinator-side evidence about a producer ID.
 #[derive(Clone, Copy)]
-pub enum Evidence<'a> {
+pub(super) enum Evidence<'a> {
     Described(&'a TransactionDescription),
     /// Missing from a listing that is known to be complete.
     Absent,
@@ -13,7 +13,7 @@ pub enum Evidence<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub(super) enum Verdict {
     /// The coordinator will write a marker to the partition.
     Healthy,
     /// No coordinator will write a marker, and nothing indicates a commit.
@@ -26,7 +26,7 @@ pub enum Verdict {
 }
 
 /// `epoch` is the producer epoch that the partition held before the coordinator was queried.
-pub fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<'_>) -> Verdict {
+pub(super) fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<'_>) -> Verdict {
     let coordinator = match evidence {
         Evidence::Described(coordinator) => coordinator,
         Evidence::Absent => return Verdict::Hanging,

@@ -1,13 +1,19 @@
-//! `fencepost bench`: one file for each thing that is measured.
+//! `fencepost bench`: benchmarks of the search engine, lockstep, the state machines and the broker. Not a stable API.
 
+#![doc(hidden)]
+#![warn(unreachable_pub)]
+
+mod args;
 mod broker;
 mod conform;
-mod core;
 mod default_set;
 mod rows;
 mod search;
+mod state_machines;
 
-use crate::args::{Bench, Subject};
+pub use args::Bench;
+
+use args::Subject;
 use fencepost_model::exit::{Exit, Failure};
 
 /// Runs the command.
@@ -16,7 +22,7 @@ pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     match args.subject {
         Subject::Search => search::run(args, json),
         Subject::Conform => conform::run(args, json),
-        Subject::Core => core::run(args, json),
+        Subject::Core => state_machines::run(args, json),
         Subject::Broker => broker::run(&args.broker, json),
     }
 }

@@ -12,7 +12,7 @@ use crate::args::FsyncArg;
 
 /// The measurements of one sample, or their medians.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct Sample {
+pub(super) struct Sample {
     pub commits_per_second: f64,
     pub p50_ms: Option<f64>,
     pub p99_ms: Option<f64>,
@@ -26,10 +26,10 @@ pub struct Sample {
 }
 
 /// Selects one measurement.
-pub type Metric = fn(&Sample) -> Option<f64>;
+pub(super) type Metric = fn(&Sample) -> Option<f64>;
 
 impl Sample {
-    pub fn of(broker: &Broker, (observed, before, after): (Observed, Used, Used)) -> Self {
+    pub(super) fn of(broker: &Broker, (observed, before, after): (Observed, Used, Used)) -> Self {
         let each =
             |total: u64| (observed.commits > 0).then(|| total as f64 / observed.commits as f64);
         let used = |of: fn(&Used) -> Option<u64>| Some(of(&after)?.saturating_sub(of(&before)?));
@@ -61,7 +61,7 @@ impl Sample {
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct WarmUp {
+pub(super) struct WarmUp {
     pub seconds: f64,
     /// False if the time limit ended it before throughput was seen to be stable.
     pub stable: bool,
@@ -69,7 +69,7 @@ pub struct WarmUp {
 
 /// One workload on one broker.
 #[derive(Debug, Default, Serialize)]
-pub struct Row {
+pub(super) struct Row {
     pub broker: &'static str,
     pub fsync: &'static str,
     pub load: String,
@@ -84,7 +84,12 @@ pub struct Row {
 }
 
 impl Row {
-    pub fn of(broker: &Broker, warm_up: WarmUp, workload: &Workload, samples: Vec<Sample>) -> Self {
+    pub(super) fn of(
+        broker: &Broker,
+        warm_up: WarmUp,
+        workload: &Workload,
+        samples: Vec<Sample>,
+    ) -> Self {
         Self {
             broker: broker.name(),
             fsync: broker.fsync().name(),
@@ -110,10 +115,14 @@ impl Row {
 }
 
 /// Picks the better of two values.
-pub type Better = fn(f64, f64) -> f64;
+pub(super) type Better = fn(f64, f64) -> f64;
 
 /// The first broker's value divided by the best of the `rivals`.
-pub fn ratio(values: &[(&str, Option<f64>)], rivals: &[&str], better: Better) -> Option<f64> {
+pub(super) fn ratio(
+    values: &[(&str, Option<f64>)],
+    rivals: &[&str],
+    better: Better,
+) -> Option<f64> {
     let theirs = values
         .iter()
         .filter(|it| rivals.contains(&it.0))
@@ -122,7 +131,7 @@ pub fn ratio(values: &[(&str, Option<f64>)], rivals: &[&str], better: Better) ->
 }
 
 /// Fencepost's medians divided by Kafka's, from the rows of one workload. Fencepost's is the first.
-pub fn ratios(rows: &[Row]) -> BTreeMap<String, f64> {
+pub(super) fn ratios(rows: &[Row]) -> BTreeMap<String, f64> {
     let metrics: [(_, Metric, Better); _] = [
         ("commits", |it| Some(it.commits_per_second), f64::max),
         ("p50", |it| it.p50_ms, f64::min),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// One measurement.
 #[derive(Serialize)]
-pub struct Row {
+pub(crate) struct Row {
     /// The name of the measurement.
     pub name: &'static str,
     /// Always this tool.
@@ -30,7 +30,7 @@ pub struct Row {
 
 impl Row {
     /// Builds a row from the step count, state count and duration.
-    pub fn of(
+    pub(crate) fn of(
         name: &'static str,
         threads: usize,
         distinct: u64,
@@ -58,7 +58,7 @@ struct Report<'a> {
 }
 
 /// Prints the rows.
-pub fn tell(rows: &[Row], json: bool) -> Result<(), Failure> {
+pub(crate) fn tell(rows: &[Row], json: bool) -> Result<(), Failure> {
     if json {
         let ratios = BTreeMap::new();
         return say_json(
@@ -87,7 +87,10 @@ pub fn tell(rows: &[Row], json: bool) -> Result<(), Failure> {
 }
 
 /// The fastest of several measurements.
-pub fn fastest(repeats: u16, measure: impl Fn() -> Result<Row, Failure>) -> Result<Row, Failure> {
+pub(crate) fn fastest(
+    repeats: u16,
+    measure: impl Fn() -> Result<Row, Failure>,
+) -> Result<Row, Failure> {
     (1..repeats).try_fold(measure()?, |best, _| {
         let row = measure()?;
         Ok(if row.seconds < best.seconds {

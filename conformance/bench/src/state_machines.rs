@@ -25,7 +25,7 @@ const ADDITIONS: usize = 100;
 const NOW: Timestamp = Timestamp::from_millis(1_700_000_000_000);
 
 /// Runs the benchmark on one CPU core, and reports the fastest repetition.
-pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let (mut office, bytes) = Office::open()?;
     let mut rows: Vec<Row> = Vec::new();
     for _ in 0..args.repeats() {

@@ -17,7 +17,7 @@ const NAME: &str = "default_set";
 
 /// Measures the set only twice: it is slow, and most noise averages out over its many searches. The engines alternate run by run,
 /// so that a slow period on the machine affects both.
-pub fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
+pub(crate) fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
     let twice = Effort {
         repeats: 2,
         turn: Duration::ZERO,

@@ -11,7 +11,7 @@ use fencepost_model::exit::Failure;
 const SIZE: u64 = 10_000;
 
 /// Fills the broker, kills it, and waits until it responds again.
-pub fn measure(
+pub(super) fn measure(
     broker: &mut Broker,
     program: &Program,
     gigabytes: u16,

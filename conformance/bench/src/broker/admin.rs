@@ -1,10 +1,9 @@
 //! The requests that set a benchmark up.
 
 use std::error::Error;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use fencepost_wire::{Connection, CoordinatorAnswer, CoordinatorKey, ErrorCode};
+use fencepost_wire::{Backoff, Connection, CoordinatorAnswer, CoordinatorKey, ErrorCode};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
@@ -13,47 +12,40 @@ use kafka_protocol::protocol::StrBytes;
 use super::measured::Broker;
 use fencepost_model::exit::Failure;
 
-pub const TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 const BACKOFF: Duration = Duration::from_millis(50);
 
 /// The result of an attempt that may be repeated.
-pub type Attempt<T> = Result<T, Box<dyn Error>>;
+pub(super) type Attempt<T> = Result<T, Box<dyn Error>>;
 
 /// Tries the nodes in turn until `attempt` succeeds: a new cluster is still electing leaders and loading coordinators.
-pub fn retry<T>(
+pub(super) fn retry<T>(
     broker: &Broker,
     what: &str,
     mut attempt: impl FnMut(Connection) -> Attempt<T>,
 ) -> Result<T, Failure> {
-    let (started, mut node) = (Instant::now(), 0);
-    loop {
-        let connection = Connection::connect(&broker.endpoint(node), TIMEOUT);
-        match connection.map_err(Into::into).and_then(&mut attempt) {
-            Ok(value) => return Ok(value),
-            Err(_) if started.elapsed() < TIMEOUT => thread::sleep(BACKOFF),
-            Err(error) => {
-                return Err(Failure::Unreachable(format!(
-                    "{}: {what}: {error}",
-                    broker.name()
-                )));
-            }
-        }
-        node = (node + 1) % broker.nodes();
-    }
+    let mut nodes = (0..broker.nodes()).cycle();
+    let on_next_node = || {
+        let endpoint = broker.endpoint(nodes.next().unwrap_or(0));
+        attempt(Connection::connect(&endpoint, TIMEOUT)?)
+    };
+    Backoff::constant(BACKOFF, TIMEOUT)
+        .retry(|_| true, on_next_node)
+        .map_err(|error| Failure::Unreachable(format!("{}: {what}: {error}", broker.name())))
 }
 
-pub fn check(code: ErrorCode) -> Attempt<()> {
+pub(super) fn check(code: ErrorCode) -> Attempt<()> {
     match code {
         ErrorCode::NONE => Ok(()),
         code => Err(code.name().into()),
     }
 }
 
-pub fn text<T: From<StrBytes>>(text: &str) -> T {
+pub(super) fn text<T: From<StrBytes>>(text: &str) -> T {
     StrBytes::from_string(text.to_owned()).into()
 }
 
-pub fn coordinator(
+pub(super) fn coordinator(
     connection: &mut Connection,
     transactional_id: &str,
 ) -> Attempt<CoordinatorAnswer> {
@@ -62,7 +54,7 @@ pub fn coordinator(
 }
 
 /// Creates a topic with a replica on every node, unless it exists.
-pub fn create_topic(broker: &Broker, name: &str, partitions: u16) -> Result<(), Failure> {
+pub(super) fn create_topic(broker: &Broker, name: &str, partitions: u16) -> Result<(), Failure> {
     let topic = CreatableTopic::default()
         .with_name(text(name))
         .with_num_partitions(partitions.into())

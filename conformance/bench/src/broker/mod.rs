@@ -25,7 +25,6 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::args::{BrokerLoad, FsyncArg, LoadArg, Rival};
-use crate::open_files;
 use client::Program;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{say, say_json};
@@ -48,9 +47,8 @@ struct Report {
 }
 
 /// Runs the benchmark.
-pub fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
     // The default soft limit is often 1,024 descriptors.
-    open_files::allow_many();
     let mut bench = Bench {
         args,
         program: Program::default(),

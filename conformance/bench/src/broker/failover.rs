@@ -23,9 +23,9 @@ const IDS: usize = 100_000;
 const CONNECTIONS: usize = 64;
 
 /// A table row: its label, and a figure per cluster.
-pub type Labelled = (&'static str, Vec<Figure>);
+pub(super) type Labelled = (&'static str, Vec<Figure>);
 
-pub fn measure(
+pub(super) fn measure(
     clusters: &mut [Broker],
     program: &Program,
     samples: u16,

@@ -23,7 +23,7 @@ const CREATE_ACLS: Frame = Frame {
 };
 
 /// Fencepost without security, with TLS, with ACLs, and with both.
-pub fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
+pub(super) fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
     let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).map_err(failed)?;
     let [certificate, key] = [generated.cert.pem(), generated.signing_key.serialize_pem()]
         .map(|pem| pem.replace('\n', " "));

@@ -10,7 +10,7 @@ use super::statistics::median;
 
 /// A measurement of one broker.
 #[derive(Clone, Debug, Serialize)]
-pub struct Figure {
+pub(super) struct Figure {
     pub broker: &'static str,
     pub fsync: &'static str,
     /// As in `produce_100b_none`.
@@ -23,11 +23,16 @@ pub struct Figure {
 
 impl Figure {
     /// A measurement of this broker.
-    pub fn of(broker: &Broker, name: impl Into<String>, value: f64, unit: &'static str) -> Self {
+    pub(super) fn of(
+        broker: &Broker,
+        name: impl Into<String>,
+        value: f64,
+        unit: &'static str,
+    ) -> Self {
         Self::sampled(broker, name, vec![value], unit)
     }
 
-    pub fn sampled(
+    pub(super) fn sampled(
         broker: &Broker,
         name: impl Into<String>,
         samples: Vec<f64>,
@@ -43,18 +48,18 @@ impl Figure {
         }
     }
 
-    pub fn add_sample(&mut self, value: f64) {
+    pub(super) fn add_sample(&mut self, value: f64) {
         self.samples.push(value);
         self.value = median(&self.samples).unwrap_or(value);
     }
 
     /// Its name among the ratios.
-    pub fn key(&self) -> String {
+    pub(super) fn key(&self) -> String {
         format!("{}_{}", self.fsync, self.name)
     }
 
     /// The same measurement of another broker.
-    pub fn on<'a>(&self, broker: &str, figures: &'a [Self]) -> Option<&'a Self> {
+    pub(super) fn on<'a>(&self, broker: &str, figures: &'a [Self]) -> Option<&'a Self> {
         figures
             .iter()
             .find(|it| it.broker == broker && it.key() == self.key())
@@ -62,7 +67,7 @@ impl Figure {
 }
 
 /// Fencepost's value divided by Kafka's, for each measurement that both have. The prefixes are those of [`super::row::ratios`].
-pub fn ratios(figures: &[Figure]) -> BTreeMap<String, f64> {
+pub(super) fn ratios(figures: &[Figure]) -> BTreeMap<String, f64> {
     let mut ratios = BTreeMap::new();
     for own in figures.iter().filter(|it| it.broker == FENCEPOST) {
         let values = [FENCEPOST, KAFKA, KAFKA_TUNED]

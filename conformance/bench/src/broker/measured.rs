@@ -14,15 +14,15 @@ use super::usage::{self, Used};
 use crate::args::FsyncArg;
 use fencepost_model::exit::Failure;
 
-pub const FENCEPOST: &str = "fencepost";
+pub(super) const FENCEPOST: &str = "fencepost";
 /// The name in reports of Kafka with its defaults.
-pub const KAFKA: &str = "kafka";
+pub(super) const KAFKA: &str = "kafka";
 /// The name in reports of [`Broker::tuned_kafka`].
-pub const KAFKA_TUNED: &str = "kafka-tuned";
+pub(super) const KAFKA_TUNED: &str = "kafka-tuned";
 const FLUSH_INTERVAL: &str = "log.flush.interval.messages";
 
 /// A single node or a cluster on this machine, with temporary data. Nodes are indexed from 0. Dropping it kills them.
-pub struct Broker {
+pub(super) struct Broker {
     name: &'static str,
     fsync: FsyncArg,
     processes: Processes,
@@ -48,7 +48,7 @@ impl Broker {
     }
 
     /// One node of this program, with settings as `KEY=VALUE`.
-    pub fn fencepost(
+    pub(super) fn fencepost(
         name: &'static str,
         fsync: FsyncArg,
         settings: &[String],
@@ -64,7 +64,7 @@ impl Broker {
     }
 
     /// A cluster of this program, which always fsyncs.
-    pub fn fencepost_cluster(nodes: usize) -> Result<Self, Failure> {
+    pub(super) fn fencepost_cluster(nodes: usize) -> Result<Self, Failure> {
         let voters = (1..=nodes).map(|id| Ok(format!("{id}@{}", free_address()?)));
         let voters = &voters
             .collect::<io::Result<Vec<_>>>()
@@ -89,14 +89,14 @@ impl Broker {
     }
 
     /// One node of Apache Kafka with its defaults.
-    pub fn kafka(fsync: FsyncArg) -> Result<Self, Failure> {
+    pub(super) fn kafka(fsync: FsyncArg) -> Result<Self, Failure> {
         let flush = (fsync == FsyncArg::Group).then_some((FLUSH_INTERVAL, "1"));
         let kafka = KafkaServer::start_as_released(flush.as_slice()).map_err(not_started)?;
         Ok(Self::new(KAFKA, fsync, Processes::Kafka(kafka, 1)))
     }
 
     /// Apache Kafka tuned for short transactions and quick fail-over. docs/results/benchmarks.md gives the reason for each setting.
-    pub fn tuned_kafka(
+    pub(super) fn tuned_kafka(
         fsync: FsyncArg,
         nodes: usize,
         overrides: &[String],
@@ -130,26 +130,26 @@ impl Broker {
     }
 
     /// Sets the properties that its clients need.
-    pub fn with_client(mut self, properties: &[String]) -> Result<Self, Failure> {
+    pub(super) fn with_client(mut self, properties: &[String]) -> Result<Self, Failure> {
         let config = ClientConfig::parse(properties.join("\n").as_bytes()).map_err(failed)?;
         self.client = (properties.to_vec(), config);
         Ok(self)
     }
 
-    pub fn client_properties(&self) -> &[String] {
+    pub(super) fn client_properties(&self) -> &[String] {
         &self.client.0
     }
 
     /// Its name in reports.
-    pub fn name(&self) -> &'static str {
+    pub(super) fn name(&self) -> &'static str {
         self.name
     }
 
-    pub fn fsync(&self) -> FsyncArg {
+    pub(super) fn fsync(&self) -> FsyncArg {
         self.fsync
     }
 
-    pub fn nodes(&self) -> usize {
+    pub(super) fn nodes(&self) -> usize {
         match &self.processes {
             Processes::Fencepost(nodes, _) => nodes.len(),
             Processes::Kafka(_, nodes) => *nodes,
@@ -157,29 +157,29 @@ impl Broker {
     }
 
     /// The client address of the first node.
-    pub fn address(&self) -> SocketAddr {
+    pub(super) fn address(&self) -> SocketAddr {
         self.node_address(0)
     }
 
-    pub fn node_address(&self, node: usize) -> SocketAddr {
+    pub(super) fn node_address(&self, node: usize) -> SocketAddr {
         match &self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].address(),
             Processes::Kafka(kafka, _) => kafka.address(node + 1),
         }
     }
 
-    pub fn endpoint(&self, node: usize) -> Endpoint {
+    pub(super) fn endpoint(&self, node: usize) -> Endpoint {
         let address = self.node_address(node);
         Endpoint::new(&address.ip().to_string(), address.port(), &self.client.1)
     }
 
-    pub fn bootstrap_servers(&self) -> String {
+    pub(super) fn bootstrap_servers(&self) -> String {
         let addresses = (0..self.nodes()).map(|node| self.node_address(node).to_string());
         addresses.collect::<Vec<_>>().join(",")
     }
 
     /// The process of a single-node Apache Kafka.
-    pub fn kafka_process(&self) -> Option<u32> {
+    pub(super) fn kafka_process(&self) -> Option<u32> {
         self.process_id(0)
             .filter(|_| matches!(self.processes, Processes::Kafka(_, 1)))
     }
@@ -192,7 +192,7 @@ impl Broker {
     }
 
     /// Sends SIGKILL to a node.
-    pub fn kill(&mut self, node: usize) -> Result<(), Failure> {
+    pub(super) fn kill(&mut self, node: usize) -> Result<(), Failure> {
         match &mut self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].kill().map_err(failed),
             Processes::Kafka(kafka, _) => kafka.kill(node + 1).map_err(failed),
@@ -200,7 +200,7 @@ impl Broker {
     }
 
     /// Restarts a node with SIGTERM, and returns how long it took to exit.
-    pub fn stop_and_restart(&mut self, node: usize) -> Result<Duration, Failure> {
+    pub(super) fn stop_and_restart(&mut self, node: usize) -> Result<Duration, Failure> {
         let began = Instant::now();
         let stopped = match &mut self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].stop(),
@@ -212,7 +212,7 @@ impl Broker {
     }
 
     /// Starts a stopped node, and waits until it accepts connections.
-    pub fn restart(&mut self, node: usize) -> Result<(), Failure> {
+    pub(super) fn restart(&mut self, node: usize) -> Result<(), Failure> {
         match &mut self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].restart().map_err(failed),
             Processes::Kafka(kafka, _) => kafka.restart(node + 1).map_err(not_started),
@@ -220,12 +220,12 @@ impl Broker {
     }
 
     /// The memory of the first node.
-    pub fn resident_bytes(&self) -> Option<u64> {
+    pub(super) fn resident_bytes(&self) -> Option<u64> {
         usage::resident_bytes(self.process_id(0)?)
     }
 
     /// The resource usage of all nodes so far.
-    pub fn used(&self) -> Used {
+    pub(super) fn used(&self) -> Used {
         let metrics = match &self.processes {
             Processes::Fencepost(_, metrics) => &metrics[..],
             Processes::Kafka(..) => &[],

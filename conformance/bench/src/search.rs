@@ -46,7 +46,7 @@ struct Row {
 const TURN: Duration = Duration::from_secs(1);
 
 /// Runs the command.
-pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let effort = Effort {
         repeats: usize::from(args.repeats()),
         turn: TURN,

@@ -21,7 +21,7 @@ const SOURCES: [(&str, &str); 5] = [
 
 /// The Java programs, compiled on first use.
 #[derive(Default)]
-pub struct Program {
+pub(super) struct Program {
     /// The classes, and Kafka's classpath.
     compiled: OnceCell<(TempDir, String)>,
 }
@@ -53,7 +53,7 @@ impl Program {
     }
 
     /// Starts one of its classes.
-    pub fn start(&self, main: &str, arguments: &[String]) -> Result<Client, Failure> {
+    pub(super) fn start(&self, main: &str, arguments: &[String]) -> Result<Client, Failure> {
         let (classes, classpath) = self.compile()?;
         let mut process = Command::new("java")
             // Errors surface as exceptions, so logging is not needed.
@@ -80,7 +80,7 @@ impl Program {
 }
 
 /// A running client program, which is killed on drop.
-pub struct Client {
+pub(super) struct Client {
     process: Child,
     rows: ChildStdin,
     says: BufReader<ChildStdout>,
@@ -88,7 +88,7 @@ pub struct Client {
 
 impl Client {
     /// Runs this row in the program, and calls `count` at the start and end of the measured phase.
-    pub fn run<R: DeserializeOwned, T>(
+    pub(super) fn run<R: DeserializeOwned, T>(
         &mut self,
         row: &str,
         mut count: impl FnMut() -> T,

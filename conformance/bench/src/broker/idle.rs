@@ -18,7 +18,11 @@ const PRODUCERS: u16 = 8;
 const API_VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
 /// Measures commits with and without the idle connections.
-pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<Figure>, Failure> {
+pub(super) fn measure(
+    broker: &Broker,
+    program: &Program,
+    seconds: u16,
+) -> Result<Vec<Figure>, Failure> {
     let measured = Duration::from_secs(seconds.into());
     let workload = Workload {
         load: LoadArg::Commits,

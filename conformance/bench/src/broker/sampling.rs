@@ -12,17 +12,17 @@ use crate::args::{BrokerLoad, ClientArg};
 use fencepost_model::exit::Failure;
 
 /// The warm-up limit allows for this many rounds.
-pub const WARM_UP_ROUNDS: u32 = 12;
+pub(super) const WARM_UP_ROUNDS: u32 = 12;
 
 /// Runs workloads with either client.
-pub struct Sampler<'a> {
+pub(super) struct Sampler<'a> {
     program: &'a Program,
     /// One JVM serves all brokers, so each meets equally warm client code.
     java: Option<Client>,
 }
 
 impl<'a> Sampler<'a> {
-    pub fn new(program: &'a Program) -> Self {
+    pub(super) fn new(program: &'a Program) -> Self {
         Self {
             program,
             java: None,
@@ -30,7 +30,7 @@ impl<'a> Sampler<'a> {
     }
 
     /// For each workload, a row per broker. `report` receives them as they are measured.
-    pub fn compare(
+    pub(super) fn compare(
         &mut self,
         args: &BrokerLoad,
         brokers: &[Broker],
@@ -95,7 +95,7 @@ impl<'a> Sampler<'a> {
         })
     }
 
-    pub fn sample(
+    pub(super) fn sample(
         &mut self,
         broker: &Broker,
         workload: &Workload,

@@ -16,7 +16,7 @@ const MESSAGE_BYTES: usize = 256;
 const FILE_BYTES: u64 = 1 << 20;
 const SAMPLE: Duration = Duration::from_millis(500);
 
-pub fn measure(fsync: FsyncArg, samples: u16) -> Result<Figure, Failure> {
+pub(super) fn measure(fsync: FsyncArg, samples: u16) -> Result<Figure, Failure> {
     let samples: io::Result<Vec<_>> = (0..samples).map(|_| sample(fsync)).collect();
     let samples =
         samples.map_err(|error| Failure::Internal(format!("measuring the floor: {error}")))?;

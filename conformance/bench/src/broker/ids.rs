@@ -23,7 +23,11 @@ const TOPIC: &str = "ids";
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Measures commits per second with 100 and with 100,000 transactional IDs.
-pub fn measure(broker: &Broker, program: &Program, seconds: u16) -> Result<Vec<Figure>, Failure> {
+pub(super) fn measure(
+    broker: &Broker,
+    program: &Program,
+    seconds: u16,
+) -> Result<Vec<Figure>, Failure> {
     // The first record creates the topic.
     let mut first = program.start("Records", &[broker.address().to_string()])?;
     first.run::<Moved, _>(&format!("fill {TOPIC} 100 none 1"), || ())?;

@@ -18,7 +18,7 @@ struct RoundTrips {
 
 /// The measurement starts right after each partition has received a record, so with the default duration it includes the
 /// checkpoint that creates their segments.
-pub fn measure(
+pub(super) fn measure(
     broker: &mut Broker,
     program: &Program,
     seconds: u16,

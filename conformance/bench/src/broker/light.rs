@@ -6,9 +6,7 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use fencepost_wire::{
-    self, Batch, Connection, ErrorCode, Frame, InitProducerId, TransactionResult,
-};
+use fencepost_wire::{Batch, Connection, ErrorCode, Frame, InitProducerId, TransactionResult};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
@@ -32,7 +30,7 @@ const RETRIES: usize = 1_000;
 const BACKOFF: Duration = Duration::from_millis(1);
 
 /// Takes one sample. Also returns the broker's resource use before and after its measured phase.
-pub fn run(
+pub(super) fn run(
     broker: &Broker,
     workload: &Workload,
     timing: Timing,
@@ -177,7 +175,7 @@ impl Producer {
 
     fn commit(&mut self) -> Attempt<ErrorCode> {
         let coordinator = node(&mut self.nodes, self.coordinator)?;
-        let wire::EndTxnAnswer { error, producer } = coordinator.end_txn(
+        let fencepost_wire::EndTxnAnswer { error, producer } = coordinator.end_txn(
             5,
             &self.transactional_id,
             self.batch.producer,

@@ -6,7 +6,7 @@ const WINDOW: usize = 3;
 const STABLE_GAIN: f64 = 1.03;
 
 /// The nearest-rank percentile; `None` without values.
-pub fn percentile(values: &[f64], percent: usize) -> Option<f64> {
+pub(super) fn percentile(values: &[f64], percent: usize) -> Option<f64> {
     let rank = (values.len() * percent).div_ceil(100).saturating_sub(1);
     (!values.is_empty()).then(|| {
         *values
@@ -16,12 +16,12 @@ pub fn percentile(values: &[f64], percent: usize) -> Option<f64> {
     })
 }
 
-pub fn median(values: &[f64]) -> Option<f64> {
+pub(super) fn median(values: &[f64]) -> Option<f64> {
     percentile(values, 50)
 }
 
 /// Whether a series of throughputs has stopped rising.
-pub fn is_stable(rounds: &[f64]) -> bool {
+pub(super) fn is_stable(rounds: &[f64]) -> bool {
     let mut windows = rounds
         .rchunks_exact(WINDOW)
         .map(|it| it.iter().sum::<f64>());

@@ -14,7 +14,7 @@ const FLUSHES: &str = "fencepost_journal_flushes_total ";
 
 /// A broker's resource usage since it started. A field is `None` if the system does not report it.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Used {
+pub(super) struct Used {
     pub cpu_ms: Option<u64>,
     /// The bytes written by all processes to the disk that holds the temporary directory.
     pub disk_bytes: Option<u64>,
@@ -24,7 +24,7 @@ pub struct Used {
 
 impl Used {
     /// The sum over these processes, and over the metrics endpoints if there are any.
-    pub fn by(processes: impl Iterator<Item = Option<u32>>, metrics: &[SocketAddr]) -> Self {
+    pub(super) fn by(processes: impl Iterator<Item = Option<u32>>, metrics: &[SocketAddr]) -> Self {
         let cpu = |process: Option<u32>| {
             cpu_ms(&fs::read_to_string(format!("/proc/{}/stat", process?)).ok()?)
         };
@@ -38,7 +38,7 @@ impl Used {
     }
 }
 
-pub fn resident_bytes(process: u32) -> Option<u64> {
+pub(super) fn resident_bytes(process: u32) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let line = status.lines().find_map(|it| it.strip_prefix("VmRSS:"))?;
     let kibibytes: u64 = line.trim().strip_suffix(" kB")?.parse().ok()?;

@@ -10,13 +10,13 @@ use super::statistics::{median, percentile};
 use fencepost_model::numbers::count;
 
 /// Above the rows that are printed as they are measured.
-pub const HEAD: &str = "
+pub(super) const HEAD: &str = "
 | broker             | fsync | workload                     | commits/s |  p50 ms |  p99 ms |  CPU µs/txn |  fsyncs/txn |  bytes/txn | failed |
 |--------------------|-------|------------------------------|----------:|--------:|--------:|------------:|------------:|-----------:|-------:|
 ";
 
 /// The medians of one workload on one broker.
-pub fn line(row: &Row) -> String {
+pub(super) fn line(row: &Row) -> String {
     let median = &row.median;
     format!(
         "| {:<18} | {:<5} | {:<28} | {:>9.0} | {:>7} | {:>7} | {:>11} | {:>11} | {:>10} | {:>6} |\n",
@@ -45,7 +45,7 @@ fn workload(row: &Row) -> String {
 }
 
 /// A table per metric with a column per broker, from the rows of each workload.
-pub fn comparison(workloads: &[Vec<Row>]) -> String {
+pub(super) fn comparison(workloads: &[Vec<Row>]) -> String {
     let Some(brokers) = workloads.first() else {
         return String::new();
     };
@@ -113,7 +113,7 @@ pub fn comparison(workloads: &[Vec<Row>]) -> String {
 }
 
 /// The fail-over times of each cluster.
-pub fn failover(rows: &[(&str, Vec<Figure>)]) -> String {
+pub(super) fn failover(rows: &[(&str, Vec<Figure>)]) -> String {
     let columns = |figures: &[Figure]| -> Vec<_> {
         figures
             .iter()
@@ -182,7 +182,7 @@ fn spread(samples: &[f64]) -> String {
 }
 
 /// One figure of one broker.
-pub fn figure(figure: &Figure) -> String {
+pub(super) fn figure(figure: &Figure) -> String {
     format!(
         "{:<9} fsync={:<5} {}: {} {}\n",
         figure.broker,
@@ -194,7 +194,7 @@ pub fn figure(figure: &Figure) -> String {
 }
 
 /// Fencepost's measurements next to Kafka's.
-pub fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> String {
+pub(super) fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> String {
     let mut text = "\n| | Fencepost | Kafka | Kafka, tuned | Ratio to the better Kafka |\n|---|---|---|---|---|\n".to_owned();
     for own in figures.iter().filter(|it| it.broker == FENCEPOST) {
         let (key, unit) = (own.key(), own.unit);

@@ -7,7 +7,7 @@ use fencepost_model::exit::{Exit, Failure};
 use std::time::Instant;
 
 /// Runs the cases of `conform --profile mutation`, or with `--large` the default ones, on all CPU cores.
-pub fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let cases = if args.large { DEFAULT } else { MUTATION };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let row = fastest(args.repeats(), || {

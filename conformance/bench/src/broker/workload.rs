@@ -7,13 +7,13 @@ use serde::Deserialize;
 use crate::args::{BrokerLoad, ClientArg, LoadArg};
 
 /// The prefix of every topic and transactional ID, which `Commits.java` also uses.
-pub const PREFIX: &str = "commits-";
+pub(super) const PREFIX: &str = "commits-";
 /// A topic has at least this many partitions, so that single-partition transactions are spread out.
-pub const MIN_PARTITIONS: u16 = 10;
+pub(super) const MIN_PARTITIONS: u16 = 10;
 
 /// The client workload.
 #[derive(Clone, Copy, Debug)]
-pub struct Workload {
+pub(super) struct Workload {
     pub load: LoadArg,
     pub client: ClientArg,
     pub producers: u16,
@@ -25,7 +25,7 @@ pub struct Workload {
 
 impl Workload {
     /// The workloads of a `--load`; none if it is not measured in interleaved samples.
-    pub fn all(load: LoadArg, args: &BrokerLoad) -> Vec<Self> {
+    pub(super) fn all(load: LoadArg, args: &BrokerLoad) -> Vec<Self> {
         use LoadArg::*;
         let first = Self {
             load,
@@ -52,7 +52,7 @@ impl Workload {
     }
 
     /// The name of the output topic, and its number of partitions.
-    pub fn topic(&self) -> (String, u16) {
+    pub(super) fn topic(&self) -> (String, u16) {
         let partitions = self.partitions.max(MIN_PARTITIONS);
         (
             format!("{PREFIX}{}-{partitions}", self.load.name()),
@@ -63,14 +63,14 @@ impl Workload {
 
 /// The phases of a sample, which begin once the clients are connected.
 #[derive(Clone, Copy, Debug)]
-pub struct Timing {
+pub(super) struct Timing {
     pub ramp_up: Duration,
     pub measured: Duration,
 }
 
 /// The client-side results of the measured phase.
 #[derive(Debug, Deserialize)]
-pub struct Observed {
+pub(super) struct Observed {
     pub commits: u64,
     /// Transactions that did not commit, whatever the reason.
     pub failed: u64,
@@ -83,7 +83,7 @@ pub struct Observed {
 
 impl Observed {
     /// Commits per second.
-    pub fn rate(&self) -> f64 {
+    pub(super) fn rate(&self) -> f64 {
         self.commits as f64 / self.seconds
     }
 }

@@ -20,14 +20,14 @@ const COMPRESSIONS: [&str; 2] = ["none", "lz4"];
 
 /// The result of one run of the client.
 #[derive(Debug, Deserialize)]
-pub struct Moved {
+pub(super) struct Moved {
     records: u64,
     seconds: f64,
 }
 
 impl Moved {
     /// Records per second.
-    pub fn rate(&self) -> f64 {
+    pub(super) fn rate(&self) -> f64 {
         self.records as f64 / self.seconds.max(1e-9)
     }
 }
@@ -40,7 +40,7 @@ fn workloads() -> impl Iterator<Item = (u32, &'static str)> {
 }
 
 /// Warms up each broker with its client, then takes interleaved samples of each workload.
-pub fn measure(
+pub(super) fn measure(
     brokers: &[Broker],
     program: &Program,
     args: &BrokerLoad,
