@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use fencepost_model::address::DEFAULT_ADDRESS;
 use fencepost_model::args::help::example;
-use fencepost_model::args::{Own, RulesArg, time};
+use fencepost_model::args::{RulesArg, UserInputs, time};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ pub struct Explore {
     pub rules: Option<RulesArg>,
     /// A custom scenario and rules.
     #[command(flatten)]
-    pub own: Own,
+    pub inputs: UserInputs,
     /// Enable this mutant, and open its counterexample if it has one.
     #[arg(long, value_name = "ID")]
     pub mutant: Option<String>,

@@ -7,7 +7,7 @@ use fencepost_model::address;
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{Trace, replay};
 use fencepost_model::{builtin_traces, select};
 use fencepost_spec::trace::Expect;
@@ -40,7 +40,7 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         None => "/".to_owned(),
         Some((target, Ok(run))) => address::end_of(target, &run.choices),
         Some((_, Err(error))) => {
-            Failure::told(&error.to_string());
+            Failure::print_message(&error.to_string());
             return Ok(Exit::Finding);
         }
     };
@@ -54,9 +54,9 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         }),
     };
     if json {
-        say_json(true, &opened)?;
+        print_json(true, &opened)?;
     } else {
-        say(&format!("Open {}\nPress Ctrl-C to stop.\n", opened.url))?;
+        print_text(&format!("Open {}\nPress Ctrl-C to stop.\n", opened.url))?;
     }
     let traces = args.traces.clone();
     serve(
@@ -73,13 +73,13 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
 /// The trace to open, which is empty for a scenario alone; `None` for the start page.
 fn trace(args: &Explore) -> Result<Option<Trace>, Failure> {
     let usage = |message: &str| Err(Failure::Usage(message.to_owned()));
-    let has_options = args.rules.is_some() || args.at.is_some() || !args.own.changes.is_empty();
+    let has_options = args.rules.is_some() || args.at.is_some() || !args.inputs.changes.is_empty();
     let is_trace = |name: &str| {
         let is_scenario = model::built_in(name).is_some() || select::is_known(name);
         !is_scenario
             && (Path::new(name).is_file() || builtin_traces::find(Path::new(name)).is_some())
     };
-    let scenario = match (args.target.as_deref(), args.own.entries()?.as_slice()) {
+    let scenario = match (args.target.as_deref(), args.inputs.entries()?.as_slice()) {
         (Some(name), []) if is_trace(name) => {
             if has_options || args.mutant.is_some() {
                 return usage(
@@ -97,7 +97,7 @@ fn trace(args: &Explore) -> Result<Option<Trace>, Failure> {
         (None, [entry]) => Some(entry.word()),
         (_, _) => return usage("more than one scenario; expected one"),
     };
-    let target = target(args, scenario)?.with_settings(&args.own.settings()?)?;
+    let target = target(args, scenario)?.with_settings(&args.inputs.settings()?)?;
     let of_mutant = target
         .mutant
         .and(target.expected_violations().first().copied());

@@ -48,7 +48,7 @@ struct Front {
 
 type Shared = State<Arc<Front>>;
 /// A scenario, rules and a mutant, as an address names them.
-type Words = (String, String, String);
+type Segments = (String, String, String);
 
 /// Listens on a loopback address.
 ///
@@ -134,7 +134,7 @@ async fn asset(Path(name): Path<String>) -> Result<Response, Problem> {
 }
 
 /// A model's page needs a trailing slash, because stateright's script requests relative URLs.
-async fn to_folder(Path(words): Path<Words>) -> Result<Redirect, Problem> {
+async fn to_folder(Path(words): Path<Segments>) -> Result<Redirect, Problem> {
     Ok(Redirect::permanent(&address::page(named(&words)?)))
 }
 
@@ -148,7 +148,7 @@ struct Opened {
 
 async fn model(
     State(front): Shared,
-    Path(words): Path<Words>,
+    Path(words): Path<Segments>,
     Query(opened): Query<Opened>,
 ) -> Result<Response, Problem> {
     let model = named(&words)?;
@@ -191,7 +191,7 @@ async fn behind(
         _ => return Err(Problem::nothing("stateright's Explorer has no such page.")),
     };
     // Use a separate task: this one is cancelled if its client disconnects, which would terminate stateright's server.
-    let answer = tokio::spawn(async move { front.models.ask(model, &format!("/{asked}")).await });
+    let answer = tokio::spawn(async move { front.models.get(model, &format!("/{asked}")).await });
     let answer = answer.await.map_err(Problem::internal)??;
     if !answer.status.is_success() {
         let why = String::from_utf8_lossy(&answer.body).into_owned();
@@ -291,6 +291,6 @@ async fn blocking<T: Send + 'static>(
     Ok(result.map_err(Problem::internal)??)
 }
 
-fn named((scenario, rules, mutant): &Words) -> Result<Target, Problem> {
+fn named((scenario, rules, mutant): &Segments) -> Result<Target, Problem> {
     Ok(address::target(scenario, rules, mutant)?)
 }

@@ -4,6 +4,7 @@
 #![doc(hidden)]
 #![warn(unreachable_pub)]
 
+mod adapter;
 mod args;
 mod assets;
 mod counterexample;
@@ -14,7 +15,6 @@ mod model_server;
 mod models;
 mod pages;
 mod saved;
-mod shown;
 mod tour;
 
 pub use args::{Command, Explore, ServeModel};

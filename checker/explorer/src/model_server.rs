@@ -1,10 +1,10 @@
 //! Runs stateright's server for one model in a separate process, because that server cannot switch models, panics if its bind
 //! fails, and can be terminated by an ill-timed client disconnect.
 
-use super::shown::Shown;
+use super::adapter::Adapter;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{Model, Target, with_model};
-use fencepost_model::output::say;
+use fencepost_model::output::print_text;
 use stateright::Model as _;
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -15,7 +15,7 @@ use std::time::Duration;
 /// The number of ports to try. Another process can take a port between its selection and the bind.
 const TRIES: usize = 8;
 /// The number of readiness probes for a new server, and the pause between them.
-const ASKED: usize = 500;
+const PROBES: usize = 500;
 const PAUSE: Duration = Duration::from_millis(10);
 /// The response timeout.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -26,12 +26,12 @@ pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
     let started = with_model!(target, |model| start(
-        &Shown::new(model, target.title()),
+        &Adapter::new(model, target.title()),
         free_address
     ));
     drop(panic::take_hook());
     let (address, server) = started?;
-    say(&format!("{address}\n"))?;
+    print_text(&format!("{address}\n"))?;
     thread::spawn(move || {
         // It returns only by a panic. The front starts another process when it next needs one.
         let _ = server.join();
@@ -48,7 +48,7 @@ fn free_address() -> io::Result<SocketAddr> {
 
 /// Starts stateright's server on an address from `pick`, retrying if it is in use. Returns once the server is listening.
 fn start(
-    shown: &Shown<impl Model>,
+    shown: &Adapter<impl Model>,
     mut pick: impl FnMut() -> io::Result<SocketAddr>,
 ) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
     for _ in 0..TRIES {
@@ -65,14 +65,14 @@ fn start(
 }
 
 /// Whether this server, and not another process, serves the port. It draws a chart for its response, which identifies it.
-fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown<impl Model>) -> bool {
-    for _ in 0..ASKED {
+fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Adapter<impl Model>) -> bool {
+    for _ in 0..PROBES {
         thread::sleep(PAUSE);
         if server.is_finished() {
             return false;
         }
         // This fails if nothing is listening yet, or if an unrelated process is.
-        let _ = ask(address);
+        let _ = get(address);
         if shown.has_drawn() {
             return true;
         }
@@ -81,7 +81,7 @@ fn listens(address: SocketAddr, server: &JoinHandle<()>, shown: &Shown<impl Mode
 }
 
 /// Requests the initial states, and waits for the response.
-fn ask(address: SocketAddr) -> io::Result<()> {
+fn get(address: SocketAddr) -> io::Result<()> {
     let mut server = TcpStream::connect(address)?;
     server.set_read_timeout(Some(TIMEOUT))?;
     server.write_all(b"GET /.states/ HTTP/1.0\r\n\r\n")?;
@@ -98,7 +98,7 @@ mod tests {
     #[test]
     fn startup_retries_on_another_port_if_the_bind_fails() {
         let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
-        let shown = || Shown::new(run::world(run, None), String::new());
+        let shown = || Adapter::new(run::world(run, None), String::new());
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let taken_at = taken.local_addr().expect("a bound socket has an address");
         let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];

@@ -18,16 +18,16 @@ use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
 /// The time limit for a new process to report its address.
-const STARTED_WITHIN: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// The response timeout.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum response size, in bytes.
-const LONGEST_ANSWER: usize = 256 << 20;
+const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// The open models, the most recently used last.
 pub(crate) struct Models {
     program: PathBuf,
-    most: usize,
+    capacity: usize,
     idle: Duration,
     opened: Mutex<Vec<Opened>>,
 }
@@ -35,7 +35,7 @@ pub(crate) struct Models {
 struct Opened {
     name: [String; 3],
     process: Arc<OnceCell<Process>>,
-    asked: Instant,
+    last_used: Instant,
 }
 
 /// A running server; the process ends when this is dropped, or when the program is gone.
@@ -46,7 +46,7 @@ struct Process {
 }
 
 /// A response from a model's server.
-pub(crate) struct Answer {
+pub(crate) struct ModelResponse {
     /// Its status.
     pub status: StatusCode,
     /// Its body.
@@ -58,12 +58,12 @@ impl Models {
     ///
     /// # Errors
     /// [`Failure::Internal`] if the path of the current executable is unavailable.
-    pub(crate) fn new(most: usize, idle: Duration) -> Result<Self, Failure> {
+    pub(crate) fn new(capacity: usize, idle: Duration) -> Result<Self, Failure> {
         let program = std::env::current_exe()
             .map_err(|error| internal("cannot locate the fencepost executable", &error))?;
         Ok(Self {
             program,
-            most,
+            capacity,
             idle,
             opened: Mutex::default(),
         })
@@ -74,25 +74,25 @@ impl Models {
     ///
     /// # Errors
     /// [`Failure::Internal`] if the server does not start or does not respond.
-    pub(crate) async fn ask(&self, model: Target, path: &str) -> Result<Answer, Failure> {
-        match self.ask_opened(model, path).await {
-            Err(_) => self.ask_opened(model, path).await,
-            answer => answer,
+    pub(crate) async fn get(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
+        match self.get_once(model, path).await {
+            Err(_) => self.get_once(model, path).await,
+            response => response,
         }
     }
 
-    async fn ask_opened(&self, model: Target, path: &str) -> Result<Answer, Failure> {
+    async fn get_once(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
         let cell = self.cell(model);
         let start = || Process::start(&self.program, model);
-        let answer = match cell.get_or_try_init(start).await {
-            Ok(process) => process.ask(path).await,
+        let response = match cell.get_or_try_init(start).await {
+            Ok(process) => process.get(path).await,
             Err(failure) => Err(failure),
         };
-        if answer.is_err() {
+        if response.is_err() {
             self.lock()
                 .retain(|open| !Arc::ptr_eq(&open.process, &cell));
         }
-        answer
+        response
     }
 
     /// Returns the slot of a model's process, and marks it most recently used. Evicts the least recently used if the pool is
@@ -105,9 +105,9 @@ impl Models {
         opened.push(Opened {
             name,
             process: Arc::clone(&process),
-            asked: Instant::now(),
+            last_used: Instant::now(),
         });
-        let too_many = opened.len().saturating_sub(self.most);
+        let too_many = opened.len().saturating_sub(self.capacity);
         opened.drain(..too_many);
         process
     }
@@ -117,7 +117,8 @@ impl Models {
         let pause = (self.idle / 4).clamp(Duration::from_millis(50), Duration::from_secs(10));
         loop {
             tokio::time::sleep(pause).await;
-            self.lock().retain(|open| open.asked.elapsed() < self.idle);
+            self.lock()
+                .retain(|open| open.last_used.elapsed() < self.idle);
         }
     }
 
@@ -142,14 +143,14 @@ impl Process {
             .spawn();
         let mut child =
             spawned.map_err(|error| internal("cannot start the model server process", &error))?;
-        let (Some(lifeline), Some(says)) = (child.stdin.take(), child.stdout.take()) else {
+        let (Some(lifeline), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(Failure::Internal(
                 "the child process has no pipes".to_owned(),
             ));
         };
-        let mut lines = BufReader::new(says).lines();
-        let said = timeout(STARTED_WITHIN, lines.next_line()).await;
-        let address = said.ok().and_then(Result::ok).flatten();
+        let mut lines = BufReader::new(stdout).lines();
+        let first_line = timeout(START_TIMEOUT, lines.next_line()).await;
+        let address = first_line.ok().and_then(Result::ok).flatten();
         let address = address.and_then(|line| line.parse().ok());
         let address = address
             .ok_or_else(|| Failure::Internal("stateright's server did not start".to_owned()))?;
@@ -160,26 +161,26 @@ impl Process {
         })
     }
 
-    async fn ask(&self, path: &str) -> Result<Answer, Failure> {
-        let no_answer = |why: &dyn std::fmt::Display| internal("stateright's server", why);
+    async fn get(&self, path: &str) -> Result<ModelResponse, Failure> {
+        let failed = |why: &dyn std::fmt::Display| internal("stateright's server", why);
         let request = Request::get(format!("http://{}{path}", self.address))
             .header(header::CONNECTION, "close")
             .body(Body::empty())
-            .map_err(|error| no_answer(&error))?;
+            .map_err(|error| failed(&error))?;
         let client = Client::builder(TokioExecutor::new())
             .pool_max_idle_per_host(0)
             .build_http();
-        let answered = async {
-            let answer = client.request(request).await.map_err(|e| no_answer(&e))?;
-            let (parts, body) = answer.into_parts();
-            let body = to_bytes(Body::new(body), LONGEST_ANSWER).await;
-            Ok(Answer {
+        let request_done = async {
+            let response = client.request(request).await.map_err(|e| failed(&e))?;
+            let (parts, body) = response.into_parts();
+            let body = to_bytes(Body::new(body), MAX_RESPONSE_BYTES).await;
+            Ok(ModelResponse {
                 status: parts.status,
-                body: body.map_err(|error| no_answer(&error))?,
+                body: body.map_err(|error| failed(&error))?,
             })
         };
-        let answer = timeout(ANSWERED_WITHIN, answered).await;
-        answer.unwrap_or_else(|_| Err(no_answer(&"timed out")))
+        let response = timeout(RESPONSE_TIMEOUT, request_done).await;
+        response.unwrap_or_else(|_| Err(failed(&"timed out")))
     }
 }
 

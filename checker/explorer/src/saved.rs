@@ -9,8 +9,8 @@ use std::path::{Component, Path, PathBuf};
 /// The maximum directory depth to scan.
 const DEEPEST: usize = 6;
 /// The limits on directory entries scanned and on traces listed.
-const MOST_ENTRIES: usize = 20_000;
-const MOST_TRACES: usize = 2_000;
+const MAX_ENTRIES: usize = 20_000;
+const MAX_TRACES: usize = 2_000;
 
 /// A folder with traces, at any depth.
 #[derive(Clone, Debug)]
@@ -51,7 +51,7 @@ impl Saved {
                 .collect();
         }
         names.sort();
-        names.truncate(MOST_TRACES);
+        names.truncate(MAX_TRACES);
         let listed = names.into_iter().map(|name| {
             let path = self.folder.join(&name);
             Listed::new(name, path)
@@ -84,7 +84,7 @@ impl Saved {
             // An unreadable directory is treated as empty.
             for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
                 seen += 1;
-                if seen > MOST_ENTRIES {
+                if seen > MAX_ENTRIES {
                     return names;
                 }
                 let (Ok(kind), Ok(own)) = (entry.file_type(), entry.file_name().into_string())
@@ -94,7 +94,7 @@ impl Saved {
                 let name = format!("{prefix}{own}");
                 if kind.is_file() && own.ends_with(".trace") {
                     names.push(name);
-                } else if kind.is_dir() && depth < DEEPEST && worth_a_look(&own) {
+                } else if kind.is_dir() && depth < DEEPEST && may_hold_traces(&own) {
                     folders.push((entry.path(), format!("{name}/"), depth + 1));
                 }
             }
@@ -103,7 +103,7 @@ impl Saved {
     }
 }
 
-fn worth_a_look(folder: &str) -> bool {
+fn may_hold_traces(folder: &str) -> bool {
     !folder.starts_with('.') && !matches!(folder, "target" | "node_modules")
 }
 

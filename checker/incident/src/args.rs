@@ -1,7 +1,7 @@
 //! The arguments of `fencepost explain`.
 
 use clap::Args;
-use fencepost_model::args::{Limits, Own, RulesArg};
+use fencepost_model::args::{Limits, RulesArg, UserInputs};
 use std::path::PathBuf;
 
 /// `fencepost explain`.
@@ -17,7 +17,7 @@ pub struct Explain {
     pub rules: RulesArg,
     /// Custom scenarios and rules.
     #[command(flatten)]
-    pub own: Own,
+    pub inputs: UserInputs,
     /// The search limits; by default 50,000 states per scenario.
     #[command(flatten)]
     pub limits: Limits,

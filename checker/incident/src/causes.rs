@@ -18,9 +18,9 @@ pub(crate) struct Cause {
     /// The distinct faults injected.
     pub faults: Vec<Fault>,
     /// The total number of fault injections.
-    strikes: u32,
+    injections: u32,
     /// Whether a second instance of a transactional ID starts.
-    pub has_rival: bool,
+    pub has_second_instance: bool,
 }
 
 /// The result of a search for causes.
@@ -37,7 +37,7 @@ pub(crate) struct Causes {
 
 /// The evidence about the producers in a file, used to rule out runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct Constraints {
     /// Some producers use two-phase commit.
     pub two_phase: bool,
     /// All producers have transactional IDs.
@@ -52,7 +52,7 @@ pub struct Seen {
     pub without: Vec<Fault>,
 }
 
-impl Seen {
+impl Constraints {
     /// The run restricted to what the evidence allows; `None` if it is ruled out entirely.
     fn possible(&self, run: Run) -> Option<Run> {
         let ids = ids(run);
@@ -78,17 +78,17 @@ impl Seen {
 pub(crate) fn causes(
     condition: &Condition,
     runs: impl Iterator<Item = Run>,
-    seen: &Seen,
+    seen: &Constraints,
     limits: &Limits,
     progress: bool,
 ) -> Result<Causes, Failure> {
     let mut all = Causes::default();
     let runs = runs.filter_map(|run| seen.possible(run));
     for runs in by_likelihood(runs, seen.two_phase) {
-        let mut is_rivals = false;
+        let mut needs_second_instance = false;
         for run in runs {
             let known: Vec<_> = ids(run).into_iter().flatten().collect();
-            if is_rivals && is_twice(&known) {
+            if needs_second_instance && is_twice(&known) {
                 continue;
             }
             let (report, found) = search(condition, &[run], limits, progress)?;
@@ -97,13 +97,13 @@ pub(crate) fn causes(
             all.incomplete.extend(report.incomplete.iter().cloned());
             let Some(found) = found else { continue };
             let cause = cause(report, found);
-            let needs_nothing = cause.strikes == 0;
-            let is_seen = !cause.has_rival || seen.shared;
+            let needs_nothing = cause.injections == 0;
+            let is_seen = !cause.has_second_instance || seen.shared;
             all.add(cause);
-            if is_seen && (needs_nothing || is_rivals) {
+            if is_seen && (needs_nothing || needs_second_instance) {
                 return Ok(all);
             }
-            is_rivals |= needs_nothing;
+            needs_second_instance |= needs_nothing;
         }
         if !all.causes.is_empty() {
             break;
@@ -115,11 +115,11 @@ pub(crate) fn causes(
 impl Causes {
     fn add(&mut self, cause: Cause) {
         self.causes.push(cause);
-        let odds = |it: &Cause| (it.strikes, it.found.way.actions.len());
+        let odds = |it: &Cause| (it.injections, it.found.way.actions.len());
         self.causes.sort_by_key(odds);
         let mut known = Vec::new();
         self.causes.retain(|it| {
-            let kind = (it.faults.clone(), it.has_rival);
+            let kind = (it.faults.clone(), it.has_second_instance);
             let is_new = !known.contains(&kind);
             known.push(kind);
             is_new
@@ -129,9 +129,9 @@ impl Causes {
 
 fn cause(report: Report, found: Found) -> Cause {
     Cause {
-        faults: found.strikes().map(|(fault, _)| fault).collect(),
-        strikes: found.strikes().map(|(_, times)| u32::from(times)).sum(),
-        has_rival: has_rival(&found),
+        faults: found.injections().map(|(fault, _)| fault).collect(),
+        injections: found.injections().map(|(_, times)| u32::from(times)).sum(),
+        has_second_instance: has_second_instance(&found),
         report,
         found,
     }
@@ -149,7 +149,7 @@ fn is_twice(ids: &[TransactionalId]) -> bool {
 }
 
 /// Whether several instances of one transactional ID start in the trace.
-fn has_rival(found: &Found) -> bool {
+fn has_second_instance(found: &Found) -> bool {
     let ids = ids(found.run);
     let started = found.way.actions.iter().filter_map(|action| match action {
         Action::Start(producer) => *ids.get(usize::from(producer.0))?,

@@ -2,11 +2,11 @@
 
 use crate::args::Explain;
 use crate::causes::{Cause, Causes, causes};
-use crate::evidence::{Clues, Evidence, Open, Rejection, printable};
-use fencepost_model::commands::find::{runs, told};
+use crate::evidence::{Evidence, Open, Query, Rejection, printable};
+use fencepost_model::commands::find::{result_text, runs};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
-use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::reachability::Report;
 use fencepost_spec::ask::Condition;
 use fencepost_spec::fault::Fault;
@@ -32,7 +32,7 @@ struct Explained {
     /// The number of IDs and partitions omitted from the query in favour of more severe ones.
     left_out: usize,
     /// The most likely trace for each rule set, if any.
-    ways: Vec<Way>,
+    ways: Vec<Explanation>,
     /// Notes on the model's limitations.
     notes: Vec<String>,
     /// The state limit of each run.
@@ -40,7 +40,7 @@ struct Explained {
 }
 
 #[derive(Serialize)]
-struct Way {
+struct Explanation {
     #[serde(flatten)]
     report: Report,
     /// The faults in the trace.
@@ -54,7 +54,7 @@ struct Other {
     faults: Vec<&'static str>,
     /// A human-readable description of the faults.
     #[serde(skip)]
-    wrong: String,
+    faults_text: String,
     scenario: &'static str,
     steps: usize,
     says: &'static str,
@@ -81,10 +81,10 @@ pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> 
         ..Explained::default()
     };
     text.extend(report.notes.iter().map(|it| format!("{it}\n")));
-    let exit = match evidence.clues {
-        Ok(clues) => {
-            search(args, &clues, progress, &mut report, &mut text)?;
-            conclude(&clues, &mut report, &mut text)
+    let exit = match evidence.query {
+        Ok(query) => {
+            search(args, &query, progress, &mut report, &mut text)?;
+            conclude(&query, &mut report, &mut text)
         }
         Err(all_clear) => {
             text = format!("{all_clear}\n");
@@ -93,8 +93,8 @@ pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> 
         }
     };
     match json {
-        true => say_json(exit == Exit::AsExpected, &report)?,
-        false => say(&text)?,
+        true => print_json(exit == Exit::AsExpected, &report)?,
+        false => print_text(&text)?,
     }
     Ok(exit)
 }
@@ -102,19 +102,19 @@ pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> 
 /// Searches each rule set for the first of the conditions that it can reach.
 fn search(
     args: &Explain,
-    clues: &Clues,
+    query: &Query,
     progress: bool,
     report: &mut Explained,
     text: &mut String,
 ) -> Result<(), Failure> {
-    let conditions = clues.conditions()?;
+    let conditions = query.conditions()?;
     let mut limits = args.limits.clone();
     if !limits.bound_anything() {
         limits.max_states = Some(STATES);
     }
     report.max_states = limits.max_states;
-    report.names = clues.names();
-    report.left_out = clues.left_out();
+    report.names = query.names();
+    report.left_out = query.left_out();
     let _ = writeln!(text, "\n{}", bold("Possible causes in the model"));
     text.extend(report.names.iter().map(|it| printable(it) + "\n"));
     if report.left_out > 0 {
@@ -124,13 +124,13 @@ fn search(
             report.left_out
         );
     }
-    let all = runs(&args.scenarios, args.rules, &args.own)?;
+    let all = runs(&args.scenarios, args.rules, &args.inputs)?;
     for set in args.rules.sets() {
         let runs = all.iter().copied().filter(|(_, rules)| *rules == set);
         if runs.clone().next().is_none() {
             continue;
         }
-        let find = |condition| causes(condition, runs.clone(), clues.seen(), &limits, progress);
+        let find = |condition| causes(condition, runs.clone(), query.seen(), &limits, progress);
         let (mut condition, mut found) = (&conditions[0], find(&conditions[0])?);
         for narrower in &conditions[1..] {
             if found.causes.is_empty()
@@ -147,12 +147,14 @@ fn search(
             }
         }
         let _ = write!(text, "\n{}: ", set.name());
-        report.ways.push(way(condition, found, args.verbose, text));
+        report
+            .ways
+            .push(explanation(condition, found, args.verbose, text));
     }
     Ok(())
 }
 
-fn conclude(clues: &Clues, report: &mut Explained, text: &mut String) -> Exit {
+fn conclude(query: &Query, report: &mut Explained, text: &mut String) -> Exit {
     let any = |test: fn(&Report) -> bool| report.ways.iter().any(|way| test(&way.report));
     let (exit, verdict) = if any(|it| it.steps.is_some()) {
         (Exit::AsExpected, None)
@@ -161,8 +163,8 @@ fn conclude(clues: &Clues, report: &mut Explained, text: &mut String) -> Exit {
     } else {
         (Exit::Finding, Some(NOT_FOUND))
     };
-    let stuck = (verdict.is_some() && clues.lasts()).then_some(STUCK);
-    for note in [clues.is_overdue().then_some(OVERDUE), verdict, stuck]
+    let stuck = (verdict.is_some() && query.lasts()).then_some(STUCK);
+    for note in [query.is_overdue().then_some(OVERDUE), verdict, stuck]
         .into_iter()
         .flatten()
     {
@@ -180,12 +182,17 @@ fn conclude(clues: &Clues, report: &mut Explained, text: &mut String) -> Exit {
 }
 
 /// Appends the most likely trace to `text`, and returns it with the alternative causes.
-fn way(condition: &Condition, all: Causes, verbose: bool, text: &mut String) -> Way {
+fn explanation(
+    condition: &Condition,
+    all: Causes,
+    verbose: bool,
+    text: &mut String,
+) -> Explanation {
     let mut causes = all.causes.into_iter();
     let first = causes.next();
     let others: Vec<Other> = causes.map(|it| other(&it)).collect();
     let faults = first.as_ref().map_or_else(Vec::new, |it| names(&it.faults));
-    let wrong = first.as_ref().map(wrong);
+    let faults_text = first.as_ref().map(faults_text);
     let (found, report) = match first {
         Some(first) => (Some(first.found), first.report),
         None => (None, Report::empty(condition)),
@@ -196,21 +203,21 @@ fn way(condition: &Condition, all: Causes, verbose: bool, text: &mut String) -> 
         incomplete: all.incomplete,
         ..report
     };
-    *text += &told(&report, found.as_ref(), verbose);
-    if let Some(wrong) = wrong {
-        let _ = writeln!(text, "  Faults:  {wrong}");
+    *text += &result_text(&report, found.as_ref(), verbose);
+    if let Some(faults_text) = faults_text {
+        let _ = writeln!(text, "  Faults:  {faults_text}");
     }
     for it in others.iter().take(OTHERS) {
         let _ = writeln!(
             text,
             "      or:  {} ({}, {}: {})",
-            it.wrong,
+            it.faults_text,
             it.scenario,
             several(it.steps, "step"),
             it.says
         );
     }
-    Way {
+    Explanation {
         report,
         faults,
         others,
@@ -222,13 +229,13 @@ fn names(faults: &[Fault]) -> Vec<&'static str> {
 }
 
 /// Describes the faults in a trace.
-fn wrong(cause: &Cause) -> String {
-    const RIVAL: &str = "another instance takes over the transactional ID";
+fn faults_text(cause: &Cause) -> String {
+    const SECOND_INSTANCE: &str = "another instance takes over the transactional ID";
     let faults = names(&cause.faults).join(", ");
-    match (faults.is_empty(), cause.has_rival) {
-        (true, true) => format!("none; {RIVAL}"),
+    match (faults.is_empty(), cause.has_second_instance) {
+        (true, true) => format!("none; {SECOND_INSTANCE}"),
         (true, false) => "none; normal operation reaches this state".to_owned(),
-        (false, true) => format!("{faults}, and {RIVAL}"),
+        (false, true) => format!("{faults}, and {SECOND_INSTANCE}"),
         (false, false) => faults,
     }
 }
@@ -237,7 +244,7 @@ fn other(cause: &Cause) -> Other {
     let scenario = cause.found.run.0;
     Other {
         faults: names(&cause.faults),
-        wrong: wrong(cause),
+        faults_text: faults_text(cause),
         scenario: scenario.name,
         steps: cause.found.way.actions.len(),
         says: scenario.says,

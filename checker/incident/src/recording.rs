@@ -64,7 +64,7 @@ impl Recording {
                     self.cut_off = true;
                     Ok(None)
                 }
-                Err(error) => Err(self.wrong(&bytes, &error)),
+                Err(error) => Err(self.parse_failure(&bytes, &error)),
             };
         }
     }
@@ -74,7 +74,7 @@ impl Recording {
         self.cut_off.then_some(self.line)
     }
 
-    fn wrong(&self, line: &[u8], error: &serde_json::Error) -> Failure {
+    fn parse_failure(&self, line: &[u8], error: &serde_json::Error) -> Failure {
         let shown = self.path.display();
         if begins_trace(&String::from_utf8_lossy(line)) {
             return Failure::Usage(format!(

@@ -102,8 +102,8 @@ impl Failure {
         expected: impl IntoIterator<Item = &'a str>,
     ) -> Self {
         let known: Vec<_> = expected.into_iter().collect();
-        let expected = match meant(name, &known) {
-            Some(meant) => format!("did you mean `{meant}`?"),
+        let expected = match closest(name, &known) {
+            Some(closest) => format!("did you mean `{closest}`?"),
             None => format!("expected one of {}", known.join(", ")),
         };
         Self::Unknown {
@@ -124,12 +124,12 @@ impl Failure {
     }
 
     /// Prints it on stderr, for a command that continues afterwards.
-    pub fn tell(&self) {
-        Self::told(&self.to_string());
+    pub fn print(&self) {
+        Self::print_message(&self.to_string());
     }
 
     /// Prints an error message on stderr.
-    pub fn told(message: &str) {
+    pub fn print_message(message: &str) {
         progress::clear();
         // If stderr is closed, the exit code still reports the failure.
         let _ = writeln!(io::stderr(), "error: {message}");
@@ -149,12 +149,12 @@ pub fn abbreviated(message: &str) -> String {
 }
 
 /// The closest match for a misspelt name, if it is close enough. Short IDs are all similar to each other.
-pub fn meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+pub fn closest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     // Edit distance is quadratic, and no known name is nearly this long.
     let name = name[..name.floor_char_boundary(200)].to_lowercase();
-    let slips = |other: &str| strsim::damerau_levenshtein(&name, &other.to_lowercase());
-    let nearest = known.iter().min_by_key(|other| slips(other))?;
-    let near = name.len() > 3 && slips(nearest) <= name.len().div_ceil(4);
+    let distance = |other: &str| strsim::damerau_levenshtein(&name, &other.to_lowercase());
+    let nearest = known.iter().min_by_key(|other| distance(other))?;
+    let near = name.len() > 3 && distance(nearest) <= name.len().div_ceil(4);
     near.then_some(*nearest)
 }
 
@@ -174,7 +174,7 @@ mod tests {
             ("nosuch", None),
             ("M00", None),
         ] {
-            assert_eq!(meant(name, &known), expected, "{name}");
+            assert_eq!(closest(name, &known), expected, "{name}");
         }
     }
 }

@@ -25,7 +25,7 @@ pub fn is_scenario(text: &str) -> bool {
 }
 
 /// A hint on how to pass a scenario file.
-pub fn scenario_goes(path: &Path) -> String {
+pub fn scenario_hint(path: &Path) -> String {
     let path = path.display();
     format!(
         "{path} is a scenario: run `{} check --scenario {path}`; find, explore, explain and coverage also accept --scenario",
@@ -53,7 +53,7 @@ const PACKED: [(&[u8], &str); 5] = [
 ];
 
 /// If these bytes start a binary file, describes it and how to convert it to text.
-pub fn no_text(start: &[u8]) -> Option<String> {
+pub fn binary_hint(start: &[u8]) -> Option<String> {
     if let Some((_, tool)) = PACKED.iter().find(|(mark, _)| start.starts_with(mark)) {
         return Some(format!(
             "it is compressed; decompress it with `{tool} FILE`"

@@ -18,11 +18,11 @@ pub(crate) struct Row {
     /// Why they never interact.
     apart: Option<&'static str>,
     /// The properties that the pair violates and neither fault violates alone.
-    breaks: Vec<Broken>,
+    breaks: Vec<Violated>,
 }
 
 #[derive(Debug, Serialize)]
-struct Broken {
+struct Violated {
     run: String,
     properties: Vec<&'static str>,
     why: Vec<&'static str>,
@@ -40,7 +40,7 @@ impl Row {
             .meets
             .iter()
             .map(|(cast, rules)| run(cast.name(), *rules));
-        let broken = |news: &News| Broken {
+        let broken = |news: &News| Violated {
             run: run(news.cast.name(), news.rules),
             properties: news.breaks.iter().map(|id| id.name()).collect(),
             why: why(square, news),
@@ -106,7 +106,7 @@ pub(crate) fn text() -> String {
     }
     text += "\n. no new violation   1, 2 a new violation under that transaction.version   * under both\nu in an upgrade from 1 \
      to 2   - the faults cannot interact   Last cell of a row: the fault alone\n";
-    text + &apart() + &broken(&squares)
+    text + &apart() + &violations(&squares)
 }
 
 fn apart() -> String {
@@ -125,7 +125,7 @@ fn apart() -> String {
 }
 
 /// The violations caused by fault pairs, grouped by reason.
-fn broken(squares: &[Square]) -> String {
+fn violations(squares: &[Square]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {
         for news in &square.news {

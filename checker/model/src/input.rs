@@ -2,7 +2,7 @@
 //! detected here. The name `-` means standard input.
 
 use crate::exit::Failure;
-use crate::file_kind::no_text;
+use crate::file_kind::binary_hint;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use std::path::Path;
@@ -64,7 +64,7 @@ pub fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
 
 fn decoded(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     let start = file.fill_buf()?;
-    if let Some(why) = no_text(start) {
+    if let Some(why) = binary_hint(start) {
         return Err(io::Error::new(ErrorKind::InvalidData, why));
     }
     if start.starts_with(UTF_8_MARK) {

@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 pub const SCHEMA_VERSION: u32 = 1;
 
 /// Writes text to stdout. A broken pipe is not an error: the exit code still reports the result.
-pub fn say(text: &str) -> Result<(), Failure> {
+pub fn print_text(text: &str) -> Result<(), Failure> {
     progress::clear();
     let mut stdout = io::stdout().lock();
     match stdout
@@ -22,7 +22,7 @@ pub fn say(text: &str) -> Result<(), Failure> {
 }
 
 /// Writes a report as JSON, with `schema_version` and `ok` in front.
-pub fn say_json(ok: bool, report: &impl Serialize) -> Result<(), Failure> {
+pub fn print_json(ok: bool, report: &impl Serialize) -> Result<(), Failure> {
     #[derive(Serialize)]
     struct Envelope<'a, T> {
         schema_version: u32,
@@ -37,7 +37,7 @@ pub fn say_json(ok: bool, report: &impl Serialize) -> Result<(), Failure> {
     };
     let text = serde_json::to_string_pretty(&envelope)
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    say(&format!("{text}\n"))
+    print_text(&format!("{text}\n"))
 }
 
 /// Prints a command's result as JSON or as text, and returns its exit status.
@@ -48,9 +48,9 @@ pub fn print_report<R: Serialize>(
     text: impl FnOnce(&R) -> String,
 ) -> Result<Exit, Failure> {
     if json {
-        say_json(ok, report)?;
+        print_json(ok, report)?;
     } else {
-        say(&text(report))?;
+        print_text(&text(report))?;
     }
     Ok(Exit::of_report(ok))
 }

@@ -14,7 +14,7 @@ pub fn in_order<T: Send, E: Send>(
     at_once: usize,
     count: usize,
     work: impl Fn(usize) -> Result<T, E> + Sync,
-    tell: impl Fn(&T) -> Result<(), E>,
+    report: impl Fn(&T) -> Result<(), E>,
 ) -> Result<Vec<T>, E> {
     progress::begin(count);
     let next = AtomicUsize::new(0);
@@ -40,7 +40,7 @@ pub fn in_order<T: Send, E: Send>(
             early.insert(at, result);
             while let Some(result) = early.remove(&told.len()) {
                 let result = result?;
-                tell(&result)?;
+                report(&result)?;
                 told.push(result);
             }
         }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 /// The update interval on a terminal.
 const TERMINAL: Duration = Duration::from_millis(200);
 /// The interval between lines with `--progress`.
-const ASKED: Duration = Duration::from_millis(500);
+const REQUESTED_INTERVAL: Duration = Duration::from_millis(500);
 /// The interval otherwise, as in a CI log.
 const ELSEWHERE: Duration = Duration::from_secs(30);
 
@@ -64,7 +64,7 @@ pub fn progress(name: &str, asked: bool) -> ProgressFn {
     let name = name.to_owned();
     let pace = Pace::of(asked);
     Arc::new(move |search| {
-        pace.tell(|| {
+        pace.report(|| {
             format!(
                 "{name}: {} states, depth {}, {} states/s",
                 count(search.distinct),
@@ -88,14 +88,14 @@ impl Pace {
         let terminal = io::stderr().is_terminal();
         let every = match (terminal, asked) {
             (true, _) => TERMINAL,
-            (false, true) => ASKED,
+            (false, true) => REQUESTED_INTERVAL,
             (false, false) => ELSEWHERE,
         };
         Self { terminal, every }
     }
 
     /// Prints the job count and this message, if the interval has elapsed.
-    pub fn tell(self, what: impl FnOnce() -> String) {
+    pub fn report(self, what: impl FnOnce() -> String) {
         let mut board = board();
         // The first line is also delayed, so most searches finish without printing one.
         if board.told.get_or_insert_with(Instant::now).elapsed() < self.every {

@@ -181,7 +181,7 @@ pub struct Found {
 
 impl Found {
     /// Each injected fault, with its count.
-    pub fn strikes(&self) -> impl Iterator<Item = (Fault, u8)> {
+    pub fn injections(&self) -> impl Iterator<Item = (Fault, u8)> {
         let (before, after) = (self.way.states[0].budgets, self.way.last().budgets);
         let spent = move |it: &Fault| (*it, before.left(*it).saturating_sub(after.left(*it)));
         Fault::ALL.iter().map(spent).filter(|(_, times)| *times > 0)

@@ -2,7 +2,7 @@
 
 use crate::args::RulesArg;
 use crate::exit::Failure;
-use crate::file_kind::{is_scenario, scenario_goes};
+use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
 use fencepost_spec::cluster;
 use fencepost_spec::journal;
@@ -38,7 +38,7 @@ pub fn no_scenario<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Fail
         .then(|| input::small_text(path).ok())
         .flatten();
     match text.filter(|text| is_scenario(text)) {
-        Some(_) => Failure::Usage(scenario_goes(path)),
+        Some(_) => Failure::Usage(scenario_hint(path)),
         None => Failure::unknown("scenario", name, known),
     }
 }
@@ -106,7 +106,7 @@ pub fn runs_of(entry: &'static Entry, rules: RulesArg) -> impl Iterator<Item = R
 }
 
 /// The properties that a run is expected to violate under unmodified rules.
-pub fn known_broken((entry, rules): Run) -> &'static [Id] {
+pub fn known_violations((entry, rules): Run) -> &'static [Id] {
     entry
         .runs
         .iter()

@@ -7,7 +7,7 @@
 //! Further arguments filter by cast, fault or pair (`two`, `timer`, `timer.election`); a number sets the state limit
 //! per run. The result of an incomplete search is not written.
 
-use fencepost_runs::watched::{self, Watched};
+use fencepost_runs::instrumented::{self, Instrumented};
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::found::{self, Found};
@@ -69,12 +69,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
 /// Searches a run; `None` if the search was incomplete.
 fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found> {
-    let watched = Watched::new(World::new(entry.scenario(rules), entry.rules(rules)));
+    let watched = Instrumented::new(World::new(entry.scenario(rules), entry.rules(rules)));
     let options = Options {
         max_states,
         ..Options::default()
     };
-    let checks = watched::checks().ok()?;
+    let checks = instrumented::checks().ok()?;
     let (found, met) = watched
         .search_meeting(&checks, &options, (pair.faults, false))
         .ok()?;

@@ -5,9 +5,9 @@ use fencepost_spec::ask::{Asked, Observable};
 use fencepost_spec::world::{Action, State};
 
 /// The result of a search for a condition.
-pub struct Answer<S = State, A = Action> {
+pub struct QueryResult<S = State, A = Action> {
     /// The shortest path to a state that satisfies the condition, if any.
-    pub way: Option<Way<S, A>>,
+    pub way: Option<Path<S, A>>,
     /// The number of states visited. A state counts once for each distinct observation history that reaches it.
     pub distinct: u64,
     /// Why the search was incomplete; `None` if it was exhaustive or found a path.
@@ -15,7 +15,7 @@ pub struct Answer<S = State, A = Action> {
 }
 
 /// A path: its actions, and the states before, between and after them.
-pub struct Way<S = State, A = Action> {
+pub struct Path<S = State, A = Action> {
     /// The steps.
     pub actions: Vec<A>,
     /// The states, one more than there are steps.
@@ -27,7 +27,7 @@ pub struct Way<S = State, A = Action> {
 /// # Errors
 /// Never returns [`TooManyProperties`]: there is only one condition.
 #[inline(never)]
-pub fn find(asked: &Asked, options: &Options) -> Result<Answer, TooManyProperties> {
+pub fn find(asked: &Asked, options: &Options) -> Result<QueryResult, TooManyProperties> {
     find_in(asked, options)
 }
 
@@ -38,7 +38,7 @@ pub fn find(asked: &Asked, options: &Options) -> Result<Answer, TooManyPropertie
 pub fn find_in<M: Observable + SearchModel + 'static>(
     asked: &Asked<M>,
     options: &Options,
-) -> Result<Answer<M::State, M::Action>, TooManyProperties> {
+) -> Result<QueryResult<M::State, M::Action>, TooManyProperties> {
     let checks = Checks::new(
         ["condition"],
         |asked: &Asked<M>, moment| u64::from(asked.holds(moment)),
@@ -46,7 +46,7 @@ pub fn find_in<M: Observable + SearchModel + 'static>(
     )?;
     let checks = checks.stepping(|asked, from, action, to| asked.step(from, &action, to));
     let mut found = run_bfs(asked, &checks, options);
-    let way = found.violations.pop().map(|hit| Way {
+    let way = found.violations.pop().map(|hit| Path {
         actions: hit.trace.actions,
         states: hit
             .trace
@@ -55,7 +55,7 @@ pub fn find_in<M: Observable + SearchModel + 'static>(
             .map(|moment| moment.state)
             .collect(),
     });
-    Ok(Answer {
+    Ok(QueryResult {
         incomplete: found.incomplete.filter(|_| way.is_none()),
         distinct: found.distinct,
         way,

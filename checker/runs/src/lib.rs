@@ -6,21 +6,23 @@
 #![warn(unreachable_pub)]
 
 mod cells;
+pub mod combined;
+mod compat;
 mod contested;
 mod cycles;
-mod few;
+mod fault_interaction;
+mod fault_sampling;
 mod find;
-pub mod judged;
-mod met;
+pub mod instrumented;
 mod sum;
-pub mod watched;
 
 pub use cells::cells;
+pub use compat::*;
 pub use contested::contested;
 pub use cycles::cycles;
-pub use few::{AT_ONCE, Together};
-pub use find::{Answer, Way, find, find_in};
-pub use met::Met;
+pub use fault_interaction::FaultInteraction;
+pub use fault_sampling::{AT_ONCE, FaultCoverage};
+pub use find::{Path, QueryResult, find, find_in};
 
 use fencepost_search::{
     Checks, Estimate, Options, Outcome, SearchModel, TooManyProperties, run_bfs,
@@ -84,8 +86,8 @@ pub fn estimate(world: &World) -> Estimate {
 #[inline(never)]
 pub fn estimate_within(world: &World, limit: Duration) -> (Estimate, bool) {
     /// The sample size per level.
-    const KEPT: usize = 1_500;
-    fencepost_search::estimate_within(world, KEPT, limit)
+    const SAMPLE_SIZE: usize = 1_500;
+    fencepost_search::estimate_within(world, SAMPLE_SIZE, limit)
 }
 
 /// Searches breadth first.

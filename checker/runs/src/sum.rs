@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use crate::Found;
 
 /// The interval between progress reports.
-const TOLD_EVERY: Duration = Duration::from_millis(500);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The combined result of simulations that share one set of limits. A state counts once per simulation that visits it.
 pub(crate) struct Sum<'a> {
     options: &'a Options,
     started: Instant,
-    told: Instant,
+    last_report: Instant,
     found: Found,
 }
 
@@ -23,7 +23,7 @@ impl<'a> Sum<'a> {
         Self {
             options,
             started: now,
-            told: now,
+            last_report: now,
             found: nothing,
         }
     }
@@ -43,20 +43,20 @@ impl<'a> Sum<'a> {
     pub(crate) fn add(&mut self, more: Found) -> bool {
         let goes_on = more.incomplete == Some(Reason::Sampled);
         join(&mut self.found, more);
-        self.tell();
+        self.report_progress();
         goes_on
     }
 
-    fn tell(&mut self) {
-        let Some(tell) = &self.options.progress else {
+    fn report_progress(&mut self) {
+        let Some(report_progress) = &self.options.progress else {
             return;
         };
-        if self.told.elapsed() < TOLD_EVERY {
+        if self.last_report.elapsed() < PROGRESS_INTERVAL {
             return;
         }
         let found = &self.found;
-        self.told = Instant::now();
-        tell(&Progress {
+        self.last_report = Instant::now();
+        report_progress(&Progress {
             depth: found.depth,
             distinct: found.distinct,
             generated: found.generated,

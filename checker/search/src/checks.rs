@@ -10,8 +10,8 @@ use crate::storage::{Codec, Pack, Spill, Unpack};
 /// Properties, and witnesses, a run can check: one bit each.
 pub(crate) const MAX_NAMES: usize = 64;
 
-type Judge<M> = Box<dyn Fn(&M, &<M as Model>::State) -> u64 + Send + Sync>;
-type Ways<M> = Box<dyn Fn(&M, &<M as Model>::Action) -> u16 + Send + Sync>;
+type Evaluator<M> = Box<dyn Fn(&M, &<M as Model>::State) -> u64 + Send + Sync>;
+type ActionKind<M> = Box<dyn Fn(&M, &<M as Model>::Action) -> u16 + Send + Sync>;
 type Step<M> = Box<
     dyn Fn(&M, &<M as Model>::State, <M as Model>::Action, &mut <M as Model>::State) -> bool
         + Send
@@ -37,10 +37,10 @@ pub struct TooManyProperties {
 pub struct Checks<M: Model> {
     properties: Vec<String>,
     witnesses: Vec<String>,
-    violated: Judge<M>,
-    terminal: Judge<M>,
-    reached: Option<Judge<M>>,
-    ways: Option<Ways<M>>,
+    violated: Evaluator<M>,
+    terminal: Evaluator<M>,
+    reached: Option<Evaluator<M>>,
+    ways: Option<ActionKind<M>>,
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
     packing: Option<Packing<M::State>>,
@@ -187,7 +187,7 @@ impl<M: Model> Checks<M> {
     }
 
     /// Whether hits are kept per kind of last action.
-    pub(crate) fn tells_ways(&self) -> bool {
+    pub(crate) fn groups_by_action(&self) -> bool {
         self.ways.is_some()
     }
 

@@ -159,7 +159,7 @@ impl<M: SearchModel> Search<'_, M> {
                 let state = self.stack.last().map(|frame| &frame.state)?;
                 let is_deadlock =
                     self.hits
-                        .judge_terminal(self.model, self.checks, (before, state), &self.path);
+                        .check_terminal(self.model, self.checks, (before, state), &self.path);
                 self.deadlocks += u64::from(is_deadlock);
             }
             self.stack.pop();
@@ -197,7 +197,7 @@ impl<M: SearchModel> Search<'_, M> {
             self.deepest = self.deepest.max(depth);
             let before = self.stack.last().map(|frame| &frame.state);
             self.hits
-                .judge(self.model, self.checks, (before, &state), &self.path);
+                .check_state(self.model, self.checks, (before, &state), &self.path);
         }
         if arrival.expand {
             let mut actions = Vec::new();

@@ -109,7 +109,7 @@ impl StateHasher {
     #[inline]
     pub fn fingerprint(&self) -> Fingerprint {
         // Including the last word's fill distinguishes trailing zero bytes from none.
-        let state = stir(stir(self.state, self.word), u64::from(self.filled));
+        let state = mix(mix(self.state, self.word), u64::from(self.filled));
         Fingerprint(if state == 0 { 1 } else { state })
     }
 
@@ -129,12 +129,12 @@ impl StateHasher {
         if self.filled > 0 {
             self.end_word();
         }
-        self.state = stir(self.state, word);
+        self.state = mix(self.state, word);
     }
 
     #[inline]
     fn end_word(&mut self) {
-        self.state = stir(self.state, self.word);
+        self.state = mix(self.state, self.word);
         self.word = 0;
         self.filled = 0;
     }
@@ -152,7 +152,7 @@ impl StateHasher {
 }
 
 #[inline]
-fn stir(state: u128, word: u64) -> u128 {
+fn mix(state: u128, word: u64) -> u128 {
     let both = u128::from(word) << 64 | u128::from(word);
     let product = (state ^ both).wrapping_mul(MULTIPLIER);
     product ^ (product >> 64)
@@ -304,10 +304,10 @@ mod tests {
     #[test]
     fn a_difference_in_one_word_is_not_cancelled_by_the_next() {
         for word in 0..1000u64 {
-            let (one, other) = (stir(START, word), stir(START, word + 1));
+            let (one, other) = (mix(START, word), mix(START, word + 1));
             // The next words that would make the low halves equal.
             let (next, cancelling) = (7, 7 ^ one as u64 ^ other as u64);
-            assert_ne!(stir(one, next), stir(other, cancelling), "{word}");
+            assert_ne!(mix(one, next), mix(other, cancelling), "{word}");
         }
     }
 

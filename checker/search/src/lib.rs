@@ -19,6 +19,7 @@ mod checks;
 mod dfs;
 mod estimate;
 mod fingerprint;
+mod hits_by_action;
 mod limits;
 mod links;
 mod liveness;
@@ -34,7 +35,6 @@ mod simulate;
 mod storage;
 mod trace;
 mod visited;
-mod ways;
 
 pub use bench::{BenchReport, BenchRow, Effort, bench_bfs, bench_known_models, bench_spawn_bfs};
 pub use bfs::{run_bfs, run_bfs_observed, run_bfs_stored, run_bfs_within};

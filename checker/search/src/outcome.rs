@@ -38,7 +38,7 @@ pub struct Outcome<S, A> {
     pub incomplete: Option<Reason>,
     /// The first hit of each violated property, by bit: its shortest counterexample.
     pub violations: Vec<Hit<S, A>>,
-    /// The first hit per property and kind of last action, if [`Checks::ways`](crate::Checks::ways) is set. Only the first 4,096
+    /// The first hit per property and kind of last action, if [`Checks::hits_by_action`](crate::Checks::ways) is set. Only the first 4,096
     /// violating terminal states are classified.
     pub ways: Vec<Hit<S, A>>,
     /// The first hit of each witness reached, by bit: its shortest witness.

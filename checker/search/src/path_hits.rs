@@ -62,7 +62,7 @@ impl PathHits {
     }
 
     /// Checks a state that `path` leads to, from `before`.
-    pub(crate) fn judge<M: SearchModel>(
+    pub(crate) fn check_state<M: SearchModel>(
         &mut self,
         model: &M,
         checks: &Checks<M>,
@@ -71,10 +71,10 @@ impl PathHits {
     ) {
         let violated = checks.violated(model, state);
         record(&mut self.violated, violated, HitPlace::State, path);
-        if violated != 0 && checks.tells_ways() {
+        if violated != 0 && checks.groups_by_action() {
             let known = before.map_or(0, |before| checks.violated(model, before));
             let last = (before, violated & !known);
-            self.tell_way(model, checks, last, HitPlace::State, path);
+            self.record_last_action(model, checks, last, HitPlace::State, path);
         }
         record(
             &mut self.reached,
@@ -85,7 +85,7 @@ impl PathHits {
     }
 
     /// Checks a state without a successor that `path` leads to, from `before`. True when it violates something.
-    pub(crate) fn judge_terminal<M: SearchModel>(
+    pub(crate) fn check_terminal<M: SearchModel>(
         &mut self,
         model: &M,
         checks: &Checks<M>,
@@ -94,14 +94,14 @@ impl PathHits {
     ) -> bool {
         let violated = checks.terminal(model, state);
         record(&mut self.violated, violated, HitPlace::Terminal, path);
-        if violated != 0 && checks.tells_ways() {
-            self.tell_way(model, checks, (before, violated), HitPlace::Terminal, path);
+        if violated != 0 && checks.groups_by_action() {
+            self.record_last_action(model, checks, (before, violated), HitPlace::Terminal, path);
         }
         violated != 0
     }
 
     /// Records that the last action of `path`, taken from `before`, violates these bits.
-    fn tell_way<M: SearchModel>(
+    fn record_last_action<M: SearchModel>(
         &mut self,
         model: &M,
         checks: &Checks<M>,

@@ -100,7 +100,7 @@ impl<M: SearchModel> Walker<'_, M> {
                 let ends = (before.as_ref(), &state);
                 let is_deadlock = self
                     .hits
-                    .judge_terminal(self.model, self.checks, ends, &path);
+                    .check_terminal(self.model, self.checks, ends, &path);
                 self.deadlocks += u64::from(is_deadlock);
                 break;
             };
@@ -121,7 +121,7 @@ impl<M: SearchModel> Walker<'_, M> {
     fn arrive(&mut self, ends: (Option<&M::State>, &M::State), path: &Path) {
         let fingerprint = self.checks.fingerprint(self.model, ends.1);
         self.distinct += u64::from(self.visited.insert(fingerprint));
-        self.hits.judge(self.model, self.checks, ends, path);
+        self.hits.check_state(self.model, self.checks, ends, path);
     }
 
     /// A random enabled step, with its action's position in the model's list.

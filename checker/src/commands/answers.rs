@@ -2,8 +2,8 @@
 
 use crate::args::Answers;
 use fencepost_conformance::answers::{Answer, CLUSTERS, Cluster, Standing};
-use fencepost_model::exit::{Exit, Failure, meant};
-use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::exit::{Exit, Failure, closest};
+use fencepost_model::output::{bold, print_json, print_text};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -31,29 +31,29 @@ pub(super) fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
     let asked_for = |cluster: &&Cluster| cluster.transaction_version == args.transaction_version;
     let clusters: Vec<&Cluster> = CLUSTERS.iter().filter(asked_for).collect();
     if args.words.is_empty() && !args.differing && !json {
-        say(&contents(args.transaction_version, &clusters))?;
+        print_text(&contents(args.transaction_version, &clusters))?;
         return Ok(Exit::AsExpected);
     }
     let stories = clusters
         .iter()
         .flat_map(|cluster| cluster.stories().into_iter().map(|it| (*cluster, it)));
     let mut found: Vec<(&Cluster, Vec<Answer>)> = stories.collect();
-    let words = Word::all(&args.words, found.iter().map(|(_, story)| story));
-    found.retain(|(_, story)| is_meant(&words, args.differing, story));
+    let words = Word::all(&args.words, found.iter().map(|(_, session)| session));
+    found.retain(|(_, session)| matches_all(&words, args.differing, session));
     if found.is_empty() {
         return Err(Failure::Usage(nothing(&args.words, &clusters)));
     }
     if json {
         let lines = found
             .into_iter()
-            .flat_map(|(cluster, story)| story.into_iter().map(|answer| line(cluster, answer)));
+            .flat_map(|(cluster, session)| session.into_iter().map(|answer| line(cluster, answer)));
         let answers = lines.collect();
-        say_json(true, &Report { answers })?;
+        print_json(true, &Report { answers })?;
     } else {
-        for (cluster, story) in &found {
-            say(&told(cluster, story))?;
+        for (cluster, session) in &found {
+            print_text(&session_text(cluster, session))?;
         }
-        say(LEGEND)?;
+        print_text(LEGEND)?;
     }
     Ok(Exit::AsExpected)
 }
@@ -73,10 +73,12 @@ fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
     };
     let slip = words.iter().filter(|word| !has(word));
     let slip = slip
-        .filter_map(|word| Some((word, meant(word, &known)?)))
+        .filter_map(|word| Some((word, closest(word, &known)?)))
         .next();
     match slip {
-        Some((word, meant)) => format!("no response matches `{word}`; did you mean `{meant}`?"),
+        Some((word, suggestion)) => {
+            format!("no response matches `{word}`; did you mean `{suggestion}`?")
+        }
         None => format!(
             "no response matches all of `{}`; `fencepost answers` lists the areas",
             words.join(" ")
@@ -105,7 +107,7 @@ impl Word {
             let text = text.to_lowercase();
             let alone = stories
                 .clone()
-                .any(|story| lines(story).any(|line| stands_alone(&line, &text)));
+                .any(|session| lines(session).any(|line| is_whole_word(&line, &text)));
             Self { text, alone }
         };
         words.iter().map(word).collect()
@@ -113,14 +115,14 @@ impl Word {
 
     fn is_in(&self, line: &str) -> bool {
         match self.alone {
-            true => stands_alone(line, &self.text),
+            true => is_whole_word(line, &self.text),
             false => line.contains(&self.text),
         }
     }
 }
 
 /// Whether the line contains the word with no adjacent letter or digit.
-fn stands_alone(line: &str, word: &str) -> bool {
+fn is_whole_word(line: &str, word: &str) -> bool {
     line.match_indices(word).any(|(at, _)| {
         let (before, after) = (&line[..at], &line[at + word.len()..]);
         !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
@@ -128,11 +130,11 @@ fn stands_alone(line: &str, word: &str) -> bool {
 }
 
 /// The lowercase lines of a test session: area, state, request and response.
-fn lines(story: &[Answer]) -> impl Iterator<Item = String> {
+fn lines(session: &[Answer]) -> impl Iterator<Item = String> {
     // Omit the request that led to the state: `EndTxn CompleteAbort` searches for an EndTxn sent in that state.
-    let first = story[0].before.split(" by ").next().unwrap_or_default();
-    let states = iter::once(first).chain(story.iter().map(|it| it.after.as_str()));
-    story.iter().zip(states).map(|(answer, before)| {
+    let first = session[0].before.split(" by ").next().unwrap_or_default();
+    let states = iter::once(first).chain(session.iter().map(|it| it.after.as_str()));
+    session.iter().zip(states).map(|(answer, before)| {
         let Answer {
             area,
             request,
@@ -144,8 +146,8 @@ fn lines(story: &[Answer]) -> impl Iterator<Item = String> {
 }
 
 /// Whether some line of the session contains every word, ignoring case, and is a difference if `differing` is set.
-fn is_meant(words: &[Word], differing: bool, story: &[Answer]) -> bool {
-    story.iter().zip(lines(story)).any(|(answer, line)| {
+fn matches_all(words: &[Word], differing: bool, session: &[Answer]) -> bool {
+    session.iter().zip(lines(session)).any(|(answer, line)| {
         let has_words = words.iter().all(|word| word.is_in(&line));
         has_words && (!differing || answer.standing() == Standing::Differs)
     })
@@ -175,20 +177,20 @@ fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
 }
 
 /// Formats a test session: the initial state, then each request, its response and the resulting state.
-fn told(cluster: &Cluster, story: &[Answer]) -> String {
+fn session_text(cluster: &Cluster, session: &[Answer]) -> String {
     let brokers = if cluster.brokers > 1 {
         ", two brokers"
     } else {
         ""
     };
-    let head = format!("{}{brokers}", story[0].before);
+    let head = format!("{}{brokers}", session[0].before);
     let mut text = format!("{}\n", bold(&head));
     let wide = |of: fn(&Answer) -> &str| {
-        let widths = story.iter().map(|it| of(it).chars().count());
+        let widths = session.iter().map(|it| of(it).chars().count());
         widths.max().unwrap_or(0)
     };
     let (request, answered) = (wide(|it| &it.request), wide(|it| &it.answered));
-    for answer in story {
+    for answer in session {
         let line = format!(
             "  {:<request$}  {:<answered$}  {}",
             answer.request, answer.answered, answer.after
@@ -226,7 +228,7 @@ mod tests {
         let words: Vec<_> = words.iter().map(ToString::to_string).collect();
         let mut stories = CLUSTERS[0].stories();
         let words = Word::all(&words, stories.iter());
-        stories.retain(|story| is_meant(&words, differing, story));
+        stories.retain(|session| matches_all(&words, differing, session));
         stories
     }
 
@@ -234,9 +236,13 @@ mod tests {
     fn a_request_name_does_not_match_inside_an_error_name() {
         let found = asked(&["Produce"], false);
         assert!(!found.is_empty());
-        for story in &found {
+        for session in &found {
             let has = |it: &Answer| it.request.contains("Produce") || it.area == "produce";
-            assert!(story.iter().any(has), "{}", told(&CLUSTERS[0], story));
+            assert!(
+                session.iter().any(has),
+                "{}",
+                session_text(&CLUSTERS[0], session)
+            );
         }
         // A substring matches if no line contains it as a whole word.
         assert!(!asked(&["INVALID_PROD"], false).is_empty());
@@ -247,9 +253,13 @@ mod tests {
     fn search_terms_filter_by_request_and_state() {
         let found = asked(&["endtxn", "v5", "CompleteAbort"], false);
         assert!(!found.is_empty());
-        for story in &found {
+        for session in &found {
             let request = |it: &Answer| it.request.starts_with("EndTxn v5");
-            assert!(story.iter().any(request), "{}", told(&CLUSTERS[0], story));
+            assert!(
+                session.iter().any(request),
+                "{}",
+                session_text(&CLUSTERS[0], session)
+            );
         }
     }
 

@@ -9,7 +9,7 @@ use crate::args::{Cluster, ClusterAccess, ClusterInit};
 use crate::{bootstrap, failure};
 use fencepost_admin::cluster::Admin;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 
 pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = match args {
@@ -25,8 +25,8 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = status.map_err(failure::of)?;
     let has_leader = status.leader.is_some();
     match json {
-        true => say_json(has_leader, &status)?,
-        false => say(&status.to_string())?,
+        true => print_json(has_leader, &status)?,
+        false => print_text(&status.to_string())?,
     }
     Ok(Exit::of_report(has_leader))
 }
@@ -62,11 +62,11 @@ fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
         }
     };
     match json {
-        true => say_json(
+        true => print_json(
             true,
             &json!({ "cluster_id": cluster, "node_id": node, "directory_id": identity.id.directory.to_string(), "peer_address": address }),
         )?,
-        false => say(&format!(
+        false => print_text(&format!(
             "{} is node {node} of cluster {cluster}. {next}\n",
             args.data_dir.display()
         ))?,

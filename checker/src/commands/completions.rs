@@ -3,7 +3,7 @@
 use crate::args::{Arguments, Completions};
 use clap::CommandFactory;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::say;
+use fencepost_model::output::print_text;
 
 /// Prints the script of a shell.
 pub(super) fn run(args: &Completions) -> Result<Exit, Failure> {
@@ -14,6 +14,6 @@ pub(super) fn run(args: &Completions) -> Result<Exit, Failure> {
         "fencepost",
         &mut script,
     );
-    say(&String::from_utf8_lossy(&script))?;
+    print_text(&String::from_utf8_lossy(&script))?;
     Ok(Exit::AsExpected)
 }

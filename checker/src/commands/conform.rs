@@ -8,7 +8,7 @@ use fencepost_junit as junit;
 use fencepost_lockstep::{self as lockstep, Options, Report, Run};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::select;
 use fencepost_model::traces;
 use fencepost_spec::fault::Fault;
@@ -75,7 +75,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     }
     let told = Mutex::new(Ok(()));
     let print = |run: &Run| {
-        let said = if json { Ok(()) } else { say(&text(run)) };
+        let said = if json { Ok(()) } else { print_text(&text(run)) };
         let saved = save(args.traces.as_deref(), run);
         if let Ok(mut told) = told.lock()
             && told.is_ok()
@@ -106,7 +106,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         (true, true) => "The broker follows the model on the sampled paths.".to_owned(),
         (true, false) => report.claim(),
     };
-    let beside = asks_for_more(args) && args.shard.is_none_or(Shard::is_first);
+    let beside = includes_large_scenarios(args) && args.shard.is_none_or(Shard::is_first);
     let walks = walks(args);
     let cases = beside
         .then(|| cases::judge_our_own(&cases::MUTATION))
@@ -126,7 +126,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         traces::write(path, &junit::report("fencepost conform", &cases, None))?;
     }
     if json {
-        say_json(
+        print_json(
             ok,
             &Json {
                 runs: &report.runs,
@@ -140,24 +140,24 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         if let Some(walks) = &walks {
             let (seed, steps) = (walks.seed, walks.steps);
             let verdict = strayed.map_or("agree".to_owned(), |found| format!("DIVERGED\n{found}"));
-            say(&format!(
+            print_text(&format!(
                 "random walks from seed {seed}, {steps} steps: {verdict}\n"
             ))?;
         }
         if let Some(cases) = &cases {
             let bad: String = cases.bad.iter().map(CaseResult::story).collect();
-            say(&format!(
+            print_text(&format!(
                 "in-process broker over TCP: {} cases and walks passed, {} skipped, {} responses checked\n{bad}",
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
-        say(&format!("{claim}\n"))?;
+        print_text(&format!("{claim}\n"))?;
     }
     Ok(Exit::of_report(ok))
 }
 
 /// The mutation profile also covers scenarios that are too large to search.
-fn asks_for_more(args: &Conform) -> bool {
+fn includes_large_scenarios(args: &Conform) -> bool {
     args.names.is_empty() && args.profile == ConformProfile::Mutation
 }
 

@@ -11,7 +11,7 @@ use fencepost_conformance::suite::{
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::input;
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces;
 use fencepost_spec::trace::TraceFile;
 use fencepost_wire::{ApiVersionsAnswer, Connection, Endpoint};
@@ -28,7 +28,7 @@ const TRANSACTION_VERSION: i16 = 2;
 pub(crate) fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let listing = cases::list(&args.names);
     if json {
-        say_whole(&listing)?;
+        print_raw_json(&listing)?;
         return Ok(Exit::AsExpected);
     }
     let mut text = String::new();
@@ -53,7 +53,7 @@ pub(crate) fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
             row.reason
         );
     }
-    say(&text)?;
+    print_text(&text)?;
     Ok(Exit::AsExpected)
 }
 
@@ -62,7 +62,7 @@ pub(crate) fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<
     let bootstrap = endpoint(bootstrap, client)?;
     let probed = cases::probe_on(&bootstrap, Options::default().timeout).map_err(failure)?;
     if json {
-        say_whole(&probed)?;
+        print_raw_json(&probed)?;
         return Ok(Exit::AsExpected);
     }
     let probe = &probed.probe;
@@ -86,7 +86,7 @@ pub(crate) fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<
     for note in &probed.notes {
         let _ = writeln!(text, "{note}");
     }
-    say(&text)?;
+    print_text(&text)?;
     Ok(Exit::AsExpected)
 }
 
@@ -122,9 +122,15 @@ pub(crate) fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
     let options = options(args, None)?;
     let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
-    let report = cases::judge_program(&program, version, &options, at_once(args), told(json));
+    let report = cases::judge_program(
+        &program,
+        version,
+        &options,
+        at_once(args),
+        case_printer(json),
+    );
     let report = report.map_err(failure)?;
-    say_report(args, report, cases::other_levels(&options), json)
+    print_suite_report(args, report, cases::other_levels(&options), json)
 }
 
 fn judge_with(
@@ -134,12 +140,12 @@ fn judge_with(
     json: bool,
 ) -> Result<Exit, Failure> {
     let options = options(args, judge)?;
-    let report = cases::run_on(bootstrap, &options, at_once(args), told(json));
+    let report = cases::run_on(bootstrap, &options, at_once(args), case_printer(json));
     let report = report.map_err(failure)?;
     // If the broker has become unreachable, the report already shows that.
     let lacks = api_versions(bootstrap).map(|it| cases::no_transactions(&it));
     let notes = cases::other_levels(&options).into_iter();
-    say_report(args, report, notes.chain(lacks.ok().flatten()), json)
+    print_suite_report(args, report, notes.chain(lacks.ok().flatten()), json)
 }
 
 /// How many cases run at the same time.
@@ -176,17 +182,17 @@ fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
 }
 
 /// Prints each case's result as it completes, unless the output is JSON.
-fn told(json: bool) -> impl FnMut(&CaseResult) {
+fn case_printer(json: bool) -> impl FnMut(&CaseResult) {
     move |result| {
         if !json {
             // If stdout is closed, the exit code still reports the result.
-            let _ = say(&format!("{}\n", result.line()));
+            let _ = print_text(&format!("{}\n", result.line()));
         }
     }
 }
 
 /// Prints the report. Text output also gets notes that the totals do not convey.
-fn say_report(
+fn print_suite_report(
     args: &Conform,
     mut report: Report,
     notes: impl IntoIterator<Item = String>,
@@ -201,10 +207,10 @@ fn say_report(
         traces::write(path, &report.render(Format::Junit))?;
     }
     if json {
-        say(&report.render(Format::Json))?;
+        print_text(&report.render(Format::Json))?;
     } else {
         let notes = notes.into_iter().map(|note| format!("{note}\n"));
-        say(&(report.told() + &notes.collect::<String>()))?;
+        print_text(&(report.told() + &notes.collect::<String>()))?;
     }
     Ok(exit)
 }
@@ -230,12 +236,12 @@ pub(crate) fn replay(
         Ok(commands) => commands,
         Err(reason) => {
             if json {
-                say_json(
+                print_json(
                     false,
                     &serde_json::json!({ "trace": path, "not_drivable": reason.to_string(), "step": reason.step }),
                 )?;
             } else {
-                say(&format!(
+                print_text(&format!(
                     "{}: {reason}\nInconclusive: nothing was checked. `fencepost replay --list` marks the traces that run against a broker.\n",
                     path.display()
                 ))?;
@@ -254,11 +260,11 @@ pub(crate) fn replay(
     add_command_config(&mut report, client);
     let exit = conclude(&mut report);
     if json {
-        say(&report.render(Format::Json))?;
+        print_text(&report.render(Format::Json))?;
     } else {
         let lines = report.cases.iter().map(|case| format!("{}\n", case.line()));
-        say(&lines.collect::<String>())?;
-        say(&report.told())?;
+        print_text(&lines.collect::<String>())?;
+        print_text(&report.told())?;
     }
     Ok(exit)
 }
@@ -302,10 +308,10 @@ fn failure(error: SuiteError) -> Failure {
 }
 
 /// Writes a report that has `schema_version` and `ok` of its own.
-fn say_whole(report: &impl serde::Serialize) -> Result<(), Failure> {
+fn print_raw_json(report: &impl serde::Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(report)
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    say(&format!("{text}\n"))
+    print_text(&format!("{text}\n"))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster};
 use fencepost_junit as junit;
 use fencepost_model::exit::Failure;
-use fencepost_model::output::{bold, say};
+use fencepost_model::output::{bold, print_text};
 use fencepost_model::parallel::in_order;
 use fencepost_model::select;
 use fencepost_spec::cluster;
@@ -74,7 +74,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Vec<Replay>, Failure> {
     let threads = available_parallelism().map_or(1, usize::from);
     let work = |at: usize| Ok(runs[at].0.replay(runs[at].1, paths));
     in_order(threads, runs.len(), work, |it| {
-        if json { Ok(()) } else { say(&text(it)) }
+        if json { Ok(()) } else { print_text(&text(it)) }
     })
 }
 

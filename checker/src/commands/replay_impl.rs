@@ -2,7 +2,7 @@
 
 use fencepost_lockstep::{self as lockstep, Divergence, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_spec::trace::TraceFile;
 use serde::Serialize;
 use std::path::Path;
@@ -23,7 +23,7 @@ struct Report {
 }
 
 /// The outcome of a replay.
-enum Happened {
+enum Outcome {
     /// Both sides agreed on every step.
     Agreed,
     /// The sides diverged.
@@ -37,74 +37,72 @@ enum Happened {
 /// Runs the command.
 pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Failure> {
     let happened = match lockstep::replay(file) {
-        Ok(_) => Happened::Agreed,
-        Err(ReplayError::Differs(divergence)) => Happened::Diverged(divergence),
-        Err(ReplayError::Excluded { step, what, reason }) => Happened::LeftOut {
+        Ok(_) => Outcome::Agreed,
+        Err(ReplayError::Differs(divergence)) => Outcome::Diverged(divergence),
+        Err(ReplayError::Excluded { step, what, reason }) => Outcome::LeftOut {
             step,
             why: format!("{what} ({reason})"),
         },
-        Err(ReplayError::NotEnabled(refused)) => Happened::NotEnabled {
+        Err(ReplayError::NotEnabled(refused)) => Outcome::NotEnabled {
             step: refused.step,
             why: refused.to_string(),
         },
     };
     let ok = is_expected(file, &happened);
     if json {
-        say_json(ok, &report(trace, file, happened))?;
+        print_json(ok, &report(trace, file, happened))?;
     } else {
-        say(&text(file, &happened, ok))?;
+        print_text(&text(file, &happened, ok))?;
     }
     Ok(Exit::of_report(ok))
 }
 
 /// A trace under unmodified rules must agree. A mutant's trace must diverge from production where the mutated rule applies,
 /// unless that rule belongs to a component for which both sides use the model.
-fn is_expected(file: &TraceFile, happened: &Happened) -> bool {
+fn is_expected(file: &TraceFile, happened: &Outcome) -> bool {
     match happened {
-        Happened::Agreed => file.mutant.is_none() || lockstep::out_of_sight(file).is_some(),
-        Happened::Diverged(_) | Happened::LeftOut { .. } => file.mutant.is_some(),
-        Happened::NotEnabled { .. } => false,
+        Outcome::Agreed => file.mutant.is_none() || lockstep::out_of_sight(file).is_some(),
+        Outcome::Diverged(_) | Outcome::LeftOut { .. } => file.mutant.is_some(),
+        Outcome::NotEnabled { .. } => false,
     }
 }
 
-fn agreed(file: &TraceFile, happened: &Happened) -> usize {
+fn agreed(file: &TraceFile, happened: &Outcome) -> usize {
     match happened {
-        Happened::Agreed => file.lines.len(),
-        Happened::Diverged(divergence) if divergence.waiting.is_some() => divergence.steps,
-        Happened::Diverged(divergence) => divergence.steps.saturating_sub(1),
-        Happened::LeftOut { step, .. } | Happened::NotEnabled { step, .. } => step - 1,
+        Outcome::Agreed => file.lines.len(),
+        Outcome::Diverged(divergence) if divergence.waiting.is_some() => divergence.steps,
+        Outcome::Diverged(divergence) => divergence.steps.saturating_sub(1),
+        Outcome::LeftOut { step, .. } | Outcome::NotEnabled { step, .. } => step - 1,
     }
 }
 
-fn sentence(file: &TraceFile, happened: &Happened) -> String {
-    if let (Happened::Agreed, Some(why)) = (happened, lockstep::out_of_sight(file)) {
+fn sentence(file: &TraceFile, happened: &Outcome) -> String {
+    if let (Outcome::Agreed, Some(why)) = (happened, lockstep::out_of_sight(file)) {
         return format!("The implementation takes every step: {why}.");
     }
     match (happened, file.mutant) {
-        (Happened::Agreed, None) => {
-            "The implementation matches the model at every step.".to_owned()
-        }
-        (Happened::Agreed, Some(mutant)) => {
+        (Outcome::Agreed, None) => "The implementation matches the model at every step.".to_owned(),
+        (Outcome::Agreed, Some(mutant)) => {
             format!(
                 "The implementation takes every step, so it has the bug of {}.",
                 mutant.id
             )
         }
-        (Happened::Diverged(_), None) => "The model and the implementation diverge.".to_owned(),
-        (Happened::Diverged(_), Some(mutant)) => {
+        (Outcome::Diverged(_), None) => "The model and the implementation diverge.".to_owned(),
+        (Outcome::Diverged(_), Some(mutant)) => {
             format!(
                 "The implementation diverges here because it does not have mutant {}.",
                 mutant.id
             )
         }
-        (Happened::LeftOut { step, why }, _) => {
+        (Outcome::LeftOut { step, why }, _) => {
             format!("Step {step} has no counterpart in the implementation: {why}.")
         }
-        (Happened::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
+        (Outcome::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
     }
 }
 
-fn report(trace: &Path, file: &TraceFile, happened: Happened) -> Report {
+fn report(trace: &Path, file: &TraceFile, happened: Outcome) -> Report {
     Report {
         trace: trace.display().to_string(),
         on: "impl",
@@ -116,13 +114,13 @@ fn report(trace: &Path, file: &TraceFile, happened: Happened) -> Report {
         agreed: agreed(file, &happened),
         happened: sentence(file, &happened),
         divergence: match happened {
-            Happened::Diverged(divergence) => Some(*divergence),
-            Happened::Agreed | Happened::LeftOut { .. } | Happened::NotEnabled { .. } => None,
+            Outcome::Diverged(divergence) => Some(*divergence),
+            Outcome::Agreed | Outcome::LeftOut { .. } | Outcome::NotEnabled { .. } => None,
         },
     }
 }
 
-fn text(file: &TraceFile, happened: &Happened, ok: bool) -> String {
+fn text(file: &TraceFile, happened: &Outcome, ok: bool) -> String {
     let mutant = file
         .mutant
         .map_or_else(String::new, |m| format!(" with {}", m.id));
@@ -141,7 +139,7 @@ fn text(file: &TraceFile, happened: &Happened, ok: bool) -> String {
         file.lines.len(),
         sentence(file, happened)
     ));
-    if let Happened::Diverged(divergence) = happened {
+    if let Outcome::Diverged(divergence) = happened {
         let comments = divergence.to_string();
         let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));
         text.extend(comments.map(|line| format!("  {line}\n")));

@@ -1,8 +1,8 @@
 //! `fencepost serve`: a broker that unmodified Kafka clients use.
 
+mod fault_commands;
 mod local_cluster;
 mod logs;
-mod orders;
 
 use std::env;
 use std::ffi::OsString;
@@ -17,7 +17,7 @@ use tracing::{info, warn};
 use crate::args::Serve;
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::say;
+use fencepost_model::output::print_text;
 
 /// Runs the broker until it receives a signal or the disk fails.
 pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
@@ -62,7 +62,7 @@ pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
     broker
         .stop_on_signals()
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    say(&format!("ready {}\n", broker.address()))?;
+    print_text(&format!("ready {}\n", broker.address()))?;
     if args.orders {
         let (control, stop) = (
             fencepost_broker::testing::Control::of(&broker),
@@ -73,7 +73,7 @@ pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
             .as_deref()
             .is_some_and(Broker::is_cluster_member);
         thread::spawn(move || {
-            orders::obey((!is_member).then_some(control));
+            fault_commands::execute((!is_member).then_some(control));
             // stdin is closed, and a broker must not outlive its test.
             stop();
         });
@@ -178,20 +178,20 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
         });
         let all: Vec<_> = all.collect();
         let overrides: serde_json::Value = settings.listener_overrides().collect();
-        return say(&format!(
+        return print_text(&format!(
             "{}\n",
             json!({ "schema_version": 1, "ok": true, "settings": all, "listener_overrides": overrides })
         ));
     }
     for key in keys {
         let value = (key.get)(settings);
-        say(&format!(
+        print_text(&format!(
             "# {} ({})\n{}={value}\n",
             key.says, key.expected, key.name
         ))?;
     }
     for (key, value) in settings.listener_overrides() {
-        say(&format!("{key}={value}\n"))?;
+        print_text(&format!("{key}={value}\n"))?;
     }
     Ok(())
 }

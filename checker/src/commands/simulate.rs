@@ -1,7 +1,7 @@
 //! `fencepost simulate`: the broker's own code on a simulated disk, clock and network.
 
-mod by_model;
-mod judge;
+mod history;
+mod validation;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -18,12 +18,12 @@ use fencepost_simulation::{Counts, Outcome, Plan, shrink, simulate, simulate_wat
 use serde::Serialize;
 
 use crate::args::{ProfileArg, Simulate};
-use by_model::{ByModel, Judged};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::count;
 use fencepost_model::output::{bold, print_report};
 use fencepost_model::parallel::in_order;
 use fencepost_model::progress::Pace;
+use validation::{ModelValidation, ValidationStats};
 
 /// The number of seeds per profile. The nightly profile takes about an hour on two CPU cores.
 const DEFAULT: u64 = 1000;
@@ -32,7 +32,7 @@ const CLUSTER_DEFAULT: u64 = 100;
 const CLUSTER_NIGHTLY: u64 = 30_000;
 
 /// One seed in this many is also validated against the model, which takes longer than the simulation itself.
-const JUDGED: u64 = 10;
+const VALIDATE_EVERY: u64 = 10;
 
 #[derive(Serialize)]
 struct Report {
@@ -43,7 +43,7 @@ struct Report {
     #[serde(flatten)]
     replication: ReplicationCounts,
     /// Statistics of the validation against the model.
-    model: Judged,
+    model: ValidationStats,
     violations: Vec<Violation>,
 }
 
@@ -59,7 +59,7 @@ struct Violation {
 struct Seed {
     seed: u64,
     counts: Counts,
-    judged: Judged,
+    judged: ValidationStats,
     replication: ReplicationCounts,
     violations: Vec<cluster::Violation>,
 }
@@ -67,7 +67,7 @@ struct Seed {
 /// Runs the command.
 pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, Failure> {
     if let Some(path) = &args.judge {
-        return judge::run(path, json);
+        return history::run(path, json);
     }
     let first = args.seed.unwrap_or(0);
     let seeds = args.seeds.unwrap_or(match (args.seed, args.profile) {
@@ -96,7 +96,9 @@ pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, F
     }
     if let Some(path) = &args.events {
         let plan = Plan::new(first);
-        let model = Rc::new(RefCell::new(ByModel::keeping(plan.transaction_version)));
+        let model = Rc::new(RefCell::new(ModelValidation::keeping(
+            plan.transaction_version,
+        )));
         let _ = simulate_watched(&plan, model.clone());
         write(path, &model.borrow().recording())?;
     }
@@ -119,12 +121,12 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
     let work = |at| {
         let seed = first + at as u64;
         let ran = one(seed, nodes);
-        pace.tell(|| format!("seed {seed}"));
+        pace.report(|| format!("seed {seed}"));
         Ok(ran)
     };
     let ran = in_order(threads, number, work, |_| Ok(()));
     let Ok::<Vec<Seed>, Infallible>(ran) = ran;
-    let (mut counts, mut model) = (Counts::default(), Judged::default());
+    let (mut counts, mut model) = (Counts::default(), ValidationStats::default());
     let mut replication = ReplicationCounts::default();
     let mut violations = Vec::new();
     let mut told = BTreeSet::new();
@@ -160,11 +162,11 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
 }
 
 /// Runs a plan. Some seeds are also validated against the model.
-fn run_plan(plan: &Plan) -> (Outcome, Judged) {
-    if !plan.seed.is_multiple_of(JUDGED) {
-        return (simulate(plan), Judged::default());
+fn run_plan(plan: &Plan) -> (Outcome, ValidationStats) {
+    if !plan.seed.is_multiple_of(VALIDATE_EVERY) {
+        return (simulate(plan), ValidationStats::default());
     }
-    let model = Rc::new(RefCell::new(ByModel::new(plan.transaction_version)));
+    let model = Rc::new(RefCell::new(ModelValidation::new(plan.transaction_version)));
     let outcome = simulate_watched(plan, model.clone());
     let judged = model.borrow().judged();
     (outcome, judged)
@@ -181,7 +183,7 @@ fn one(seed: u64, nodes: u8) -> Seed {
         return Seed {
             seed,
             counts,
-            judged: Judged::default(),
+            judged: ValidationStats::default(),
             replication,
             violations,
         };

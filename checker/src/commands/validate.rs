@@ -6,7 +6,7 @@ use fencepost_incident::evidence::printable;
 use fencepost_incident::recording::Recording;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
@@ -68,13 +68,13 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         (None, 0, _) | (None, _, 1..) => Exit::Usage,
     };
     if json {
-        say_json(exit == Exit::AsExpected, &report)?;
+        print_json(exit == Exit::AsExpected, &report)?;
     }
     if exit == Exit::Usage && summary.given_up == 0 {
         return Err(Failure::Usage(nothing_checked(&report)));
     }
     if !json {
-        say(&text(&report, args.allow_expiry))?;
+        print_text(&text(&report, args.allow_expiry))?;
     }
     Ok(exit)
 }

@@ -1,6 +1,6 @@
 //! `fencepost bench conform`: lockstep throughput, in steps per second, of the model against the production state machines.
 
-use super::rows::{Row, fastest, tell};
+use super::rows::{Row, fastest, print};
 use crate::args::Bench;
 use fencepost_lockstep::{self as lockstep, DEFAULT, MUTATION, Options};
 use fencepost_model::exit::{Exit, Failure};
@@ -23,6 +23,6 @@ pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
         let edges = report.runs.iter().map(|run| run.edges).sum();
         Ok(Row::of("steps_compared", threads, states, edges, seconds))
     })?;
-    tell(&[row], json)?;
+    print(&[row], json)?;
     Ok(Exit::AsExpected)
 }

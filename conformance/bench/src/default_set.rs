@@ -5,7 +5,7 @@ use fencepost_model::args::RulesArg;
 use fencepost_model::exit::Failure;
 use fencepost_model::parallel::in_order;
 use fencepost_model::{run, select};
-use fencepost_runs::judged::{self, Judged};
+use fencepost_runs::combined::{self, Combined};
 use fencepost_search::{BenchReport, BenchRow, Checks, Effort};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use fencepost_spec::world::State;
@@ -22,7 +22,7 @@ pub(crate) fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
         repeats: 2,
         turn: Duration::ZERO,
     };
-    let checks = judged::checks()?;
+    let checks = combined::checks()?;
     let models = models();
     let (mut own, mut spawn) = (Vec::new(), Vec::new());
     for model in &models {
@@ -41,16 +41,16 @@ pub(crate) fn measure(measured: &mut BenchReport) -> Result<(), Failure> {
 }
 
 /// The runs without violations, because `spawn_bfs` stops once every property is violated.
-fn models() -> Vec<Judged> {
+fn models() -> Vec<Combined> {
     let entries = CATALOGUE.iter();
     let entries = entries.filter(|entry| entry.profile == Profile::Default);
     let runs = entries.flat_map(|entry| select::runs_of(entry, RulesArg::All));
-    let holding = runs.filter(|run| select::known_broken(*run).is_empty());
-    holding.map(|run| Judged(run::world(run, None))).collect()
+    let holding = runs.filter(|run| select::known_violations(*run).is_empty());
+    holding.map(|run| Combined(run::world(run, None))).collect()
 }
 
 /// Searches all of them, two at a time.
-fn side_by_side(models: &[Judged], checks: &Checks<Judged>) -> BenchRow {
+fn side_by_side(models: &[Combined], checks: &Checks<Combined>) -> BenchRow {
     let started = Instant::now();
     let search = |at: usize| Ok(models[at].bench(NAME, checks));
     let Ok::<_, Infallible>(rows) = in_order(2, models.len(), search, |_| Ok(()));

@@ -1,7 +1,7 @@
 //! The results of the state machine and lockstep benchmarks.
 
 use fencepost_model::exit::Failure;
-use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::output::{bold, print_json, print_text};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -58,10 +58,10 @@ struct Report<'a> {
 }
 
 /// Prints the rows.
-pub(crate) fn tell(rows: &[Row], json: bool) -> Result<(), Failure> {
+pub(crate) fn print(rows: &[Row], json: bool) -> Result<(), Failure> {
     if json {
         let ratios = BTreeMap::new();
-        return say_json(
+        return print_json(
             true,
             &Report {
                 results: rows,
@@ -83,7 +83,7 @@ pub(crate) fn tell(rows: &[Row], json: bool) -> Result<(), Failure> {
             row.name, row.threads, row.distinct, row.generated, row.seconds, row.per_second
         ));
     }
-    say(&text)
+    print_text(&text)
 }
 
 /// The fastest of several measurements.

@@ -3,9 +3,9 @@
 use super::default_set;
 use crate::args::Bench;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{bold, say, say_json};
+use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::run;
-use fencepost_runs::judged::{self, Judged};
+use fencepost_runs::combined::{self, Combined};
 use fencepost_search::{BenchReport, BenchRow, Checks, Effort, bench_known_models};
 use fencepost_spec::actor_model::actor_model;
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet, Scenario};
@@ -53,11 +53,11 @@ pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     };
     let mut measured = bench_known_models(effort, args.large)
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    let checks = judged::checks()?;
+    let checks = combined::checks()?;
     for (name, rules) in MEASURED {
         let world = world(name, rules, |scenario| scenario)?;
         let name = format!("{name}_{}", rules.name());
-        Judged(world).compare(&mut measured, &name, &checks, effort);
+        Combined(world).compare(&mut measured, &name, &checks, effort);
     }
     against_actors(&mut measured, &checks, effort)?;
     default_set::measure(&mut measured)?;
@@ -66,9 +66,9 @@ pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
         ratios: measured.ratios.into_iter().collect(),
     };
     if json {
-        say_json(true, &report)?;
+        print_json(true, &report)?;
     } else {
-        say(&text(&report))?;
+        print_text(&text(&report))?;
     }
     Ok(Exit::AsExpected)
 }
@@ -94,7 +94,7 @@ fn world(
 /// The world against stateright's search of the actor model: the same step functions, and the same counts.
 fn against_actors(
     measured: &mut BenchReport,
-    checks: &Checks<Judged>,
+    checks: &Checks<Combined>,
     effort: Effort,
 ) -> Result<(), Failure> {
     // The actor model prunes no messages and actually sends retriable error responses.
@@ -107,10 +107,10 @@ fn against_actors(
             "the actor model does not support scenario `retry`".to_owned(),
         ));
     };
-    let judged = Judged(world);
+    let judged = Combined(world);
     let name = "retry_unpruned_tv2";
     let [own, spawn] = effort.fastest([&|| judged.bench(name, checks), &|| {
-        judged::bench_actors(name, &actors)
+        combined::bench_actors(name, &actors)
     }]);
     measured.add_ratio("world_vs_actor_model".to_owned(), &own, &spawn);
     measured.rows.extend([own, spawn]);

@@ -1,7 +1,7 @@
 //! `fencepost bench core`: the throughput of the coordinator state machine with 100,000 transactional IDs, and the memory per
 //! idle ID.
 
-use super::rows::{Row, tell};
+use super::rows::{Row, print};
 use crate::args::Bench;
 use fencepost::coordinator::{
     AddPartitionsToTxn, AddPartitionsToTxnForm, Answer, AppendOutcome, Authorization, Claim,
@@ -26,10 +26,10 @@ const NOW: Timestamp = Timestamp::from_millis(1_700_000_000_000);
 
 /// Runs the benchmark on one CPU core, and reports the fastest repetition.
 pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
-    let (mut office, bytes) = Office::open()?;
+    let (mut fixture, bytes) = Fixture::open()?;
     let mut rows: Vec<Row> = Vec::new();
     for _ in 0..args.repeats() {
-        let round = office.round()?;
+        let round = fixture.round()?;
         if rows.is_empty() {
             rows = round;
             continue;
@@ -43,19 +43,19 @@ pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     let mut idle = Row::of("idle_transactional_id", 1, IDS as u64, 0, 0.0);
     idle.bytes_per_state = bytes.map(|bytes| bytes as f64 / IDS as f64);
     rows.push(idle);
-    tell(&rows, json)?;
+    print(&rows, json)?;
     Ok(Exit::AsExpected)
 }
 
 /// A coordinator that leads every transaction log partition, with its transactional IDs and their producers' state.
-struct Office {
+struct Fixture {
     coordinator: Coordinator,
     names: Vec<String>,
     claims: Vec<Claim>,
     next_producer_id: i64,
 }
 
-impl Office {
+impl Fixture {
     /// Initialises every transactional ID, and returns the resulting memory growth in bytes.
     fn open() -> Result<(Self, Option<u64>), Failure> {
         let config = Config::default();
@@ -79,7 +79,7 @@ impl Office {
             producer_id: None,
             producer_epoch: None,
         };
-        let mut office = Self {
+        let mut fixture = Self {
             coordinator,
             names: (0..IDS)
                 .map(|id| format!("payments-service-{id}"))
@@ -89,11 +89,11 @@ impl Office {
         };
         let before = resident_bytes();
         for id in 0..IDS {
-            office.initialise(id)?;
+            fixture.initialise(id)?;
         }
         let after = resident_bytes();
         Ok((
-            office,
+            fixture,
             after
                 .zip(before)
                 .map(|(now, then)| now.saturating_sub(then)),
@@ -132,8 +132,8 @@ impl Office {
         let (mut adding, mut ending) = (Duration::ZERO, Duration::ZERO);
         let order: Vec<usize> = (0..IDS).map(|at| at * STRIDE % IDS).collect();
         for group in order.chunks(GROUP) {
-            adding += self.decide(group, |office, id| office.add_partitions(id))?;
-            ending += self.decide(group, |office, id| office.end(id))?;
+            adding += self.decide(group, |fixture, id| fixture.add_partitions(id))?;
+            ending += self.decide(group, |fixture, id| fixture.end(id))?;
         }
         let whole = began.elapsed();
         let ids = IDS as u64;
@@ -153,14 +153,14 @@ impl Office {
         let id = 0;
         let (mut first, mut last) = (Duration::ZERO, Duration::ZERO);
         for at in 0..PARTITIONS {
-            let took = self.decide(&[id], |office, id| office.add_partition(id, at))?;
+            let took = self.decide(&[id], |fixture, id| fixture.add_partition(id, at))?;
             if at < ADDITIONS {
                 first += took;
             } else if at + ADDITIONS >= PARTITIONS {
                 last += took;
             }
         }
-        self.decide(&[id], |office, id| office.end(id))?;
+        self.decide(&[id], |fixture, id| fixture.end(id))?;
         let of = ADDITIONS as u64;
         let row = |name, took: Duration| Row::of(name, 1, of, of, took.as_secs_f64());
         Ok([
@@ -234,7 +234,7 @@ impl Office {
                     Input::MarkersAnswered(ticket, outcomes)
                 }
                 Effect::Reply(to, answer) => {
-                    self.answered(to.0 as usize, &answer)?;
+                    self.on_response(to.0 as usize, &answer)?;
                     continue;
                 }
                 Effect::AllocateProducerIds => {
@@ -257,7 +257,7 @@ impl Office {
     }
 
     /// Records the producer ID and epoch from a response.
-    fn answered(&mut self, id: usize, answer: &Answer) -> Result<(), Failure> {
+    fn on_response(&mut self, id: usize, answer: &Answer) -> Result<(), Failure> {
         let producer = match answer {
             Answer::InitProducerId(Ok(initialised)) => initialised.producer,
             Answer::EndTxn(Ok(Some(producer))) => *producer,

@@ -38,7 +38,7 @@ pub(crate) fn pairs() -> Html<String> {
                     p.hint { "A dot: no violation beyond those of either fault. 1, 2, *: a new violation under that "
                         "transaction.version or both; u: in an upgrade. A dash: the faults cannot interact." }
                 }
-                (broken(&squares))
+                (violations(&squares))
                 section {
                     h2 { "Faults that cannot interact" }
                     @for row in APART { p {
@@ -79,7 +79,7 @@ fn model(faults: Faults, (cast, rules): (Cast, RuleSet)) -> Option<Target> {
 }
 
 /// The violations that a fault pair causes and neither fault causes alone.
-fn broken(squares: &[Square]) -> Markup {
+fn violations(squares: &[Square]) -> Markup {
     let of_two = squares.iter().filter(|square| square.faults.count() == 2);
     let news: Vec<_> = of_two
         .flat_map(|it| it.news.iter().map(move |news| (it.faults, news)))

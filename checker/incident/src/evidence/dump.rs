@@ -1,7 +1,7 @@
 //! Open transactions in the log segments and producer snapshots that `kafka-dump-log.sh` (`DumpLogSegments`) prints.
 
 use super::entries::{Entry, Kind};
-use super::incident::{Held, Incident, Source};
+use super::incident::{Incident, OpenTransaction, Source};
 use super::lines::{number, value};
 use super::txn_log;
 use std::collections::BTreeMap;
@@ -175,14 +175,14 @@ impl Log {
             if let Some(((offset, first), last)) =
                 writes.first_key_value().zip(writes.values().next_back())
             {
-                incident.holds(Held {
+                incident.holds(OpenTransaction {
                     partition: name.to_owned(),
                     producer: Some(*id),
                     epoch: first.epoch,
                     from: Some(*offset),
                     written_ms: last.timestamp,
                     source: last.source,
-                    ..Held::default()
+                    ..OpenTransaction::default()
                 });
             }
             // Other producers' markers do not explain an open transaction.

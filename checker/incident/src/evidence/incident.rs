@@ -52,7 +52,7 @@ impl Transaction {
 
 /// A transaction that a partition has open.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Held {
+pub(super) struct OpenTransaction {
     /// `TOPIC-N`, or a description if the file does not name the partition.
     pub partition: String,
     pub producer: Option<i64>,
@@ -80,7 +80,7 @@ pub(super) enum Source {
 
 /// The expected outcome of a transaction that is open on a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate<'a> {
+pub(super) enum ExpectedOutcome<'a> {
     /// No coordinator will end it. Holds the producer's transactional ID, if it has one.
     Hangs(Option<&'a Transaction>),
     /// It belongs to this transaction.
@@ -94,7 +94,7 @@ pub(super) enum Fate<'a> {
 pub(super) struct Incident {
     /// By id.
     pub transactions: BTreeMap<String, Transaction>,
-    pub held: Vec<Held>,
+    pub held: Vec<OpenTransaction>,
     /// Partitions with a marker, and whether it commits.
     pub markers: Vec<(String, bool)>,
     /// The requests that failed with a non-retriable error.
@@ -157,13 +157,13 @@ impl Incident {
     }
 
     /// An id has expired.
-    pub(super) fn forgets(&mut self, id: &str) {
+    pub(super) fn expire(&mut self, id: &str) {
         self.transactions.remove(id);
     }
 
     /// Records an open transaction on a partition. Another output may already have reported the same one.
-    pub(super) fn holds(&mut self, new: Held) {
-        let is_same = |old: &&mut Held| {
+    pub(super) fn holds(&mut self, new: OpenTransaction) {
+        let is_same = |old: &&mut OpenTransaction| {
             let is_unnamed = !is_named(&old.partition) || !is_named(&new.partition);
             let is_here = old.partition == new.partition || is_unnamed && old.from.is_some();
             old.producer == new.producer && old.from == new.from && is_here
@@ -191,17 +191,17 @@ impl Incident {
     }
 
     /// Its expected outcome, according to the file.
-    pub(super) fn fate(&self, held: &Held) -> Fate<'_> {
+    pub(super) fn expected_outcome(&self, held: &OpenTransaction) -> ExpectedOutcome<'_> {
         let mut all = self.transactions.values();
         let of_producer = all.find(|it| it.producer.is_some() && it.producer == held.producer);
         let Some(transaction) = of_producer else {
             return match held.is_hanging {
-                true => Fate::Hangs(None),
-                false => Fate::Unknown,
+                true => ExpectedOutcome::Hangs(None),
+                false => ExpectedOutcome::Unknown,
             };
         };
         if held.is_hanging {
-            return Fate::Hangs(Some(transaction));
+            return ExpectedOutcome::Hangs(Some(transaction));
         }
         let epochs = held.epoch.zip(transaction.epoch);
         let is_older = epochs.is_some_and(|(held, current)| held < current);
@@ -210,18 +210,18 @@ impl Incident {
         let partitions = transaction.partitions.as_ref();
         let is_included = match is_named(&held.partition) {
             true => partitions.is_none_or(|all| all.contains(&held.partition)),
-            false if is_older && transaction.state == "Ongoing" => return Fate::Unknown,
+            false if is_older && transaction.state == "Ongoing" => return ExpectedOutcome::Unknown,
             false => true,
         };
         match (transaction.is_open(), held.source) {
             // The coordinator's output is out of date.
-            _ if is_newer => Fate::Unknown,
-            (true, _) if is_included => Fate::Known(transaction),
-            (_, Source::Snapshot) => Fate::Unknown,
+            _ if is_newer => ExpectedOutcome::Unknown,
+            (true, _) if is_included => ExpectedOutcome::Known(transaction),
+            (_, Source::Snapshot) => ExpectedOutcome::Unknown,
             (true, Source::Segment) if !is_older && !self.has_topic_of(&held.partition) => {
-                Fate::Unknown
+                ExpectedOutcome::Unknown
             }
-            (_, Source::Broker | Source::Segment) => Fate::Hangs(Some(transaction)),
+            (_, Source::Broker | Source::Segment) => ExpectedOutcome::Hangs(Some(transaction)),
         }
     }
 

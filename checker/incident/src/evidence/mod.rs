@@ -1,32 +1,32 @@
 //! Incident evidence: reads the output of Kafka's tools or a recording, reports the open transactions, and derives a condition
 //! to search the model for.
 
-mod account;
 mod dump;
 mod entries;
 mod incident;
 mod lines;
 mod outputs;
-mod question;
+mod query;
 mod recorded;
 mod rows;
-mod strangers;
+mod summary;
 mod table;
 #[cfg(test)]
 mod tests;
 mod txn_log;
+mod unrecognized;
 
 use fencepost_model::exit::Failure;
-use fencepost_model::file_kind::{begins_recording, is_scenario, scenario_goes};
+use fencepost_model::file_kind::{begins_recording, is_scenario, scenario_hint};
 use fencepost_model::input;
 use fencepost_model::numbers::several;
 use incident::Incident;
 use outputs::{Output, outputs};
 use std::path::Path;
 
-pub use account::{Open, printable};
 pub use incident::{Rejection, is_open};
-pub use question::Clues;
+pub use query::Query;
+pub use summary::{Open, printable};
 
 /// How many ranges of skipped lines are printed.
 const RANGES_SHOWN: usize = 10;
@@ -46,7 +46,7 @@ pub struct Evidence {
     /// The numbers of the lines that were not parsed, from 1.
     pub skipped: Vec<usize>,
     /// What to search the model for, or the all-clear if there is nothing to explain.
-    pub clues: Result<Clues, String>,
+    pub query: Result<Query, String>,
 }
 
 impl Evidence {
@@ -62,18 +62,18 @@ impl Evidence {
             return Self::of_recording(path)?.ok_or_else(|| inconclusive(RECORDED_WELL.to_owned()));
         }
         let parsed = parse(&text).map_err(inconclusive)?;
-        let clues = Clues::of(&parsed.incident);
-        let clues = match parsed.all_clear {
-            _ if !clues.is_empty() => Ok(clues),
+        let query = Query::of(&parsed.incident);
+        let query = match parsed.all_clear {
+            _ if !query.is_empty() => Ok(query),
             Some(all_clear) => Err(all_clear),
-            None if is_scenario(&text) => return Err(Failure::Usage(scenario_goes(path))),
-            None => return Err(inconclusive(strangers::named(&text))),
+            None if is_scenario(&text) => return Err(Failure::Usage(scenario_hint(path))),
+            None => return Err(inconclusive(unrecognized::named(&text))),
         };
         let evidence = Self {
-            open: account::open(&parsed.incident),
+            open: summary::open(&parsed.incident),
             refused: Vec::new(),
             skipped: parsed.skipped.iter().map(|index| index + 1).collect(),
-            clues,
+            query,
         };
         match evidence.note() {
             Some(note) if evidence.open.is_empty() => Err(inconclusive(format!(
@@ -84,24 +84,24 @@ impl Evidence {
     }
 
     fn of_recording(path: &Path) -> Result<Option<Self>, Failure> {
-        let (mut clues, mut incident) = (Clues::default(), Incident::default());
-        let truncated = recorded::read(path, &mut clues, &mut incident)?;
-        if clues.is_empty() {
-            let seen = clues.seen;
-            clues = Clues::of(&incident);
-            clues.seen = seen;
+        let (mut query, mut incident) = (Query::default(), Incident::default());
+        let truncated = recorded::read(path, &mut query, &mut incident)?;
+        if query.is_empty() {
+            let seen = query.seen;
+            query = Query::of(&incident);
+            query.seen = seen;
         }
-        Ok((!clues.is_empty()).then(|| Self {
-            open: account::open(&incident),
+        Ok((!query.is_empty()).then(|| Self {
+            open: summary::open(&incident),
             refused: incident.refused,
             skipped: truncated.map(|line| line as usize).into_iter().collect(),
-            clues: Ok(clues),
+            query: Ok(query),
         }))
     }
 
     /// The open transactions and rejected requests, as text.
     pub fn text(&self) -> String {
-        account::told(&self.open, &self.refused)
+        summary::format_evidence(&self.open, &self.refused)
     }
 
     /// A sentence that names the skipped lines, if there are any.

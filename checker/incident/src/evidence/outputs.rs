@@ -111,8 +111,8 @@ impl Head {
             let more = prefix.cut(line);
             let longer = [String::new(), " ".to_owned()].map(|blank| whole.clone() + &blank + more);
             let longer = longer.into_iter().find(|it| Columns::are_known(it));
-            let goes_on = !more.trim().is_empty() && !Columns::is_followed(&whole, more);
-            let Some(longer) = longer.filter(|_| goes_on) else {
+            let is_continuation = !more.trim().is_empty() && !Columns::is_followed(&whole, more);
+            let Some(longer) = longer.filter(|_| is_continuation) else {
                 break;
             };
             whole = longer;
@@ -180,7 +180,7 @@ impl Head {
             let Some((row, end)) = row_at(at) else {
                 // The last column may be longer than a line.
                 match rows.last_mut() {
-                    Some(row) if last == at && self.columns.goes_on(lines[at]) => {
+                    Some(row) if last == at && self.columns.is_continuation(lines[at]) => {
                         *row = joined(&[row, lines[at]], 0);
                         last += 1;
                     }

@@ -1,9 +1,9 @@
 //! Extracts evidence from a recording: non-retriable errors, transactions left open, and how far consumers could finally read.
 
-use super::account::printable;
-use super::incident::{Held, Incident, Rejection, Transaction};
-use super::question::{Clues, Weight};
-use crate::causes::Seen;
+use super::incident::{Incident, OpenTransaction, Rejection, Transaction};
+use super::query::{Query, Severity};
+use super::summary::printable;
+use crate::causes::Constraints;
 use crate::recording::Recording;
 use fencepost_conformance::recording::{Answered, Asked, Event, Pair, Place};
 use fencepost_model::exit::Failure;
@@ -54,7 +54,7 @@ struct Begun {
 /// Returns the number of the last line if it is truncated.
 pub(super) fn read(
     path: &Path,
-    clues: &mut Clues,
+    query: &mut Query,
     incident: &mut Incident,
 ) -> Result<Option<u64>, Failure> {
     let mut recording = Recording::open(path)?;
@@ -68,14 +68,14 @@ pub(super) fn read(
                     ..
                 } = request
                 {
-                    clues.seen.two_phase |= two_phase || keep_prepared;
+                    query.seen.two_phase |= two_phase || keep_prepared;
                 }
-                run.asks(&request);
+                run.on_request(&request);
                 run.asked.insert(exchange, request);
             }
             Event::Answered { exchange, answer } => {
                 let request = run.asked.remove(&exchange);
-                run.answers(request.as_ref(), &answer);
+                run.on_response(request.as_ref(), &answer);
                 let Some(word) = request.as_ref().and_then(word) else {
                     continue;
                 };
@@ -83,8 +83,8 @@ pub(super) fn read(
                     .as_ref()
                     .map(|it| rejections(it, word, &answer, exchange));
                 incident.refused.extend(rejected.into_iter().flatten());
-                for error in errors(&answer).into_iter().filter_map(refusal) {
-                    clues.answered(format!("{word} answered {}", newest(word, error).name()));
+                for error in errors(&answer).into_iter().filter_map(fatal_error) {
+                    query.add_rejection(format!("{word} answered {}", newest(word, error).name()));
                 }
             }
             Event::Lost { exchange } => {
@@ -100,8 +100,8 @@ pub(super) fn read(
         run.struck.extend(SHOWN);
     }
     let without = SHOWN.into_iter().filter(|it| !run.struck.contains(it));
-    clues.seen = Seen {
-        two_phase: clues.seen.two_phase,
+    query.seen = Constraints {
+        two_phase: query.seen.two_phase,
         with_ids: !run.without_id,
         without_offsets: !run.with_offsets,
         shared: run.instances.values().any(|many| *many > 1),
@@ -115,18 +115,18 @@ pub(super) fn read(
         .filter_map(|(at, from)| Some((at, (*from)?)));
     for (at, from) in behind {
         if !run.begun.is_empty() {
-            clues.partition(&named(at), Weight::Open, BEHIND);
+            query.partition(&named(at), Severity::Open, BEHIND);
             continue;
         }
-        clues.hanging(&named(at), BEHIND);
+        query.hanging(&named(at), BEHIND);
         // The last stable offset is the start of the first open transaction.
-        incident.holds(Held {
+        incident.holds(OpenTransaction {
             partition: named(at),
             from: Some(from),
-            ..Held::default()
+            ..OpenTransaction::default()
         });
     }
-    run.tell(incident);
+    run.finish(incident);
     Ok(recording.cut_off())
 }
 
@@ -135,7 +135,7 @@ fn named((topic, partition): &Place) -> String {
 }
 
 impl Run {
-    fn asks(&mut self, request: &Asked) {
+    fn on_request(&mut self, request: &Asked) {
         self.copies(request);
         self.with_offsets |= matches!(
             request,
@@ -189,7 +189,7 @@ impl Run {
         }
     }
 
-    fn answers(&mut self, request: Option<&Asked>, answer: &Answered) {
+    fn on_response(&mut self, request: Option<&Asked>, answer: &Answered) {
         match (request, answer) {
             (_, Answered::Fetch { partitions }) => {
                 for it in partitions.iter().filter(|it| it.last_stable_offset >= 0) {
@@ -199,7 +199,7 @@ impl Run {
                 }
             }
             (Some(Asked::Produce { id: Some(id), .. }), Answered::Produce { written }) => {
-                if written.iter().any(|it| refusal(it.error).is_some()) {
+                if written.iter().any(|it| fatal_error(it.error).is_some()) {
                     self.refused.insert(id.clone());
                 }
                 let Some(begun) = self.begun.get_mut(id) else {
@@ -224,7 +224,7 @@ impl Run {
     }
 
     /// Adds the transactions that are still open to the incident.
-    fn tell(self, incident: &mut Incident) {
+    fn finish(self, incident: &mut Incident) {
         for (id, begun) in self.begun {
             let (producer, epoch) = begun.producer.unzip();
             incident.is(Transaction {
@@ -236,12 +236,12 @@ impl Run {
                 ..Transaction::default()
             });
             for (at, from) in begun.partitions {
-                incident.holds(Held {
+                incident.holds(OpenTransaction {
                     partition: named(&at),
                     producer,
                     epoch: epoch.map(i64::from),
                     from,
-                    ..Held::default()
+                    ..OpenTransaction::default()
                 });
             }
         }
@@ -281,7 +281,7 @@ fn rejections(request: &Asked, word: &str, answer: &Answered, exchange: u64) -> 
     };
     let rejection = |place: Option<&Place>, error: i16| {
         let to = place.map(|at| format!(" to {}", printable(&named(at))));
-        let (to, error) = (to.unwrap_or_default(), refusal(error)?.name());
+        let (to, error) = (to.unwrap_or_default(), fatal_error(error)?.name());
         Some(Rejection {
             id: id.map(printable),
             request: format!("{word}{to}"),
@@ -313,7 +313,7 @@ fn newest(word: &str, error: ErrorCode) -> ErrorCode {
 }
 
 /// The error code, if it is not retriable.
-fn refusal(number: i16) -> Option<ErrorCode> {
+fn fatal_error(number: i16) -> Option<ErrorCode> {
     let known = ErrorCode::ALL
         .iter()
         .find(|error| error.number() == number)?;

@@ -106,7 +106,7 @@ impl Kind {
 
 /// The separator between the cells of a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Between {
+enum Separator {
     Blanks,
     Sign(char),
 }
@@ -115,7 +115,7 @@ enum Between {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Columns {
     names: Vec<String>,
-    between: Between,
+    between: Separator,
 }
 
 impl Columns {
@@ -162,7 +162,7 @@ impl Columns {
         };
         let gap = &head[words[0].0 + first.len()..*second];
         let sign = gap.chars().find(|it| [',', ';', '|'].contains(it));
-        let between = sign.map_or(Between::Blanks, Between::Sign);
+        let between = sign.map_or(Separator::Blanks, Separator::Sign);
         let named = |cell: String| column(&cell).map_or(cell, str::to_owned);
         let mut names: Vec<_> = between.cells(head).into_iter().map(named).collect();
         while names.last().is_some_and(String::is_empty) {
@@ -256,7 +256,7 @@ impl Columns {
     }
 
     /// Whether a line can be the rest of a long last column.
-    pub(super) fn goes_on(&self, line: &str) -> bool {
+    pub(super) fn is_continuation(&self, line: &str) -> bool {
         let is_part = |it: char| it.is_ascii_alphanumeric() || "._-,".contains(it);
         self.ends_with_a_list() && line.trim().chars().all(is_part)
     }
@@ -267,7 +267,7 @@ impl Columns {
     }
 }
 
-impl Between {
+impl Separator {
     fn cells(self, line: &str) -> Vec<String> {
         let sign = match self {
             // A web page or chat may have converted tabs to spaces, which hides empty cells.

@@ -1,6 +1,6 @@
 //! Extracts evidence from the tables of `kafka-transactions.sh`.
 
-use super::incident::{Held, Incident, Transaction};
+use super::incident::{Incident, OpenTransaction, Transaction};
 use super::rows::Row;
 
 /// Reads a table: list, describe, describe-producers or find-hanging. The partition of describe-producers is named by its
@@ -31,14 +31,14 @@ pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
                 partitions: row.text("TopicPartitions").map(partitions),
             });
         }
-        let mut held = Held {
+        let mut held = OpenTransaction {
             partition: asked.to_owned(),
             producer: number("ProducerId"),
             epoch: number("ProducerEpoch"),
             from: number("CurrentTransactionStartOffset").or(number("StartOffset")),
             written_ms: number("LastTimestamp"),
             open_for_ms: number("Duration(min)").map(|it| it.saturating_mul(60_000)),
-            ..Held::default()
+            ..OpenTransaction::default()
         };
         if let (Some(topic), Some(partition)) = (row.text("Topic"), row.text("Partition")) {
             held.partition = format!("{topic}-{partition}");

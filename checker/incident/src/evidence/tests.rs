@@ -2,8 +2,8 @@
 
 use super::*;
 
+mod combined;
 mod saved;
-mod together;
 mod versions;
 
 /// The evidence in a text.
@@ -13,12 +13,12 @@ fn incident(text: &str) -> Incident {
         .incident
 }
 
-fn clues(text: &str) -> Clues {
-    Clues::of(&incident(text))
+fn query(text: &str) -> Query {
+    Query::of(&incident(text))
 }
 
-fn asked(text: &str) -> String {
-    clues(text).facts().join(" and ")
+fn condition_of(text: &str) -> String {
+    query(text).facts().join(" and ")
 }
 
 #[test]
@@ -27,14 +27,14 @@ fn a_transaction_past_its_timeout_is_treated_as_stuck() {
                     CurrentTransactionStartTimeMs\tTransactionDurationMs\tTopicPartitions     \t\n\
                     0            \tshop           \t3546      \t0            \tPrepareCommit   \t60000               \t\
                     1758202920271                \t5055486              \torders-0            \t\n";
-    assert_eq!(asked(describe), "id 0 PrepareCommit forever");
+    assert_eq!(condition_of(describe), "id 0 PrepareCommit forever");
     assert_eq!(
-        asked(&describe.replace("5055486", "20     ")),
+        condition_of(&describe.replace("5055486", "20     ")),
         "id 0 PrepareCommit"
     );
-    let clues = clues(&describe.replace("PrepareCommit", "Ongoing      "));
-    assert_eq!(clues.facts(), ["id 0 Ongoing"]);
-    assert!(clues.is_overdue());
+    let query = query(&describe.replace("PrepareCommit", "Ongoing      "));
+    assert_eq!(query.facts(), ["id 0 Ongoing"]);
+    assert!(query.is_overdue());
     // Allow for the interval of the timeout check, and for the time to write markers.
     for (state, open_for, overdue) in [
         ("PrepareAbort ", "60200  ", false),
@@ -43,12 +43,12 @@ fn a_transaction_past_its_timeout_is_treated_as_stuck() {
         ("Ongoing      ", "80000  ", true),
     ] {
         let text = describe.replace("PrepareCommit", state);
-        let clues = self::clues(&text.replace("5055486", open_for));
-        let said = (clues.is_overdue() || clues.lasts(), clues.facts());
+        let query = self::query(&text.replace("5055486", open_for));
+        let said = (query.is_overdue() || query.lasts(), query.facts());
         assert_eq!(said.0, overdue, "{said:?}");
     }
     let list = "TransactionalId\tCoordinator\tProducerId\tTransactionState\n\nshop\t1\t32\tCompleteCommit\ncart\t1\t33\tOngoing\n";
-    assert_eq!(asked(list), "id 0 Ongoing");
+    assert_eq!(condition_of(list), "id 0 Ongoing");
 }
 
 #[test]
@@ -61,17 +61,17 @@ fn only_the_most_severe_transactions_of_a_listing_are_queried() {
     let states = ["CompleteCommit", "Ongoing", "Empty", "Ongoing"];
     let rows = (0u8..).zip(states).map(|(id, state)| row(id, state, 20));
     let well = rows.fold(head.to_owned(), |text, row| text + &row);
-    assert_eq!(asked(&well), "id 0 Ongoing and id 1 Ongoing");
+    assert_eq!(condition_of(&well), "id 0 Ongoing and id 1 Ongoing");
     let ill = well + &row(9, "PrepareAbort", 5_000_000);
-    assert_eq!(asked(&ill), "id 0 PrepareAbort forever");
-    let clues = clues(&ill);
-    assert_eq!(clues.names(), ["id 0 is id-9"]);
-    assert_eq!((clues.left_out(), clues.lasts()), (4, true));
+    assert_eq!(condition_of(&ill), "id 0 PrepareAbort forever");
+    let query = query(&ill);
+    assert_eq!(query.names(), ["id 0 is id-9"]);
+    assert_eq!((query.left_out(), query.lasts()), (4, true));
     // The transaction is open on a partition but complete on its coordinator, so it hangs.
     let producers = "ProducerId\tCurrentTransactionStartOffset\n7\t17\n";
     let beside = format!("{head}{}{producers}", row(7, "CompleteAbort", 20));
     assert_eq!(
-        asked(&beside),
+        condition_of(&beside),
         "id 0 CompleteAbort and p0 has an open transaction forever and L1 broken"
     );
 }
@@ -80,15 +80,15 @@ fn only_the_most_severe_transactions_of_a_listing_are_queried() {
 fn describe_producers_and_find_hanging_show_open_transactions() {
     let producers = "ProducerId\tProducerEpoch\tLatestCoordinatorEpoch\tLastSequence\tLastTimestamp\tCurrentTransactionStartOffset\n\
                      3546\t0\t-1\t0\t1758202920271\tNone\n";
-    assert_eq!(asked(producers), "");
+    assert_eq!(condition_of(producers), "");
     assert_eq!(
-        asked(&producers.replace("None", "17")),
+        condition_of(&producers.replace("None", "17")),
         "p0 has an open transaction"
     );
     let hanging = "Topic \tPartition\tProducerId\tProducerEpoch\tCoordinatorEpoch\tStartOffset\tLastTimestamp\tDuration(min)\n\
                    orders\t0        \t3546      \t0            \t-1              \t17         \t1758202920  \t84\n";
     assert_eq!(
-        asked(hanging),
+        condition_of(hanging),
         "p0 has an open transaction forever and L1 broken"
     );
 }
@@ -113,14 +113,14 @@ fn a_log_dump_yields_its_markers_and_open_transactions() {
         batch(1, true),
         marker("COMMIT")
     );
-    assert_eq!(asked(&decided), "p0 has a commit marker");
+    assert_eq!(condition_of(&decided), "p0 has a commit marker");
     let open = decided + &batch(2, false);
     assert_eq!(
-        asked(&open),
+        condition_of(&open),
         "p0 has a commit marker and p0 has an open transaction"
     );
     let log = "| offset: 0 keySize: 17 valueSize: 37 sequence: -1 headerKeys: [] key: transaction_metadata::transactionalId=shop \
                payload: producerId:0,producerEpoch:0,state=Ongoing,partitions=[orders-0],txnLastUpdateTimestamp=1,txnTimeoutMs=60000\n";
     let log = log.to_owned() + &log.replace("Ongoing", "CompleteAbort");
-    assert_eq!(asked(&log), "id 0 CompleteAbort");
+    assert_eq!(condition_of(&log), "id 0 CompleteAbort");
 }

@@ -23,7 +23,7 @@ pub(super) fn read_dumped(record: &str, incident: &mut Incident) -> Option<()> {
     let (id, payload) = id_and_payload(record)?;
     let size = number(record, "valueSize:").or(number(record, "valuesize:"));
     if size == Some(-1) || ["null", "NULL", "<DELETE>"].contains(&payload) {
-        incident.forgets(&id);
+        incident.expire(&id);
         return Some(());
     }
     add(
@@ -36,7 +36,7 @@ pub(super) fn read_dumped(record: &str, incident: &mut Incident) -> Option<()> {
 pub(super) fn read_metadata(record: &str, incident: &mut Incident) -> Option<()> {
     if let Some(id) = record.trim_end().strip_suffix("::NULL") {
         // The formatter of `__consumer_offsets` prints its tombstones as `[group,topic,0]::NULL`.
-        return (!id.starts_with('[')).then(|| incident.forgets(id));
+        return (!id.starts_with('[')).then(|| incident.expire(id));
     }
     let record = value(record, "(transactionalId=")?;
     let (id, fields) = record.split_at(record.rfind(", producerId=")?);
@@ -50,7 +50,7 @@ pub(super) fn read_json(records: &str, incident: &mut Incident) -> Option<()> {
         let record = record.ok()?;
         let id = json_id(&record["key"])?;
         match record.get("value")? {
-            Value::Null => incident.forgets(&id),
+            Value::Null => incident.expire(&id),
             value => add(id, json(value)?, incident)?,
         }
     }

@@ -49,7 +49,7 @@ fn main() -> ExitCode {
     };
     progress::clear();
     let exit = result.unwrap_or_else(|failure| {
-        Failure::told(&abbreviated(&failure.to_string()));
+        Failure::print_message(&abbreviated(&failure.to_string()));
         failure.exit()
     });
     exit.into()

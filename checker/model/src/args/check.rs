@@ -1,6 +1,6 @@
 //! The arguments of `fencepost check`.
 
-use super::{Limits, Own, RulesArg, Shard};
+use super::{Limits, RulesArg, Shard, UserInputs};
 use crate::program;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -63,7 +63,7 @@ pub struct Check {
     pub mutant: Option<String>,
     /// Custom scenarios and rules.
     #[command(flatten)]
-    pub own: Own,
+    pub inputs: UserInputs,
     /// Which set of scenarios.
     #[arg(long, ignore_case = true, default_value = "default")]
     pub profile: CheckProfile,
@@ -112,7 +112,7 @@ pub struct Check {
 impl Check {
     /// Whether no scenario is named, so that all of the profile are searched.
     pub fn is_of_all(&self) -> bool {
-        self.scenarios.is_empty() && self.own.files.is_empty()
+        self.scenarios.is_empty() && self.inputs.files.is_empty()
     }
 
     /// The search mode. Fault triples are too large for exhaustive search, so they use random walks.

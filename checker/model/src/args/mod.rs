@@ -9,7 +9,7 @@ pub mod user_inputs;
 pub use check::{Check, CheckProfile, Mode, Switch};
 pub use limits::{Limits, time};
 pub use shard::Shard;
-pub use user_inputs::Own;
+pub use user_inputs::UserInputs;
 
 use clap::{Args, Subcommand, ValueEnum};
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -38,7 +38,7 @@ pub enum Command {
     Scenarios(Scenarios),
     /// List the protocol's rules, their possible values and their sources.
     #[command(after_help = example("rules verification"))]
-    Rules(RulesShown),
+    Rules(RulesArgs),
     /// Find a short trace with few faults that satisfies a condition.
     #[command(after_help = example("find \"EndTxn returns PRODUCER_FENCED\" zombie"))]
     Find(Find),
@@ -107,7 +107,7 @@ pub struct Scenarios {
 
 /// `fencepost rules`.
 #[derive(Debug, Args)]
-pub struct RulesShown {
+pub struct RulesArgs {
     /// Only rules with these words in their names, as in `verification` or `end_txn`; by default all of them.
     #[arg(value_name = "WORD")]
     pub words: Vec<String>,
@@ -133,7 +133,7 @@ pub struct Find {
     pub rules: RulesArg,
     /// Custom scenarios and rules.
     #[command(flatten)]
-    pub own: Own,
+    pub inputs: UserInputs,
     /// The bounds.
     #[command(flatten)]
     pub limits: Limits,
@@ -184,7 +184,7 @@ pub struct Table {
     pub rules: RulesArg,
     /// Rule overrides, from a scenario or from `--rule`.
     #[command(flatten)]
-    pub own: Own,
+    pub inputs: UserInputs,
 }
 
 /// `fencepost coverage`.
@@ -195,7 +195,7 @@ pub struct Coverage {
     pub scenarios: Vec<String>,
     /// Custom scenarios and rules whose coverage to report.
     #[command(flatten)]
-    pub own: Own,
+    pub inputs: UserInputs,
     /// Print the grid of fault pairs without searching.
     #[arg(long, conflicts_with_all = ["scenarios", "files", "changes"])]
     pub pairs: bool,
@@ -207,7 +207,7 @@ pub struct Coverage {
 impl Coverage {
     /// Whether nothing is chosen or changed, so that every cell has to be reached.
     pub fn is_of_all(&self) -> bool {
-        self.scenarios.is_empty() && self.own.files.is_empty() && self.own.changes.is_empty()
+        self.scenarios.is_empty() && self.inputs.files.is_empty() && self.inputs.changes.is_empty()
     }
 }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// Scenarios and rules that are not built in.
 #[derive(Clone, Debug, Default, Args)]
-pub struct Own {
+pub struct UserInputs {
     #[arg(long = "scenario", value_name = "FILE")]
     #[arg(help = format!("Read a scenario from a file; `{} scenarios NAME` prints a template", program::name()))]
     pub files: Vec<PathBuf>,
@@ -18,7 +18,7 @@ pub struct Own {
     pub changes: Vec<String>,
 }
 
-impl Own {
+impl UserInputs {
     /// The rule overrides.
     ///
     /// # Errors

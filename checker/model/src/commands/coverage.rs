@@ -1,10 +1,10 @@
 //! `fencepost coverage`: which cells of the decision tables the scenarios reach.
 
-use crate::args::Own;
+use crate::args::UserInputs;
 use crate::args::{Coverage, RulesArg};
 use crate::cells::Named;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use crate::program;
 use crate::select::{self, Run};
 use crate::{grid, progress, run, tables};
@@ -48,13 +48,13 @@ struct Reached {
 pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, Failure> {
     if args.pairs {
         match json {
-            true => say_json(
+            true => print_json(
                 true,
                 &Pairs {
                     pairs: grid::rows(),
                 },
             )?,
-            false => say(&grid::text())?,
+            false => print_text(&grid::text())?,
         }
         return Ok(Exit::AsExpected);
     }
@@ -82,12 +82,12 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
     // If scenarios are omitted or a rule is changed, an unreached cell is not a failure.
     let ok = !args.is_of_all() || report.never.is_empty();
     if json {
-        say_json(ok, &report)?;
+        print_json(ok, &report)?;
     } else {
-        say(&text(&report))?;
+        print_text(&text(&report))?;
         // Omit the grid if the user selected scenarios.
         if args.is_of_all() {
-            say(&format!("\n{}", grid::text()))?;
+            print_text(&format!("\n{}", grid::text()))?;
         }
     }
     Ok(Exit::of_report(ok))
@@ -95,7 +95,7 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
 
 fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
     let mut runs = select::runs(&args.scenarios, RulesArg::All)?;
-    for entry in args.own.entries()? {
+    for entry in args.inputs.entries()? {
         runs.extend(select::runs_of(entry, RulesArg::All));
     }
     if runs.is_empty() {
@@ -106,8 +106,8 @@ fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
             .filter(|entry| !CROWDS.contains(&entry.name));
         runs.extend(entries.flat_map(|entry| select::runs_of(entry, RulesArg::All)));
     }
-    let settings = args.own.settings()?;
-    let changed = |run| Own::changed(run, &settings);
+    let settings = args.inputs.settings()?;
+    let changed = |run| UserInputs::changed(run, &settings);
     Ok(runs.into_iter().map(changed).collect())
 }
 

@@ -3,7 +3,7 @@
 use crate::args::{Export, Format};
 use crate::exit::{Exit, Failure};
 use crate::export::{Chart, dot, html, itf, json, mermaid, svg};
-use crate::output::say;
+use crate::output::print_text;
 use crate::traces::{Trace, replay};
 
 /// Runs the command. A step that is not enabled is a finding, reported on stderr.
@@ -12,7 +12,7 @@ pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
     let replay = match replay(&trace) {
         Ok(run) => run,
         Err(refused) => {
-            Failure::told(&refused.to_string());
+            Failure::print_message(&refused.to_string());
             return Ok(Exit::Finding);
         }
     };
@@ -25,7 +25,7 @@ pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
         Format::Itf => pretty(&itf(&trace, run))?,
         Format::Json => pretty(&json(&trace, run))?,
     };
-    say(&text)?;
+    print_text(&text)?;
     Ok(Exit::AsExpected)
 }
 

@@ -1,11 +1,11 @@
 //! `fencepost find`: the likeliest run that satisfies a condition.
 
-use crate::args::Own;
+use crate::args::UserInputs;
 use crate::args::{Find, RulesArg};
 use crate::exit::{Exit, Failure};
 use crate::model::{self, SCENARIOS, Target};
 use crate::numbers::{count, several};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use crate::program;
 use crate::reachability::{Found, Match, Report, applies, find};
 use crate::select::{self, Run};
@@ -34,11 +34,11 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         .map(|it| it.trace.save(args.traces.as_deref()));
     let saved = saved.transpose()?.flatten();
     if json {
-        say_json(found.is_some(), &Output { report, saved })?;
+        print_json(found.is_some(), &Output { report, saved })?;
     } else {
         let mut out = describe(&report, found.as_ref(), args.verbose);
         out.extend(saved.map(|path| format!("Saved:      {path}\n")));
-        say(&(out + found.as_ref().map_or("", |_| NAMES)))?;
+        print_text(&(out + found.as_ref().map_or("", |_| NAMES)))?;
     }
     Ok(Exit::of_report(found.is_some()))
 }
@@ -53,7 +53,7 @@ struct Output {
 
 /// The named targets, or the default profile of the first model that can evaluate the condition.
 fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
-    let mut targets = model::named_targets(&args.scenarios, &args.own.entries()?, args.rules)?;
+    let mut targets = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let is_default = targets.is_empty();
     if is_default {
         let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
@@ -67,7 +67,7 @@ fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
         )));
     };
     targets.retain(|it| !is_default || it.scenario.kind == kind);
-    let settings = args.own.settings()?;
+    let settings = args.inputs.settings()?;
     targets
         .iter()
         .map(|it| it.with_settings(&settings))
@@ -75,7 +75,7 @@ fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
 }
 
 /// The named runs of the protocol model, or its default profile.
-pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>, Failure> {
+pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<Vec<Run>, Failure> {
     let files = own.entries()?;
     let mut runs = select::runs(scenarios, rules)?;
     for entry in &files {
@@ -90,7 +90,7 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>
     let settings = own.settings()?;
     Ok(runs
         .into_iter()
-        .map(|run| Own::changed(run, &settings))
+        .map(|run| UserInputs::changed(run, &settings))
         .collect())
 }
 
@@ -98,7 +98,7 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &Own) -> Result<Vec<Run>
 const SHOWN: usize = 5;
 
 /// The result of a search of the protocol model, as text.
-pub fn told(report: &Report, found: Option<&Found>, verbose: bool) -> String {
+pub fn result_text(report: &Report, found: Option<&Found>, verbose: bool) -> String {
     describe(report, found.map(|it| &it.matched), verbose)
 }
 
@@ -159,11 +159,11 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
 
 #[derive(Serialize)]
 struct Listed {
-    examples: Vec<Asks>,
+    examples: Vec<Example>,
 }
 
 #[derive(Serialize)]
-struct Asks {
+struct Example {
     condition: &'static str,
     says: &'static str,
     scenario: &'static str,
@@ -173,14 +173,14 @@ struct Asks {
 /// Lists the supported queries.
 fn list(json: bool) -> Result<Exit, Failure> {
     if json {
-        let ask = |it: &fencepost_spec::ask::Example| Asks {
+        let ask = |it: &fencepost_spec::ask::Example| Example {
             condition: it.asks,
             says: it.says,
             scenario: it.scenario,
             found: it.found,
         };
         let examples = EXAMPLES.iter().map(ask).collect();
-        say_json(true, &Listed { examples })?;
+        print_json(true, &Listed { examples })?;
         return Ok(Exit::AsExpected);
     }
     let mut text = format!("{}\n", bold("Example conditions, each with a scenario"));
@@ -193,7 +193,7 @@ fn list(json: bool) -> Result<Exit, Failure> {
         );
     }
     text += FORMS;
-    say(&text)?;
+    print_text(&text)?;
     Ok(Exit::AsExpected)
 }
 

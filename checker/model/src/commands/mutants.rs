@@ -6,7 +6,7 @@ use crate::exit::{Exit, Failure};
 use crate::model::{self, MUTANTS, Mutant, MutantPlan};
 use crate::mutation::guards::{self, GuardRow, Shown};
 use crate::mutation::mutants::{Row, Status, Subject, check};
-use crate::output::{bold, print_report, say, say_json};
+use crate::output::{bold, print_json, print_report, print_text};
 use crate::parallel::in_order;
 use serde::Serialize;
 
@@ -54,7 +54,7 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
         args.limits.thread_count(),
         tasks.len(),
         |at| check(tasks[at], &args.limits, args.traces.as_deref(), progress),
-        |row| if json { Ok(()) } else { say(&line(row)) },
+        |row| if json { Ok(()) } else { print_text(&line(row)) },
     )?;
     let guards = match args.ids.as_slice() {
         [] => guards::rows(show_guards(args, progress)?),
@@ -92,11 +92,11 @@ fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
     });
     let mutants: Vec<_> = mutants.collect();
     if json {
-        say_json(true, &Listing { mutants })?;
+        print_json(true, &Listing { mutants })?;
     } else {
         for it in &mutants {
             let (columns, property) = (it.subject.columns(), it.property.unwrap_or("-"));
-            say(&format!(
+            print_text(&format!(
                 "{columns} {} {property}: {}\n",
                 it.expect, it.subject.says
             ))?;

@@ -2,7 +2,7 @@
 
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use crate::traces::Trace;
 use crate::{run, select};
 use fencepost_search::{Checks, Options};
@@ -46,7 +46,7 @@ struct Reached {
 
 /// Runs the command.
 pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
-    let asked = args.ids.iter().map(|word| meant(word));
+    let asked = args.ids.iter().map(|word| closest(word));
     let asked = asked.collect::<Result<Vec<_>, _>>()?.concat();
     let properties = PROPERTIES
         .iter()
@@ -58,17 +58,17 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
         .all(|p| p.witness.as_ref().is_some_and(|w| w.steps.is_some()) && !p.mutants.is_empty());
     let report = Report { properties };
     if json {
-        say_json(ok, &report)?;
+        print_json(ok, &report)?;
     } else {
         for property in &report.properties {
-            say(&text(property))?;
+            print_text(&text(property))?;
         }
     }
     Ok(Exit::of_report(ok))
 }
 
 /// The property with this ID, or those whose name, text or source contains the word.
-fn meant(word: &str) -> Result<Vec<Id>, Failure> {
+fn closest(word: &str) -> Result<Vec<Id>, Failure> {
     let id = select::property(word);
     let has = |row: &&Row| {
         let texts = [row.name, row.says, row.source];

@@ -1,7 +1,7 @@
 //! `fencepost replay`: runs a trace on the model and compares the result with its header.
 
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use crate::traces::{NotEnabled, Trace, replay, text};
 use serde::Serialize;
 use std::path::Path;
@@ -38,7 +38,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         not_enabled: replayed.as_ref().err(),
     };
     if json {
-        say_json(ok, &report)?;
+        print_json(ok, &report)?;
         return Ok(Exit::of_report(ok));
     }
     let body = match &replayed {
@@ -58,7 +58,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         ),
     };
     let (heading, title) = (bold(report.story), trace.target.title());
-    say(&format!(
+    print_text(&format!(
         "{heading}\n  {title}, {} steps\n{body}\n",
         report.steps
     ))?;

@@ -1,8 +1,8 @@
 //! `fencepost rules`: lists every protocol rule with its alternative values.
 
-use crate::args::RulesShown;
+use crate::args::RulesArgs;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use fencepost_spec::rules::{Rule, Rules};
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
@@ -25,7 +25,7 @@ struct Row {
 }
 
 /// Runs the command.
-pub(super) fn run(args: &RulesShown, json: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
     let kafkas = Rules::kafka(TransactionVersion::Tv2);
     let row = |rule: &Rule| {
         let value = rule.value(&kafkas);
@@ -41,25 +41,25 @@ pub(super) fn run(args: &RulesShown, json: bool) -> Result<Exit, Failure> {
     };
     let all = || Rules::all().chain(Rules::later());
     for word in &args.words {
-        if !all().any(|rule| speaks_of(rule, word)) {
+        if !all().any(|rule| mentions(rule, word)) {
             return Err(Failure::unknown("rule", word, all().map(|rule| rule.key)));
         }
     }
     let is_meant =
-        |rule: &&Rule| args.words.is_empty() || args.words.iter().any(|word| speaks_of(rule, word));
+        |rule: &&Rule| args.words.is_empty() || args.words.iter().any(|word| mentions(rule, word));
     let report = Report {
         rules: all().filter(is_meant).map(row).collect(),
     };
     if json {
-        say_json(true, &report)?;
+        print_json(true, &report)?;
     } else {
-        say(&text(&report.rules))?;
+        print_text(&text(&report.rules))?;
     }
     Ok(Exit::AsExpected)
 }
 
 /// Whether the rule's key, source or description contains the word.
-fn speaks_of(rule: &Rule, word: &str) -> bool {
+fn mentions(rule: &Rule, word: &str) -> bool {
     let word = word.to_lowercase();
     let texts = [rule.key, rule.source, rule.says()];
     texts.iter().any(|text| text.to_lowercase().contains(&word))

@@ -4,7 +4,7 @@ use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target, with_model};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use fencepost_spec::scenario::Profile;
 use serde::Serialize;
 use std::fmt::Write;
@@ -38,10 +38,10 @@ pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
         scenarios: SCENARIOS.iter().copied().map(listed).collect(),
     };
     if json {
-        say_json(true, &report)?;
+        print_json(true, &report)?;
     } else {
         for scenario in &report.scenarios {
-            say(&text(scenario))?;
+            print_text(&text(scenario))?;
         }
     }
     Ok(Exit::AsExpected)
@@ -68,13 +68,13 @@ fn files(names: &[String], json: bool) -> Result<Exit, Failure> {
         .map(|name| named(name))
         .collect::<Result<_, _>>()?;
     if json {
-        say_json(true, &AllNamed { scenarios })?;
+        print_json(true, &AllNamed { scenarios })?;
     } else {
         let texts = scenarios.into_iter().map(|it| match it {
             Named::File { file, .. } => file,
             Named::Listed(scenario) => text(&scenario),
         });
-        say(&texts.collect::<Vec<_>>().join("\n"))?;
+        print_text(&texts.collect::<Vec<_>>().join("\n"))?;
     }
     Ok(Exit::AsExpected)
 }

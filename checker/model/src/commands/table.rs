@@ -3,7 +3,7 @@
 use crate::args::user_inputs;
 use crate::args::{RulesArg, Table};
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, say, say_json};
+use crate::output::{bold, print_json, print_text};
 use crate::tables::{Request, Row, rows};
 use fencepost_spec::rules::{Rules, Setting};
 use fencepost_spec::scenario::RuleSet;
@@ -68,11 +68,11 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
         Failure::unknown("table", &args.request, names)
     })?;
     let mut settings: Vec<Setting> = Vec::new();
-    for entry in args.own.entries()? {
+    for entry in args.inputs.entries()? {
         settings.extend(entry.settings().iter().cloned());
     }
     user_inputs::agree(&settings)?;
-    settings.extend(args.own.settings()?);
+    settings.extend(args.inputs.settings()?);
     let tables = versions(args.rules)
         .into_iter()
         .map(|version| OneTable {
@@ -85,14 +85,14 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
         tables,
     };
     if json {
-        say_json(true, &report)?;
+        print_json(true, &report)?;
     } else {
         let text = text(&report);
         let legend = match text.contains(" 5/") {
             true => LEGEND,
             false => "",
         };
-        say(&format!("{text}{legend}"))?;
+        print_text(&format!("{text}{legend}"))?;
     }
     Ok(Exit::AsExpected)
 }

@@ -2,18 +2,18 @@
 
 use crate::args::Mutants;
 use crate::exit::{Exit, Failure};
-use crate::mutation::grounds::Grounds;
+use crate::mutation::candidate_runs::CandidateRuns;
 use crate::mutation::killed;
-use crate::mutation::values::{self, Tried};
+use crate::mutation::values::{self, Trial};
 use crate::numbers::several;
-use crate::output::{bold, print_report, say};
+use crate::output::{bold, print_report, print_text};
 use crate::parallel::in_order;
 use serde::Serialize;
 
 #[derive(Serialize)]
 struct Report {
     seconds: f64,
-    values: Vec<Tried>,
+    values: Vec<Trial>,
 }
 
 /// Runs the command.
@@ -23,26 +23,32 @@ pub(super) fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
     let threads = args.limits.thread_count();
     let again = |at: usize| killed::again(&settings[at], &args.limits);
     let again = in_order(threads, settings.len(), again, |_| Ok(()))?;
-    let grounds = match again.iter().all(Option::is_some) {
-        true => Grounds::default(),
-        false => Grounds::new(&settings, &args.limits)?,
+    let candidates = match again.iter().all(Option::is_some) {
+        true => CandidateRuns::default(),
+        false => CandidateRuns::new(&settings, &args.limits)?,
     };
     let values = in_order(
         threads,
         settings.len(),
         |at| match &again[at] {
             Some(tried) => Ok(tried.clone()),
-            None => values::try_value(&settings[at], &grounds, &args.limits),
+            None => values::try_value(&settings[at], &candidates, &args.limits),
         },
-        |tried| if json { Ok(()) } else { say(&line(tried)) },
+        |tried| {
+            if json {
+                Ok(())
+            } else {
+                print_text(&line(tried))
+            }
+        },
     )?;
-    let ok = values.iter().all(Tried::is_ok);
+    let ok = values.iter().all(Trial::is_ok);
     let seconds = started.elapsed().as_secs_f64();
     let report = Report { seconds, values };
     print_report(json, ok, &report, summary)
 }
 
-fn line(tried: &Tried) -> String {
+fn line(tried: &Trial) -> String {
     let said = match (&tried.killed, tried.why) {
         (Some(it), None) => {
             let (scenario, rules, steps) = (it.scenario, it.rules, it.steps);

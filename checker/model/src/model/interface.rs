@@ -4,7 +4,7 @@ use super::catalogue::{Mutant, Source};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::modes::{Codec, How, Kept, Observed, Plan};
+use crate::modes::{Checkpoint, Codec, How, Observed, Plan};
 use fencepost_runs::Answer;
 use fencepost_search::{
     Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
@@ -104,7 +104,7 @@ pub trait Model:
         )?
         .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None));
         let checkpoint = match plan.zip(Self::CODEC) {
-            Some((plan, codec)) => Kept::of(plan, &target.title(), target.title(), codec)?,
+            Some((plan, codec)) => Checkpoint::of(plan, &target.title(), target.title(), codec)?,
             None => None,
         };
         let minimised = |mut outcome: Outcome<_, _>| {

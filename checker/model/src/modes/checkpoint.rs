@@ -9,7 +9,7 @@ use tempfile::TempDir;
 pub(crate) type Codec<S> = (fn(&S, &mut Vec<u8>), fn(&[u8]) -> Option<S>);
 
 /// The on-disk storage of a search.
-pub(crate) struct Kept<S> {
+pub(crate) struct Checkpoint<S> {
     /// The storage configuration for the engine.
     pub storage: Storage<S>,
     /// The budget of the visited set, in bytes.
@@ -18,7 +18,7 @@ pub(crate) struct Kept<S> {
     _temporary: Option<TempDir>,
 }
 
-impl<S> Kept<S> {
+impl<S> Checkpoint<S> {
     /// The storage for the named run; `None` if everything stays in memory. `label` identifies what is searched. A run without a
     /// checkpoint starts from scratch.
     pub(crate) fn of(

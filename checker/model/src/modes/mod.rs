@@ -2,27 +2,27 @@
 //! reduction.
 
 mod checkpoint;
-mod never;
-mod orbits;
 mod plan;
+mod symmetry;
+mod uncovered;
 
-pub(crate) use checkpoint::{Codec, Kept};
-pub(crate) use fencepost_runs::watched::Seen;
-pub(crate) use never::Never;
-pub(crate) use orbits::Symmetry;
+pub(crate) use checkpoint::{Checkpoint, Codec};
+pub(crate) use fencepost_runs::instrumented::Observations;
 pub(crate) use plan::{How, Plan};
+pub(crate) use symmetry::Symmetry;
+pub(crate) use uncovered::Uncovered;
 
 use crate::exit::Failure;
 use crate::run::Found;
 use crate::select::Run;
-use fencepost_runs::watched::{self, Watched};
-use fencepost_runs::{Met, Together};
+use fencepost_runs::instrumented::{self, Instrumented};
+use fencepost_runs::{FaultCoverage, FaultInteraction};
 use fencepost_search::Options;
 use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::world::{State, World};
-use orbits::Orbits;
+use symmetry::Orbits;
 
 /// The data that an instrumented search of the protocol model records besides its verdict.
 #[derive(Default)]
@@ -30,7 +30,7 @@ pub struct Observed {
     /// Whether the search resumed from a checkpoint, and so covered only the remaining states.
     pub resumed: bool,
     /// The actions and decision-table cells that were covered.
-    pub seen: Option<Seen>,
+    pub seen: Option<Observations>,
     /// Actions that the scenario allows but that were never taken.
     pub never: Option<Vec<String>>,
     /// With fault sampling, the fault budgets of each counterexample.
@@ -39,9 +39,9 @@ pub struct Observed {
     pub symmetry: Option<Symmetry>,
     /// The interaction of a fault pair. `None` for other runs, and unless the search was a simulation or a complete in-memory
     /// breadth-first search without symmetry reduction.
-    pub met: Option<Met>,
+    pub met: Option<FaultInteraction>,
     /// With fault sampling, the fault combinations that were covered.
-    pub together: Option<Together>,
+    pub together: Option<FaultCoverage>,
 }
 
 /// Searches a run as planned.
@@ -56,14 +56,14 @@ pub(crate) fn search(
     options: &Options,
 ) -> Result<(Found, Observed), Failure> {
     let orbits = plan.symmetry.then(|| Orbits::of(&world));
-    let mut checks = watched::checks()?;
+    let mut checks = instrumented::checks()?;
     if let Some(orbits) = &orbits {
         checks = orbits.reduce(checks)?;
     }
-    let watched = Watched::new(world);
+    let watched = Instrumented::new(world);
     let (mut resumed, mut met, mut together) = (false, None, None);
     let codec = (State::encode as _, State::decode as _);
-    let kept = Kept::of(plan, name, label(plan, run, name), codec)?;
+    let kept = Checkpoint::of(plan, name, label(plan, run, name), codec)?;
     let found = match (&plan.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;
@@ -72,7 +72,7 @@ pub(crate) fn search(
         }
         (How::Bfs(_), None) => match run.0.strike().filter(|_| !plan.symmetry) {
             Some(pair) => {
-                let asked = (pair.faults, plan.tells);
+                let asked = (pair.faults, plan.shows_interaction);
                 let (found, together) = watched.search_meeting(&checks, options, asked)?;
                 met = Some(together);
                 found
@@ -102,7 +102,7 @@ pub(crate) fn search(
         resumed,
         never: seen
             .as_ref()
-            .map(|seen| never::never(&watched.world.scenario, seen)),
+            .map(|seen| uncovered::never(&watched.world.scenario, seen)),
         seen,
         sampled_faults: sampled_hits
             .map(|hit| hit.trace.states[0].budgets)

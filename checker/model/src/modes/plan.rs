@@ -8,7 +8,7 @@ use std::path::PathBuf;
 /// The default number of walks per run.
 const WALKS: u64 = 2_000;
 /// The default for fault triples, of which there are thousands. A triple that no walk has injected gets several times as many.
-const WALKS_OF_THREE: u64 = 25;
+const WALKS_PER_TRIPLE: u64 = 25;
 /// The step limit per walk. Budgets and scripts end every walk long before it.
 const STEPS: u32 = 10_000;
 
@@ -24,7 +24,7 @@ pub struct Plan {
     /// The budget of the visited set, in bytes.
     pub visited_memory: Option<usize>,
     /// Whether to print a trace that shows how a fault pair interacts. Only on request.
-    pub tells: bool,
+    pub shows_interaction: bool,
 }
 
 /// The order in which states are visited.
@@ -67,7 +67,7 @@ impl Plan {
             Mode::Simulate => How::Simulate(Simulation {
                 seed: args.seed.unwrap_or(0),
                 walks: args.walks.unwrap_or(match args.profile {
-                    CheckProfile::Triples => WALKS_OF_THREE,
+                    CheckProfile::Triples => WALKS_PER_TRIPLE,
                     CheckProfile::Default | CheckProfile::Nightly | CheckProfile::Pairs => WALKS,
                 }),
                 steps: STEPS,
@@ -89,12 +89,12 @@ impl Plan {
             visited_memory: args
                 .visited_memory
                 .map(|bytes| bytes.try_into().unwrap_or(usize::MAX)),
-            tells: !args.is_of_all(),
+            shows_interaction: !args.is_of_all(),
         })
     }
 
     /// Whether liveness is also checked. That needs the whole state graph, and therefore a breadth-first search.
-    pub fn judges_liveness(&self) -> bool {
+    pub fn checks_liveness(&self) -> bool {
         matches!(self.how, How::Bfs(_))
     }
 }

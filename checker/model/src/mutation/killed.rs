@@ -9,7 +9,7 @@
 //! ```
 
 use super::value::Value;
-use super::values::{self, Tried};
+use super::values::{self, Trial};
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::select::Run;
@@ -28,7 +28,7 @@ fn rows() -> impl Iterator<Item = (&'static str, Run)> {
 }
 
 /// Retests a value in the run that killed it before. Returns `None` if it now survives there, or was never killed.
-pub(crate) fn again(value: &Value, limits: &Limits) -> Result<Option<Tried>, Failure> {
+pub(crate) fn again(value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
     let text = value.to_string();
     match rows().find(|(known, _)| *known == text) {
         Some((_, run)) => values::try_at(run, value, limits),

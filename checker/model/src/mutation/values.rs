@@ -1,12 +1,12 @@
 //! Tests every alternative value of every rule, one at a time, to find which property it violates and in which run.
 
-use super::grounds::Grounds;
+use super::candidate_runs::CandidateRuns;
 use super::value::Value;
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::run::{self, Found};
 use crate::select::{self, Run};
-use fencepost_runs::watched::Watched;
+use fencepost_runs::instrumented::Instrumented;
 use fencepost_search::Options;
 use fencepost_spec::mutants::{SURVIVORS, Survivor};
 use fencepost_spec::precedence::Precedence;
@@ -20,11 +20,11 @@ use serde::Serialize;
 const FIRST: u64 = 20_000;
 
 /// The survival reason for a guard order that no run can distinguish from Kafka's.
-const NOT_HEARD: &str = "no response changes in the searched runs";
+const NO_RESPONSE_CHANGES: &str = "no response changes in the searched runs";
 
 /// A value that was tried.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Tried {
+pub(crate) struct Trial {
     /// The rule and its value.
     pub rule: String,
     /// The violation that it causes; `None` if it survives.
@@ -54,7 +54,7 @@ pub(crate) struct Killed {
     pub steps: usize,
 }
 
-impl Tried {
+impl Trial {
     /// An empty result, with the expected survival reason if there is one.
     fn new(value: &Value) -> Self {
         let survivor: Option<&Survivor> = SURVIVORS.iter().find(|it| it.covers(value));
@@ -101,62 +101,64 @@ pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
 /// Applies the rule value or guard swap, and searches for a violation that does not occur under Kafka's rules.
 pub(crate) fn try_value(
     value: &Value,
-    grounds: &Grounds,
+    candidates: &CandidateRuns,
     limits: &Limits,
-) -> Result<Tried, Failure> {
-    let mut tried = Tried::new(value);
-    let mut left = grounds.of(value);
+) -> Result<Trial, Failure> {
+    let mut tried = Trial::new(value);
+    let mut left = candidates.of(value);
     for most in [Some(FIRST), limits.max_states] {
         let runs = std::mem::take(&mut left);
-        for ground in runs {
-            let name = format!("{value} {}", run::name(ground.run, None));
+        for candidate in runs {
+            let name = format!("{value} {}", run::name(candidate.run, None));
             let options = Options {
                 max_states: most,
                 ..run::options(&name, limits, 1, false)
             };
-            let found = search(ground.run, value, &options)?;
+            let found = search(candidate.run, value, &options)?;
             tried.runs += 1;
             tried.distinct += found.distinct;
             let complete = found.incomplete.is_none();
-            if let Some(killed) = killed(ground.run, &found) {
+            if let Some(killed) = killed(candidate.run, &found) {
                 let (killed, changes) = (Some(killed), true);
-                return Ok(Tried {
+                return Ok(Trial {
                     killed,
                     changes,
                     ..tried
                 });
             }
-            let changes = ground.digest.is_some_and(|digest| digest != found.digest);
+            let changes = candidate
+                .digest
+                .is_some_and(|digest| digest != found.digest);
             tried.changes |= complete && changes;
             if !complete {
-                left.push(ground);
+                left.push(candidate);
             }
         }
     }
-    tried.complete = left.is_empty() && grounds.are_complete();
+    tried.complete = left.is_empty() && candidates.are_complete();
     if tried.runs == 0 && value.order().is_some() {
-        tried.why = tried.why.or(Some(NOT_HEARD));
+        tried.why = tried.why.or(Some(NO_RESPONSE_CHANGES));
     }
     Ok(tried)
 }
 
 /// Tests a value in one run. Returns `None` if it causes no violation there.
-pub(crate) fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<Tried>, Failure> {
+pub(crate) fn try_at(at: Run, value: &Value, limits: &Limits) -> Result<Option<Trial>, Failure> {
     let name = format!("{value} {}", run::name(at, None));
     let found = search(at, value, &run::options(&name, limits, 1, false))?;
-    Ok(killed(at, &found).map(|killed| Tried {
+    Ok(killed(at, &found).map(|killed| Trial {
         killed: Some(killed),
         changes: true,
         runs: 1,
         distinct: found.distinct,
-        ..Tried::new(value)
+        ..Trial::new(value)
     }))
 }
 
 /// Searches for violations other than the run's known ones.
 fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
     let mut world: World = run::world(at, None);
-    let known = select::known_broken(at)
+    let known = select::known_violations(at)
         .iter()
         .fold(0, |mask, id| mask | id.bit());
     Ok(match value {
@@ -165,7 +167,7 @@ fn search(at: Run, value: &Value, options: &Options) -> Result<Found, Failure> {
             fencepost_runs::search_news(&world, known, options)?
         }
         Value::Order(swap) => {
-            Watched::in_order(world, swap.precedence).search_news(known, options)?
+            Instrumented::in_order(world, swap.precedence).search_news(known, options)?
         }
     })
 }

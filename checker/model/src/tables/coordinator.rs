@@ -18,7 +18,7 @@ type Given = (&'static str, Message);
 /// InitProducerId: without and with an expected producer ID and epoch, and keeping a prepared transaction.
 pub(super) fn init_producer_id(rules: &Rules) -> Vec<Row> {
     let plain = InitProducerId {
-        correlation: ASKER,
+        correlation: SENDER,
         transactional_id: Some(ID),
         expected: None,
         enable_2pc: false,
@@ -114,7 +114,7 @@ pub(super) fn end_txn(rules: &Rules) -> Vec<Row> {
     let results = [TransactionResult::Commit, TransactionResult::Abort];
     let given = |name, identity, result| {
         let request = EndTxn {
-            correlation: ASKER,
+            correlation: SENDER,
             transactional_id: ID,
             identity,
             result,
@@ -140,7 +140,7 @@ pub(super) fn end_txn(rules: &Rules) -> Vec<Row> {
 
 fn add(identity: Identity, partition: PartitionIndex) -> AddPartitionsToTxn {
     AddPartitionsToTxn {
-        correlation: ASKER,
+        correlation: SENDER,
         transactional_id: ID,
         identity,
         partition,

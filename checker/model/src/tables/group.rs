@@ -1,6 +1,6 @@
 //! Tables of the group coordinator.
 
-use super::partition::{answered, appended, asked, coordinators};
+use super::partition::{appended, coordinators, verification_request, verification_response};
 use super::prepared::*;
 use super::{Row, row};
 use fencepost_spec::error_code::ErrorCode;
@@ -57,7 +57,7 @@ fn prepared(initial: &State) -> Vec<(&'static str, State)> {
 pub(super) fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
     let version = rules.transaction_version;
     let request = |identity, member: Option<GroupMember>| TxnOffsetCommit {
-        correlation: ASKER,
+        correlation: SENDER,
         transactional_id: ID,
         identity,
         member,
@@ -118,15 +118,17 @@ pub(super) fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
             };
             let verdict = next.network.iter().find_map(|message| match message {
                 Message::VerifyPartition(asked) if error == ErrorCode::None => {
-                    Some(answered(asked, coordinators(asked.identity)))
+                    Some(verification_response(asked, coordinators(asked.identity)))
                 }
-                Message::VerifyPartition(asked) => Some(answered(asked, error)),
+                Message::VerifyPartition(asked) => Some(verification_response(asked, error)),
                 _ => None,
             });
             let last = verdict.and_then(|answer| deliver(&world, &next, answer, None));
             let (cell, effect) = match (cell, last) {
                 (Some(cell), _) if error == ErrorCode::None => (cell, appended(&state, &next, AT)),
-                (None, Some((Some(cell), last))) => (cell, asked(appended(&state, &last, AT))),
+                (None, Some((Some(cell), last))) => {
+                    (cell, verification_request(appended(&state, &last, AT)))
+                }
                 (Some(_), _) | (None, None | Some((None, _))) => continue,
             };
             rows.push(Row {
@@ -157,7 +159,7 @@ pub(super) fn offset_fetch(rules: &Rules) -> Vec<Row> {
         } else {
             "nothing is staged"
         };
-        if let Some((Some(cell), _)) = deliver(&world, &state, Message::OffsetFetch(ASKER), None) {
+        if let Some((Some(cell), _)) = deliver(&world, &state, Message::OffsetFetch(SENDER), None) {
             rows.push(row(cell, name.to_owned(), String::new()));
         }
     }

@@ -47,7 +47,7 @@ pub(super) fn produce(rules: &Rules) -> Vec<Row> {
     let version = rules.transaction_version;
     let world = world(rules);
     let batch = |identity, sequence| Produce {
-        correlation: ASKER,
+        correlation: SENDER,
         transactional_id: Some(ID),
         identity,
         partition: DATA,
@@ -77,7 +77,7 @@ pub(super) fn produce(rules: &Rules) -> Vec<Row> {
             rows.extend(produced(&world, &state, name, request, None));
         }
     }
-    for (name, error) in REFUSALS {
+    for (name, error) in VERIFICATION_ERRORS {
         for (after, state) in prepared(&world.initial()) {
             rows.extend(produced(
                 &world,
@@ -92,7 +92,7 @@ pub(super) fn produce(rules: &Rules) -> Vec<Row> {
 }
 
 /// The verification errors that a coordinator can return for a batch.
-const REFUSALS: [(&str, ErrorCode); 6] = [
+const VERIFICATION_ERRORS: [(&str, ErrorCode); 6] = [
     (
         "the coordinator says INVALID_TXN_STATE",
         ErrorCode::InvalidTxnState,
@@ -135,7 +135,11 @@ fn produced(
         None => {
             let verdict = refusal.unwrap_or(coordinators(request.identity));
             let (cell, last) = deliver(world, &next, verdict_on(&next, request, verdict)?, None)?;
-            Some(row(cell?, name, asked(appended(state, &last, 0))))
+            Some(row(
+                cell?,
+                name,
+                verification_request(appended(state, &last, 0)),
+            ))
         }
     }
 }
@@ -152,7 +156,7 @@ pub(super) fn coordinators(identity: Identity) -> ErrorCode {
 fn verdict_on(state: &State, request: Produce, error: ErrorCode) -> Option<Message> {
     state.network.iter().find_map(|message| match message {
         Message::VerifyPartition(asked) if asked.identity == request.identity => {
-            Some(answered(asked, error))
+            Some(verification_response(asked, error))
         }
         _ => None,
     })
@@ -169,7 +173,7 @@ pub(super) fn appended(before: &State, after: &State, partition: usize) -> Strin
 }
 
 /// Describes a verification request, followed by its effect.
-pub(super) fn asked(then: String) -> String {
+pub(super) fn verification_request(then: String) -> String {
     if then.is_empty() {
         "asks the coordinator".to_owned()
     } else {
@@ -222,7 +226,7 @@ pub(super) fn write_txn_markers(rules: &Rules) -> Vec<Row> {
 }
 
 /// The response to a partition leader's verification request.
-pub(super) fn answered(asked: &VerifyPartition, error: ErrorCode) -> Message {
+pub(super) fn verification_response(asked: &VerifyPartition, error: ErrorCode) -> Message {
     Message::VerifyAnswer {
         partition: asked.partition,
         identity: asked.identity,

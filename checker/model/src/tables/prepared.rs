@@ -27,7 +27,7 @@ pub(super) const DATA: PartitionIndex = PartitionIndex(0);
 /// The offsets partition.
 pub(super) const OFFSETS: PartitionIndex = PartitionIndex(1);
 /// The correlation of the request's sender.
-pub(super) const ASKER: Correlation = Correlation {
+pub(super) const SENDER: Correlation = Correlation {
     producer: ProducerIndex(0),
     number: 1,
     attempt: 0,

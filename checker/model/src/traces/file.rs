@@ -1,7 +1,7 @@
 //! Reads and writes trace files.
 
 use crate::exit::Failure;
-use crate::file_kind::{begins_recording, is_scenario, scenario_goes};
+use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
 use crate::model::{self, Kind, MUTANTS, Model, Target};
 use crate::{builtin_traces, input};
 use fencepost_spec::mutants;
@@ -164,7 +164,7 @@ fn text(path: &Path) -> Result<String, Failure> {
         )));
     }
     if is_scenario(&text) {
-        return Err(Failure::Usage(scenario_goes(path)));
+        return Err(Failure::Usage(scenario_hint(path)));
     }
     if begins_recording(&text) {
         return Err(Failure::Usage(format!(

@@ -3,7 +3,7 @@
 use stateright::Model;
 
 use super::recent::Recent;
-use super::room::Room;
+use super::state_buffer::StateBuffer;
 use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 
@@ -13,15 +13,15 @@ const BATCH: usize = 32;
 /// Successors that are not looked up yet, in the order of the search.
 pub(super) struct Batch<M: Model> {
     /// One per link.
-    pub(super) states: Room<M::State>,
+    pub(super) states: StateBuffer<M::State>,
     pub(super) links: Vec<Link>,
     /// One per link, or empty without an observer.
     pub(super) actions: Vec<M::Action>,
-    asked: Asked,
+    asked: Lookups,
 }
 
 /// The fingerprints to look up, with their indices in the batch.
-struct Asked {
+struct Lookups {
     fingerprints: [Fingerprint; BATCH],
     positions: [u8; BATCH],
     len: usize,
@@ -30,10 +30,10 @@ struct Asked {
 impl<M: Model> Batch<M> {
     pub(super) fn new() -> Self {
         Self {
-            states: Room::default(),
+            states: StateBuffer::default(),
             links: Vec::with_capacity(BATCH),
             actions: Vec::new(),
-            asked: Asked {
+            asked: Lookups {
                 fingerprints: [Fingerprint::of(&()); BATCH],
                 positions: [0; BATCH],
                 len: 0,
@@ -52,13 +52,13 @@ impl<M: Model> Batch<M> {
 
     /// Queues the next successor for lookup, before it is stored.
     #[inline]
-    pub(super) fn ask(&mut self, fingerprint: Fingerprint) {
+    pub(super) fn enqueue(&mut self, fingerprint: Fingerprint) {
         self.asked.put(fingerprint, self.links.len(), true);
     }
 
     /// Queues all successors that miss the recent-duplicate cache.
     #[inline]
-    pub(super) fn ask_all(
+    pub(super) fn look_up_all(
         &mut self,
         recent: &mut Recent,
         all: bool,
@@ -96,7 +96,7 @@ impl<M: Model> Batch<M> {
     }
 }
 
-impl Asked {
+impl Lookups {
     /// Always writes, and counts only if `wanted`, to avoid an unpredictable branch.
     #[inline]
     fn put(&mut self, fingerprint: Fingerprint, position: usize, wanted: bool) {

@@ -2,12 +2,12 @@
 
 use super::hits::FirstHits;
 use super::{Search, Task};
+use crate::hits_by_action::HitsByAction;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::{Hit, HitPlace, Outcome, Reason, collision_probability};
 use crate::path_hits::Hits;
 use crate::trace::Trace;
-use crate::ways::Ways;
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     pub(super) fn finish(mut self, stopped: Option<Reason>) -> (Outcome<M::State, M::Action>, O) {
@@ -82,8 +82,8 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     }
 
     /// Merges the workers' violations by kind of last action.
-    pub(super) fn seen_ways(&self) -> Ways {
-        let mut seen = Ways::default();
+    pub(super) fn seen_ways(&self) -> HitsByAction {
+        let mut seen = HitsByAction::default();
         for worker in &self.workers {
             seen.merge(&worker.ways);
         }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use super::room::{Room, Rooms};
+use super::state_buffer::{StateBuffer, StateBuffers};
 use crate::storage::{Place, Spool, StorageError};
 
 /// Consecutive states of one level: segments, as workers found them, so that no state is moved to join them. With a
@@ -21,7 +21,7 @@ pub(super) struct Frontier<S> {
 }
 
 enum Segment<S> {
-    Resident(Room<S>),
+    Resident(StateBuffer<S>),
     Spooled(Place),
 }
 
@@ -33,7 +33,7 @@ impl<S> Segment<S> {
         }
     }
 
-    fn resident(&self) -> Option<&Room<S>> {
+    fn resident(&self) -> Option<&StateBuffer<S>> {
         match self {
             Segment::Resident(states) => Some(states),
             Segment::Spooled(_) => None,
@@ -44,7 +44,7 @@ impl<S> Segment<S> {
 /// Consecutive waiting states that are in memory.
 pub(super) struct Parents<'a, S> {
     numbers: Range<u64>,
-    rooms: Vec<&'a Room<S>>,
+    buffers: Vec<&'a StateBuffer<S>>,
     /// States of the first buffer that come before these.
     skip: usize,
 }
@@ -53,7 +53,7 @@ impl<S> Parents<'_, S> {
     /// The states with their numbers.
     #[inline]
     pub(super) fn iter(&self) -> impl Iterator<Item = (u64, &S)> {
-        let states = self.rooms.iter().flat_map(|room| room.iter());
+        let states = self.buffers.iter().flat_map(|buffer| buffer.iter());
         self.numbers.clone().zip(states.skip(self.skip))
     }
 }
@@ -100,7 +100,7 @@ impl<S> Frontier<S> {
         self.spool.as_ref().filter(is_full)
     }
 
-    pub(super) fn push(&mut self, segment: Room<S>) -> Result<(), StorageError> {
+    pub(super) fn push(&mut self, segment: StateBuffer<S>) -> Result<(), StorageError> {
         if segment.len() == 0 {
             return Ok(());
         }
@@ -115,11 +115,11 @@ impl<S> Frontier<S> {
     }
 
     /// Adds states, of which any spilled ones are in the spool of [`Self::spills`].
-    pub(super) fn extend(&mut self, mut states: Rooms<S>) -> Result<(), StorageError> {
+    pub(super) fn extend(&mut self, mut states: StateBuffers<S>) -> Result<(), StorageError> {
         for place in states.spooled.drain(..) {
             self.push_spooled(place);
         }
-        states.into_iter().try_for_each(|room| self.push(room))
+        states.into_iter().try_for_each(|buffer| self.push(buffer))
     }
 
     fn push_spooled(&mut self, place: Place) {
@@ -152,31 +152,31 @@ impl<S> Frontier<S> {
     pub(super) fn visit(
         &self,
         mut positions: Range<usize>,
-        buffer: &mut Room<S>,
+        buffer: &mut StateBuffer<S>,
         mut each: impl FnMut(&Parents<'_, S>) -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
         while !positions.is_empty() {
             let (index, skip) = self.locate(positions.start);
             let wanted = skip + positions.len();
-            let (mut rooms, mut held) = (Vec::new(), 0);
+            let (mut buffers, mut held) = (Vec::new(), 0);
             if let (Segment::Spooled(place), Some(spool)) = (&self.segments[index], &self.spool) {
                 buffer.read(spool, *place)?;
                 held = buffer.len();
-                rooms.push(&*buffer);
+                buffers.push(&*buffer);
             } else {
                 let mut resident = self.segments.range(index..).map_while(Segment::resident);
                 while held < wanted
-                    && let Some(room) = resident.next()
+                    && let Some(buffer) = resident.next()
                 {
-                    held += room.len();
-                    rooms.push(room);
+                    held += buffer.len();
+                    buffers.push(buffer);
                 }
             }
             let count = held.min(wanted) - skip;
             let first = self.first + positions.start as u64;
             each(&Parents {
                 numbers: first..first + count as u64,
-                rooms,
+                buffers,
                 skip,
             })?;
             positions.start += count;
@@ -190,26 +190,26 @@ impl<S> Frontier<S> {
         let numbers = self.first + skip as u64..;
         let (index, skip) = self.locate(skip);
         let resident = self.segments.range(index..).map_while(Segment::resident);
-        numbers.zip(resident.flat_map(Room::iter).skip(skip))
+        numbers.zip(resident.flat_map(StateBuffer::iter).skip(skip))
     }
 
     /// Removes the first `count` states, and returns the buffers of those in memory.
-    pub(super) fn consume(&mut self, count: usize) -> Vec<Room<S>> {
+    pub(super) fn consume(&mut self, count: usize) -> Vec<StateBuffer<S>> {
         self.first += count as u64;
         self.len -= count;
         self.skipped += count;
-        let mut rooms = Vec::new();
+        let mut buffers = Vec::new();
         while let Some(segment) = self.segments.front()
             && segment.len() <= self.skipped
         {
             self.skipped -= segment.len();
-            if let Some(Segment::Resident(mut room)) = self.segments.pop_front() {
-                self.resident -= room.len();
-                room.clear();
-                rooms.push(room);
+            if let Some(Segment::Resident(mut buffer)) = self.segments.pop_front() {
+                self.resident -= buffer.len();
+                buffer.clear();
+                buffers.push(buffer);
             }
         }
-        rooms
+        buffers
     }
 }
 
@@ -225,7 +225,7 @@ mod tests {
             Ok(())
         };
         frontier
-            .visit(positions, &mut Room::default(), each)
+            .visit(positions, &mut StateBuffer::default(), each)
             .unwrap();
         seen
     }
@@ -245,7 +245,7 @@ mod tests {
         let mut frontier = Frontier::new(Some(spool(directory.path(), 0)));
         for (states, left_out) in [([9, 0, 1], 0b001), ([9, 9, 9], 0b111), ([2, 9, 3], 0b010)] {
             let spool = frontier.spills(1).unwrap();
-            let mut place = Room::from(states.to_vec()).write(spool).unwrap();
+            let mut place = StateBuffer::from(states.to_vec()).write(spool).unwrap();
             place.left_out = left_out;
             frontier.push_spooled(place);
         }

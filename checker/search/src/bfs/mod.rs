@@ -13,24 +13,24 @@
 //! States are numbered in the order in which a sequential search finds them, whatever the number of threads and the
 //! size of a round: shares are consecutive, and the first of equal candidates in search order is the one marked.
 
-mod ahead;
 mod batch;
-mod crew;
-mod findings;
+mod candidates;
 mod finish;
 mod frontier;
 mod hits;
+mod prefetch;
 mod recent;
 mod resume;
-mod room;
 mod round;
+mod state_buffer;
+mod thread_pool;
 mod worker;
 
 use std::path::Path;
 
-use crew::Crew;
-use findings::Findings;
+use candidates::Candidates;
 use frontier::Frontier;
+use thread_pool::ThreadPool;
 use worker::{Task, Worker};
 
 use crate::checks::Checks;
@@ -130,11 +130,11 @@ struct Search<'a, M: SearchModel, O> {
     task: Task<'a, M>,
     options: &'a Options,
     limits: Limits<'a>,
-    crew: Crew,
+    pool: ThreadPool,
     /// One for each thread.
     workers: Vec<Worker<M, O>>,
     /// One for each share of a round.
-    findings: Vec<Findings<M>>,
+    findings: Vec<Candidates<M>>,
     /// How the visited set is cut into shards.
     sharing: Sharing,
     visited: Visited,
@@ -169,9 +169,9 @@ impl<'a, M: SearchModel, O: Observer<M>> Search<'a, M, O> {
             task,
             options,
             limits: Limits::start(options),
-            crew: Crew::of(options.threads),
+            pool: ThreadPool::of(options.threads),
             workers,
-            findings: (0..shares).map(|_| Findings::new(sharing)).collect(),
+            findings: (0..shares).map(|_| Candidates::new(sharing)).collect(),
             sharing,
             visited: Visited::new(),
             budget: None,

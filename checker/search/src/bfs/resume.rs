@@ -73,7 +73,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                     worker.derive(task, (frontier, share), spool, steps)
                 }
             });
-            let derived = self.crew.run(&mut self.workers, jobs.collect());
+            let derived = self.pool.run(&mut self.workers, jobs.collect());
             for (derived, steps) in derived.into_iter().zip(&steps) {
                 let derived = derived?;
                 let prints = &derived.fingerprints;

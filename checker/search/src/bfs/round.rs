@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use super::findings::{Findings, Marks, claim, count, unite};
-use super::room::ROOM;
+use super::candidates::{Candidates, Marks, claim, count, unite};
+use super::state_buffer::BUFFER_STATES;
 use super::worker::{Admitted, MOST_ACTIONS, Table, Worker};
 use super::{SHARES_EACH, Search};
 use crate::links::MAX_STATES;
@@ -20,9 +20,9 @@ const SHARE_PARENTS: usize = 1024;
 /// Bytes of parents per share, small enough that one phase's output is still in cache for the next.
 const SHARE_BYTES: usize = 1 << 19;
 /// Below this many candidates, another thread costs more than it saves.
-const FEW_FINDINGS: usize = 1 << 11;
+const FEW_CANDIDATES: usize = 1 << 11;
 /// The spare buffers retained per thread.
-const SPARE_ROOMS: usize = (1 << 14) / ROOM;
+const SPARE_BUFFERS: usize = (1 << 14) / BUFFER_STATES;
 
 impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     /// Takes some states from the frontier and adds their new successors to the next level. Returns any limit reached.
@@ -49,15 +49,15 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
 
     /// Removes the round's parents from the frontier, and recycles their buffers.
     pub(super) fn consume(&mut self, parents: usize) {
-        for room in self.frontier.consume(parents) {
+        for buffer in self.frontier.consume(parents) {
             let fewest = self
                 .workers
                 .iter_mut()
                 .min_by_key(|worker| worker.spare.len());
             if let Some(worker) = fewest
-                && worker.spare.len() < SPARE_ROOMS
+                && worker.spare.len() < SPARE_BUFFERS
             {
-                worker.spare.push(room);
+                worker.spare.push(buffer);
             }
         }
     }
@@ -120,13 +120,13 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                 )
             });
         }
-        self.crew.run(&mut self.workers, jobs).into_iter().collect()
+        self.pool.run(&mut self.workers, jobs).into_iter().collect()
     }
 
     /// The number of threads worth using for this round's candidates.
-    fn threads_for_findings(&self) -> usize {
-        let found: usize = self.findings.iter().map(Findings::len).sum();
-        if found < FEW_FINDINGS {
+    fn threads_for_candidates(&self) -> usize {
+        let found: usize = self.findings.iter().map(Candidates::len).sum();
+        if found < FEW_CANDIDATES {
             1
         } else {
             self.workers.len()
@@ -138,7 +138,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         if used == 1 {
             return vec![self.findings[0].own_marks()];
         }
-        let threads = self.threads_for_findings();
+        let threads = self.threads_for_candidates();
         let shards = self.visited.shards(self.sharing);
         let findings = &self.findings[..used];
         let mut jobs = Vec::new();
@@ -155,7 +155,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             });
         }
         let by_shard = self
-            .crew
+            .pool
             .run(&mut self.workers[..threads], jobs)
             .into_iter();
         let all = by_shard.reduce(|mut all, more| {
@@ -173,7 +173,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         marks: &[Marks],
     ) -> Result<Vec<Admitted<M::State>>, StorageError> {
         let spool = self.next.spills(marks.iter().map(count).sum());
-        let threads = self.threads_for_findings();
+        let threads = self.threads_for_candidates();
         let (task, frontier) = (&self.task, &self.frontier);
         let mut first = self.links.len();
         let mut jobs = Vec::new();
@@ -188,7 +188,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
                 Ok(admitted)
             });
         }
-        let admitted = self.crew.run(&mut self.workers[..threads], jobs);
+        let admitted = self.pool.run(&mut self.workers[..threads], jobs);
         admitted.into_iter().collect()
     }
 }

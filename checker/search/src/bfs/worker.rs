@@ -5,22 +5,22 @@ use std::ops::Range;
 
 use stateright::Model;
 
-use super::ahead;
 use super::batch::Batch;
-use super::findings::{Findings, Marks, is_marked};
+use super::candidates::{Candidates, Marks, is_marked};
 use super::frontier::{Frontier, Parents};
 use super::hits::FirstHits;
+use super::prefetch;
 use super::recent::Recent;
-use super::room::{ROOM, Room, Rooms};
+use super::state_buffer::{BUFFER_STATES, StateBuffer, StateBuffers};
 use crate::checks::Checks;
 use crate::fingerprint::Fingerprint;
+use crate::hits_by_action::HitsByAction;
 use crate::links::Link;
 use crate::model::SearchModel;
 use crate::observer::Observer;
 use crate::outcome::HitPlace;
 use crate::storage::{Spool, StorageError};
 use crate::visited::{Shard, Visited};
-use crate::ways::Ways;
 
 /// The action limit per state, set by the width of a link.
 pub(super) const MOST_ACTIONS: usize = u16::MAX as usize + 1;
@@ -49,11 +49,11 @@ pub(super) struct Worker<M: Model, O> {
     pub(super) too_many_actions: bool,
     pub(super) violated: FirstHits,
     pub(super) reached: FirstHits,
-    pub(super) ways: Ways,
+    pub(super) ways: HitsByAction,
     /// Buffers for new states.
-    pub(super) spare: Vec<Room<M::State>>,
+    pub(super) spare: Vec<StateBuffer<M::State>>,
     /// A buffer for spilled parents.
-    decoded: Room<M::State>,
+    decoded: StateBuffer<M::State>,
     recent: Recent,
     /// The last parent that was expanded.
     last: u64,
@@ -64,13 +64,13 @@ pub(super) struct Worker<M: Model, O> {
 
 /// The new states of a share, in search order.
 pub(super) struct Admitted<S> {
-    pub(super) states: Rooms<S>,
+    pub(super) states: StateBuffers<S>,
     pub(super) links: Vec<Link>,
 }
 
 /// The states of a share that were reconstructed from a checkpoint, in search order.
 pub(super) struct Derived<S> {
-    pub(super) states: Rooms<S>,
+    pub(super) states: StateBuffers<S>,
     pub(super) fingerprints: Vec<Fingerprint>,
 }
 
@@ -103,9 +103,9 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             too_many_actions: false,
             violated: FirstHits::new(),
             reached: FirstHits::new(),
-            ways: Ways::default(),
+            ways: HitsByAction::default(),
             spare: Vec::new(),
-            decoded: Room::default(),
+            decoded: StateBuffer::default(),
             recent: Recent::new(),
             last: 0,
             batch: Batch::new(),
@@ -120,16 +120,16 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         (frontier, share): (&Frontier<M::State>, Range<usize>),
         spool: Option<&Spool<M::State>>,
         mut table: Table<'_>,
-        found: &mut Findings<M>,
+        found: &mut Candidates<M>,
     ) -> Result<(), StorageError> {
         let mut decoded = std::mem::take(&mut self.decoded);
         frontier.visit(share, &mut decoded, |parents| {
             let earlier = found.violating.len();
             self.expand_parents(task, parents, &mut table, found);
-            if task.checks.tells_ways() {
-                tell_ways(task, parents, found, earlier);
+            if task.checks.groups_by_action() {
+                record_last_actions(task, parents, found, earlier);
             }
-            found.states.spill(spool, ROOM, &mut self.spare)
+            found.states.spill(spool, BUFFER_STATES, &mut self.spare)
         })?;
         self.decoded = decoded;
         found.states.spill(spool, 1, &mut self.spare)
@@ -140,7 +140,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         task: &Task<'_, M>,
         parents: &Parents<'_, M::State>,
         table: &mut Table<'_>,
-        found: &mut Findings<M>,
+        found: &mut Candidates<M>,
     ) {
         let mut parents = parents.iter().peekable();
         let first = parents.peek().map_or(0, |(number, _)| *number);
@@ -150,7 +150,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         }
         while let Some((number, from)) = parents.next() {
             if let Some((_, next)) = parents.peek() {
-                ahead::expect(*next);
+                prefetch::expect(*next);
             }
             self.last = number;
             if !self.take_steps(task, number, from, table, found) {
@@ -159,7 +159,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 self.violated.record(bits, number, HitPlace::Terminal);
                 if bits != 0 {
                     self.deadlocks += 1;
-                    if task.checks.tells_ways() {
+                    if task.checks.groups_by_action() {
                         self.ways.record_terminal(bits, number);
                     }
                 }
@@ -179,7 +179,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         number: u64,
         from: &M::State,
         table: &mut Table<'_>,
-        found: &mut Findings<M>,
+        found: &mut Candidates<M>,
     ) -> bool {
         let mut any = false;
         let mut enabled = std::mem::take(&mut self.enabled);
@@ -205,7 +205,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                     continue;
                 }
                 table.expect(fingerprint);
-                self.batch.ask(fingerprint);
+                self.batch.enqueue(fingerprint);
             }
             self.batch.states.keep();
             // The position is below `MOST_ACTIONS`.
@@ -224,12 +224,12 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
     const HASHES_AT_ONCE: bool = std::mem::needs_drop::<M::State>();
 
     /// Makes candidates of the batch's successors, apart from those that are known; an observer sees them all.
-    fn look_up(&mut self, task: &Task<'_, M>, table: &mut Table<'_>, found: &mut Findings<M>) {
+    fn look_up(&mut self, task: &Task<'_, M>, table: &mut Table<'_>, found: &mut Candidates<M>) {
         if !Self::HASHES_AT_ONCE {
             let fingerprint = |state: &M::State| task.fingerprint(state);
             let expect = |fingerprint| table.expect(fingerprint);
             self.batch
-                .ask_all(&mut self.recent, O::ACTIVE, fingerprint, expect);
+                .look_up_all(&mut self.recent, O::ACTIVE, fingerprint, expect);
         }
         let asked = self.batch.asked();
         let new = match table {
@@ -242,7 +242,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             keep &= keep - 1;
             match table {
                 Table::Own(_) => found.mark(new >> number & 1 == 1),
-                Table::Shared(_) => found.ask(self.batch.asked()[number]),
+                Table::Shared(_) => found.enqueue(self.batch.asked()[number]),
             }
             let bit = self.batch.position(number);
             let state = &mut self.batch.states.slots_mut()[bit];
@@ -264,7 +264,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         task: &Task<'_, M>,
         frontier: &Frontier<M::State>,
         skip: usize,
-        found: &mut Findings<M>,
+        found: &mut Candidates<M>,
         marks: &Marks,
         first: u64,
     ) -> Admitted<M::State> {
@@ -287,10 +287,10 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             }
             links.push(*link);
         }
-        let mut states = std::mem::replace(&mut found.states, Rooms::new());
+        let mut states = std::mem::replace(&mut found.states, StateBuffers::new());
         states.retain(marks, &mut self.spare);
         if task.checks.has_witnesses() {
-            for (number, state) in (first..).zip(states.iter().flat_map(Room::iter)) {
+            for (number, state) in (first..).zip(states.iter().flat_map(StateBuffer::iter)) {
                 let reached = task.checks.reached(task.model, state);
                 self.reached.record(reached, number, HitPlace::State);
             }
@@ -308,7 +308,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         spool: Option<&Spool<M::State>>,
         links: &[Link],
     ) -> Result<Derived<M::State>, StorageError> {
-        let (mut states, mut fingerprints) = (Rooms::new(), Vec::new());
+        let (mut states, mut fingerprints) = (StateBuffers::new(), Vec::new());
         frontier.visit(share, &mut self.decoded, |parents| {
             for (number, from) in parents.iter() {
                 let next = |done: usize| links.get(done).filter(|link| link.parent() == number);
@@ -318,16 +318,16 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 task.model.actions(from, &mut self.enabled);
                 for (position, action) in (0..=u16::MAX).zip(self.enabled.drain(..)) {
                     if next(fingerprints.len()).is_some_and(|link| link.action() == position) {
-                        let room = states.open(&mut self.spare);
-                        let to = room.slot(from);
+                        let buffer = states.open(&mut self.spare);
+                        let to = buffer.slot(from);
                         if task.checks.step(task.model, from, action, to) {
                             fingerprints.push(task.fingerprint(to));
-                            room.keep();
+                            buffer.keep();
                         }
                     }
                 }
             }
-            states.spill(spool, ROOM, &mut self.spare)
+            states.spill(spool, BUFFER_STATES, &mut self.spare)
         })?;
         states.spill(spool, 1, &mut self.spare)?;
         Ok(Derived {
@@ -341,13 +341,13 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
         &mut self,
         task: &Task<'_, M>,
         parents: impl Iterator<Item = (u64, &'s M::State)>,
-        found: &mut Findings<M>,
+        found: &mut Candidates<M>,
         marks: &Marks,
     ) where
         M::State: 's,
     {
         let mut parents = parents.peekable();
-        let states = found.states.iter().flat_map(Room::iter);
+        let states = found.states.iter().flat_map(StateBuffer::iter);
         let edges = found.links.iter().zip(found.actions.drain(..)).zip(states);
         for (position, ((link, action), state)) in edges.enumerate() {
             let is_new = is_marked(marks, position);
@@ -373,10 +373,10 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
 }
 
 /// Classifies the violations of these parents' successors, which follow the first `earlier` violating candidates.
-fn tell_ways<M: SearchModel>(
+fn record_last_actions<M: SearchModel>(
     task: &Task<'_, M>,
     parents: &Parents<'_, M::State>,
-    found: &mut Findings<M>,
+    found: &mut Candidates<M>,
     earlier: usize,
 ) {
     let Task { model, checks } = task;

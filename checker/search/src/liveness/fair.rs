@@ -10,15 +10,15 @@ use crate::model::SearchModel;
 /// Where a violating run can go.
 pub(super) struct Found {
     /// The path to the component's first state.
-    pub(super) way: Way,
+    pub(super) way: Path,
     /// The component.
     pub(super) component: Vec<u32>,
     /// The obligations that the run must meet infinitely often.
-    pub(super) duties: Vec<Duty>,
+    pub(super) obligations: Vec<Obligation>,
 }
 
 /// An obligation that a run on a component must meet infinitely often.
-pub(super) enum Duty {
+pub(super) enum Obligation {
     /// Be in a state that does not enable this class, or take it.
     RestOrTake(u64),
     /// Take this class.
@@ -28,13 +28,13 @@ pub(super) enum Duty {
 }
 
 /// The path to a state: numbers of states and positions of actions.
-pub(super) struct Way {
+pub(super) struct Path {
     pub(super) first: u32,
     /// Positions of actions, and the states they lead to.
     pub(super) steps: Vec<(u16, u32)>,
 }
 
-impl Way {
+impl Path {
     pub(super) fn last(&self) -> u32 {
         self.steps.last().map_or(self.first, |(_, state)| *state)
     }
@@ -125,7 +125,7 @@ impl Reach {
         queue.push_back(state);
     }
 
-    fn way(&self, to: u32) -> Way {
+    fn way(&self, to: u32) -> Path {
         let mut steps = Vec::new();
         let mut at = to;
         while let Some((before, action)) = self.before[at as usize] {
@@ -133,7 +133,7 @@ impl Reach {
             at = before;
         }
         steps.reverse();
-        Way { first: at, steps }
+        Path { first: at, steps }
     }
 }
 
@@ -170,14 +170,14 @@ impl<'a, M: SearchModel> Fair<'a, M> {
         let mut to_do = vec![states];
         while let Some(states) = to_do.pop() {
             for component in components.within(graph, &states) {
-                to_do.extend(fair.judge(component));
+                to_do.extend(fair.check_component(component));
             }
         }
         fair
     }
 
     /// Keeps a component if a fair run can cycle through all of it. Returns the part that still needs checking, if any.
-    fn judge(&mut self, component: Vec<u32>) -> Option<Vec<u32>> {
+    fn check_component(&mut self, component: Vec<u32>) -> Option<Vec<u32>> {
         if !component.iter().any(|state| self.must_visit(*state)) {
             return None;
         }
@@ -247,17 +247,17 @@ impl<'a, M: SearchModel> Fair<'a, M> {
             return Some(Found {
                 way,
                 component: vec![entry],
-                duties: Vec::new(),
+                obligations: Vec::new(),
             });
         }
         Some(Found {
             way,
             component: component.clone(),
-            duties: self.duties(component),
+            obligations: self.obligations(component),
         })
     }
 
-    fn duties(&self, component: &[u32]) -> Vec<Duty> {
+    fn obligations(&self, component: &[u32]) -> Vec<Obligation> {
         let somewhere = component
             .iter()
             .fold(0, |bits, state| bits | self.graph.enabled(*state));
@@ -266,11 +266,12 @@ impl<'a, M: SearchModel> Fair<'a, M> {
                 .map(|bit| 1 << bit)
                 .filter(move |bit| bits & bit != 0)
         };
-        let weak = each(self.liveness.of_strength(Strength::Weak)).map(Duty::RestOrTake);
-        let strong = each(self.liveness.of_strength(Strength::Strong) & somewhere).map(Duty::Take);
+        let weak = each(self.liveness.of_strength(Strength::Weak)).map(Obligation::RestOrTake);
+        let strong =
+            each(self.liveness.of_strength(Strength::Strong) & somewhere).map(Obligation::Take);
         let visit = self.must_visit.as_ref().map(|_| {
             let wanted = component.iter().copied();
-            Duty::Visit(wanted.filter(|state| self.must_visit(*state)).collect())
+            Obligation::Visit(wanted.filter(|state| self.must_visit(*state)).collect())
         });
         weak.chain(strong).chain(visit).collect()
     }

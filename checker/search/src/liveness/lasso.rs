@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use super::fair::{Duty, Found, Way};
+use super::fair::{Found, Obligation, Path};
 use super::graph::{Edge, Graph};
 use crate::model::SearchModel;
 use crate::trace::Trace;
@@ -36,10 +36,10 @@ pub(super) fn build<M: SearchModel>(
     let Found {
         mut way,
         component,
-        duties,
+        obligations,
     } = found;
     let loop_start = way.steps.len();
-    around(graph, &component, &duties, &mut way);
+    around(graph, &component, &obligations, &mut way);
     let initial = graph.roots[way.first as usize] as usize;
     let positions = way.steps.iter().map(|(action, _)| usize::from(*action));
     let trace = Trace::from_positions(model, initial, positions).ok()?;
@@ -51,23 +51,26 @@ pub(super) fn build<M: SearchModel>(
 }
 
 /// Extends `way` by a cycle through the component that meets every obligation.
-fn around<S>(graph: &Graph<S>, component: &[u32], duties: &[Duty], way: &mut Way) {
+fn around<S>(graph: &Graph<S>, component: &[u32], obligations: &[Obligation], way: &mut Path) {
     let entry = way.last();
     let inside: HashSet<u32> = component.iter().copied().collect();
     let start = way.steps.len();
-    for duty in duties {
-        let done = duty.done_in(graph, entry)
+    for obligation in obligations {
+        let done = obligation.done_in(graph, entry)
             || way.steps[start..]
                 .iter()
                 .scan(entry, |at, (action, to)| {
                     let from = std::mem::replace(at, *to);
                     let step = graph.edges(from).iter().find(|edge| edge.action == *action);
-                    Some(duty.done_in(graph, *to) || step.is_some_and(|edge| duty.done_by(edge)))
+                    Some(
+                        obligation.done_in(graph, *to)
+                            || step.is_some_and(|edge| obligation.done_by(edge)),
+                    )
                 })
                 .any(|done| done);
         if !done {
             walk(graph, &inside, way, |edge| {
-                duty.done_by(edge) || duty.done_in(graph, edge.to)
+                obligation.done_by(edge) || obligation.done_in(graph, edge.to)
             });
         }
     }
@@ -76,26 +79,31 @@ fn around<S>(graph: &Graph<S>, component: &[u32], duties: &[Duty], way: &mut Way
     }
 }
 
-impl Duty {
+impl Obligation {
     fn done_in<S>(&self, graph: &Graph<S>, state: u32) -> bool {
         match self {
-            Duty::RestOrTake(class) => graph.enabled(state) & class == 0,
-            Duty::Take(_) => false,
-            Duty::Visit(states) => states.contains(&state),
+            Obligation::RestOrTake(class) => graph.enabled(state) & class == 0,
+            Obligation::Take(_) => false,
+            Obligation::Visit(states) => states.contains(&state),
         }
     }
 
     fn done_by(&self, edge: &Edge) -> bool {
         match self {
-            Duty::RestOrTake(class) | Duty::Take(class) => edge.classes & class != 0,
-            Duty::Visit(_) => false,
+            Obligation::RestOrTake(class) | Obligation::Take(class) => edge.classes & class != 0,
+            Obligation::Visit(_) => false,
         }
     }
 }
 
 /// Walks a shortest path through the component that ends with a wanted step. There is one: the component is strongly connected and
 /// has a wanted step.
-fn walk<S>(graph: &Graph<S>, inside: &HashSet<u32>, way: &mut Way, wanted: impl Fn(&Edge) -> bool) {
+fn walk<S>(
+    graph: &Graph<S>,
+    inside: &HashSet<u32>,
+    way: &mut Path,
+    wanted: impl Fn(&Edge) -> bool,
+) {
     let start = way.last();
     let mut before: HashMap<u32, (u32, u16)> = HashMap::new();
     let mut queue = VecDeque::from([start]);

@@ -1,8 +1,8 @@
 //! The checkpoint record of one level, and its encodings.
 
+use crate::hits_by_action::HitsByAction;
 use crate::links::{Link, PackedLinks};
 use crate::outcome::HitPlace;
-use crate::ways::Ways;
 
 /// A checkpoint format. `tests/checkpoints` has a sample of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(crate) struct LevelRecord {
     pub(crate) violated: Vec<(u32, u64, HitPlace)>,
     pub(crate) reached: Vec<(u32, u64, HitPlace)>,
     /// The hits so far, by kind of last action.
-    pub(crate) ways: Ways,
+    pub(crate) ways: HitsByAction,
     /// How each state of the level was first reached, in order.
     pub(crate) links: PackedLinks,
 }
@@ -65,7 +65,7 @@ pub(super) fn encode(record: &LevelRecord) -> Vec<u8> {
     bytes
 }
 
-fn encode_ways(ways: &Ways, bytes: &mut Vec<u8>) {
+fn encode_ways(ways: &HitsByAction, bytes: &mut Vec<u8>) {
     bytes.extend_from_slice(&(ways.first().count() as u64).to_le_bytes());
     for (bit, way, state) in ways.first() {
         bytes.extend_from_slice(&bit.to_le_bytes());
@@ -125,8 +125,8 @@ fn decode_hits(bytes: &mut Bytes<'_>) -> Option<Vec<(u32, u64, HitPlace)>> {
         .collect()
 }
 
-fn decode_ways(bytes: &mut Bytes<'_>) -> Option<Ways> {
-    let mut ways = Ways::default();
+fn decode_ways(bytes: &mut Bytes<'_>) -> Option<HitsByAction> {
+    let mut ways = HitsByAction::default();
     for _ in 0..bytes.u64()? {
         let bit = bytes.u32().filter(|bit| *bit < 64)?;
         let (way, state) = (u16::try_from(bytes.u32()?).ok()?, bytes.state()?);
@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn state_numbers_beyond_32_bits_round_trip() {
         let state = 5 << 40 | 7;
-        let mut ways = Ways::default();
+        let mut ways = HitsByAction::default();
         ways.record(0b10, 3, state);
         ways.record_terminal(0b100, state + 1);
         let record = LevelRecord {

@@ -105,7 +105,7 @@ impl From<Fingerprint> for Key {
 pub(super) struct Page {
     lines: Box<[Line]>,
     /// Fingerprints that may still be added before it grows.
-    room: usize,
+    buffer: usize,
     /// The digest of every fingerprint ever inserted.
     pub(super) digest: Digest,
 }
@@ -116,13 +116,13 @@ impl Page {
         let lines = lines as usize;
         Self {
             lines: vacant(lines),
-            room: most(lines),
+            buffer: most(lines),
             digest: Digest::default(),
         }
     }
 
     pub(super) fn len(&self) -> usize {
-        most(self.lines.len()) - self.room
+        most(self.lines.len()) - self.buffer
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -195,8 +195,8 @@ impl Page {
             !known
         };
         self.digest.add_if(new, fingerprint);
-        self.room -= usize::from(new);
-        if self.room == 0 {
+        self.buffer -= usize::from(new);
+        if self.buffer == 0 {
             self.grow();
         }
         new
@@ -223,7 +223,7 @@ impl Page {
     fn grow(&mut self) {
         let lines = self.lines.len() * 2;
         let old = std::mem::replace(&mut self.lines, vacant(lines));
-        self.room = most(lines) - most(old.len());
+        self.buffer = most(lines) - most(old.len());
         for line in &old {
             line.keys().for_each(|key| self.put(key));
         }

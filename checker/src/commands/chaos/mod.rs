@@ -10,7 +10,7 @@ use fencepost_chaos::{Comparison, Config, InputRecord, Progress, Verdict};
 use crate::args::{Chaos, Compared};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
 use fencepost_model::{input, traces};
 
@@ -20,15 +20,15 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
     progress::note("Running the application without faults to learn its requests and output.");
     let pace = Pace::of(shows_progress);
     // The first call only starts the timer.
-    pace.tell(String::new);
-    let result = fencepost_chaos::test(&config, &|it| pace.tell(|| bar(&it)));
+    pace.report(String::new);
+    let result = fencepost_chaos::test(&config, &|it| pace.report(|| bar(&it)));
     let result = result.map_err(|error| Failure::Usage(format!("nothing was checked: {error}")))?;
     match json {
-        true => say_json(
+        true => print_json(
             result.verdict == Verdict::ExactlyOnce,
             &report::json(&result, args),
         )?,
-        false => say(&report::text(&result, args))?,
+        false => print_text(&report::text(&result, args))?,
     }
     for run in &result.runs {
         if let Some(directory) = &run.directory {

@@ -12,7 +12,7 @@ use fencepost_broker::{Broker, Settings};
 use crate::args::ClusterInit;
 use crate::commands::cluster;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::say;
+use fencepost_model::output::print_text;
 
 /// Peer addresses are stored, so they avoid the range from which the system assigns ports.
 const PEER_PORTS: std::ops::Range<u16> = 20_000..32_000;
@@ -45,11 +45,11 @@ pub(super) fn run(
         .try_for_each(Broker::stop_on_signals)
         .map_err(internal)?;
     let addresses: Vec<_> = brokers.iter().map(|it| it.address().to_string()).collect();
-    say(&format!("ready {}\n", addresses.join(",")))?;
+    print_text(&format!("ready {}\n", addresses.join(",")))?;
     if reads_orders {
         let stoppers: Vec<_> = brokers.iter().map(Broker::stopper).collect();
         thread::spawn(move || {
-            super::orders::obey(None);
+            super::fault_commands::execute(None);
             stoppers.iter().for_each(|stop| stop());
         });
     }

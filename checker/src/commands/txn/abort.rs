@@ -3,7 +3,7 @@
 use fencepost_admin::txn::{self, Abort, Outcome};
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_wire::Cluster;
 use serde::Serialize;
 
@@ -35,10 +35,10 @@ pub(super) fn run(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
             producer_epoch: producer.epoch,
             outcome,
         };
-        say_json(true, &report)?;
+        print_json(true, &report)?;
     } else {
         let (epoch, outcome) = (producer.epoch, text(outcome));
-        say(&format!(
+        print_text(&format!(
             "Fenced the producer of {shown}; the epoch is now {epoch}.\n{outcome}\n"
         ))?;
     }

@@ -14,7 +14,7 @@ use crate::failure;
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several, utc};
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
 
 #[derive(Debug, Default, Serialize)]
@@ -87,7 +87,7 @@ pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Ex
     progress::begin(partitions.len());
     let pace = Pace::of(false);
     let mut report = Report::default();
-    let on_start = |partition: &_| pace.tell(|| partition_name(partition));
+    let on_start = |partition: &_| pace.report(|| partition_name(partition));
     let results = txn::audit(
         cluster,
         partitions,
@@ -135,7 +135,7 @@ impl Report {
 
     fn print(&self, json: bool) -> Result<Exit, Failure> {
         for (partition, error) in self.not_read.iter().zip(&self.errors) {
-            failure::about(&format!("{} was not read", printable(partition)), error).tell();
+            failure::about(&format!("{} was not read", printable(partition)), error).print();
         }
         let exit = match self
             .errors
@@ -146,19 +146,19 @@ impl Report {
             false => Exit::Unreachable,
         };
         if json {
-            say_json(exit == Exit::AsExpected, self)?;
+            print_json(exit == Exit::AsExpected, self)?;
             return Ok(exit);
         }
         for row in &self.findings {
-            say(&row.text())?;
+            print_text(&row.text())?;
         }
         let rules: BTreeSet<&str> = self.findings.iter().map(|it| it.rule).collect();
         for rule in rules {
-            say(&format!("{rule}\n"))?;
+            print_text(&format!("{rule}\n"))?;
         }
         let ended: u64 = self.partitions.iter().map(|it| it.transactions).sum();
         let open: usize = self.partitions.iter().map(|it| it.open).sum();
-        say(&format!(
+        print_text(&format!(
             "{} in {}; transactions: {} ended, {} open\n",
             several(self.findings.len(), "finding"),
             several(self.partitions.len(), "partition"),
@@ -167,7 +167,7 @@ impl Report {
         ))?;
         if !self.not_read.is_empty() {
             let unread = several(self.not_read.len(), "partition");
-            say(&format!("inconclusive: {unread} could not be read\n"))?;
+            print_text(&format!("inconclusive: {unread} could not be read\n"))?;
         }
         Ok(exit)
     }

@@ -10,7 +10,7 @@ use fencepost_admin::txn::{self, age_ms, partition_name};
 use fencepost_incident::evidence::{is_open, printable};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 
 #[derive(Serialize)]
 struct Row {
@@ -56,13 +56,13 @@ pub(super) fn all(cluster: &mut Cluster, json: bool) -> Result<Exit, Failure> {
         .transactions
         .sort_by_key(|it| Reverse(it.open_for_ms));
     if json {
-        say_json(listing.unavailable.is_none(), &report)?;
+        print_json(listing.unavailable.is_none(), &report)?;
     } else {
-        say(&table(&report.transactions))?;
+        print_text(&table(&report.transactions))?;
         if listing.unavailable.is_none() {
             let count = several(report.transactions.len(), "transactional ID");
             let caveat = listing.caveat.map(|it| format!(" ({it})"));
-            say(&format!("{count}{}\n", caveat.unwrap_or_default()))?;
+            print_text(&format!("{count}{}\n", caveat.unwrap_or_default()))?;
         }
     }
     match listing.unavailable {
@@ -98,7 +98,7 @@ pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
     let found = found.map_err(|error| failure::about(&printable(id), &error))?;
     let row = Row::new((id.to_owned(), found));
     if json {
-        say_json(true, &row)?;
+        print_json(true, &row)?;
         return Ok(Exit::AsExpected);
     }
     let mut text = printable(&format!("{id}: {}", row.state));
@@ -116,6 +116,6 @@ pub(super) fn one(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
     for partition in &row.partitions {
         text += &format!("  {}\n", printable(partition));
     }
-    say(&text)?;
+    print_text(&text)?;
     Ok(Exit::AsExpected)
 }

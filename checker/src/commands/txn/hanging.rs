@@ -4,7 +4,7 @@ use fencepost_admin::txn::hanging::{Options, Report, Transaction, find};
 use fencepost_incident::evidence::printable;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::several;
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use fencepost_wire::Cluster;
 
 use crate::args::Hanging;
@@ -22,8 +22,8 @@ pub(super) fn run(cluster: &mut Cluster, args: &Hanging, json: bool) -> Result<E
     let report = find(cluster, &options).map_err(failure::of)?;
     let exit = exit(&report, args.abort);
     match json {
-        true => say_json(exit == Exit::AsExpected, &report)?,
-        false => say(&text(&report, args.abort))?,
+        true => print_json(exit == Exit::AsExpected, &report)?,
+        false => print_text(&text(&report, args.abort))?,
     }
     Ok(exit)
 }

@@ -94,18 +94,18 @@ impl Client {
         mut count: impl FnMut() -> T,
     ) -> Result<(R, T, T), Failure> {
         writeln!(self.rows, "{row}").map_err(failed)?;
-        self.hears("begin")?;
+        self.read_line("begin")?;
         let before = count();
-        self.hears("end")?;
+        self.read_line("end")?;
         let after = count();
-        let result = self.hears("{")?;
+        let result = self.read_line("{")?;
         let seen = serde_json::from_str(&result);
         let seen = seen.map_err(|error| Failure::Internal(format!("{result}: {error}")))?;
         Ok((seen, before, after))
     }
 
     /// Reads the next line with this prefix, skipping other output such as the JVM's.
-    fn hears(&mut self, beginning: &str) -> Result<String, Failure> {
+    fn read_line(&mut self, beginning: &str) -> Result<String, Failure> {
         loop {
             let mut line = String::new();
             if self.says.read_line(&mut line).map_err(failed)? == 0 {

@@ -20,7 +20,7 @@ use fencepost_model::exit::Failure;
 const IDS: [usize; 2] = [100, 100_000];
 const CONNECTIONS: usize = 8;
 const TOPIC: &str = "ids";
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Measures commits per second with 100 and with 100,000 transactional IDs.
 pub(super) fn measure(
@@ -34,7 +34,7 @@ pub(super) fn measure(
     drop(first);
     // Apache Kafka creates `__transaction_state` on FindCoordinator, which the lightweight client never sends.
     let id = CoordinatorKey::Transaction("0-0");
-    let found = Connection::open(broker.address(), PATIENCE);
+    let found = Connection::open(broker.address(), TIMEOUT);
     let found = found.and_then(|mut it| it.find_coordinator(id));
     found.map_err(failed)?;
     let measured = Duration::from_secs(seconds.into());

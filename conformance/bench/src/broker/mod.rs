@@ -27,7 +27,7 @@ use serde::Serialize;
 use crate::args::{BrokerLoad, FsyncArg, LoadArg, Rival};
 use client::Program;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{say, say_json};
+use fencepost_model::output::{print_json, print_text};
 use figure::Figure;
 use measured::{Broker, FENCEPOST, KAFKA_TUNED};
 use row::Row;
@@ -77,7 +77,7 @@ pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
         bench.clusters()?;
     }
     if json {
-        say_json(true, &bench.report)?;
+        print_json(true, &bench.report)?;
     }
     Ok(Exit::AsExpected)
 }
@@ -194,6 +194,6 @@ impl Bench<'_> {
     }
 
     fn print(&self, text: &str) -> Result<(), Failure> {
-        if self.json { Ok(()) } else { say(text) }
+        if self.json { Ok(()) } else { print_text(text) }
     }
 }

@@ -268,7 +268,7 @@ fn truncated_input_does_not_panic() {
         let incident = super::parse(&text)
             .map(|it| it.incident)
             .unwrap_or_default();
-        let open = super::account::open(&incident);
+        let open = super::summary::open(&incident);
         assert!(open.len() <= text.lines().count());
     }
 }

@@ -2,7 +2,7 @@
 //! `billing` (producer 1) has one open from offset 2.
 
 use super::saved::wrapped;
-use super::{account, incident, parse};
+use super::{incident, parse, summary};
 
 const DUMPS: [&str; 4] = [
     include_str!("dumps/kafka-2.0.1.txt"),
@@ -26,7 +26,7 @@ fn each_output_of_each_release_shows_the_open_transaction() {
     {
         let parsed = parse(text).expect("it is parsed");
         assert!(parsed.skipped.is_empty(), "{:?}: {text}", parsed.skipped);
-        match (index, &account::open(&parsed.incident)[..]) {
+        match (index, &summary::open(&parsed.incident)[..]) {
             (0..3, [open]) => {
                 assert_eq!(open.partitions[0].start_offset, Some(2), "{text}");
                 assert_eq!(open.last_written_ms, Some(LAST_WRITE), "{text}");
@@ -58,12 +58,12 @@ fn a_healthy_transaction_is_not_reported_as_hanging_for_any_segment_path() {
     let ours = "topics/e1fe385a-4738-45bc-a8fe-36ea2645fe70-0/";
     for dump in DUMPS {
         for directory in ["orders-0/", "", "./", "/tmp/", "C:\\logs\\", ours] {
-            let open = account::open(&incident(&dump.replace("orders-0/", directory)));
+            let open = summary::open(&incident(&dump.replace("orders-0/", directory)));
             assert_eq!((open.len(), open[0].hangs), (1, Some(false)), "{directory}");
             assert_eq!(open[0].partitions[0].start_offset, Some(2), "{directory}");
             assert_eq!(open[0].last_written_ms, Some(LAST_WRITE));
         }
-        let open = account::open(&incident(&dump.replace("orders-0/", "ticket-4711/")));
+        let open = summary::open(&incident(&dump.replace("orders-0/", "ticket-4711/")));
         assert!(open.iter().all(|it| it.hangs != Some(true)), "{open:?}");
     }
 }
@@ -78,7 +78,7 @@ fn a_snapshot_may_be_older_than_the_other_outputs() {
     }
     let list = "TransactionalId\tProducerId\tTransactionState\nbilling\t1\tCompleteCommit\n";
     assert_eq!(
-        account::open(&incident(&[snapshot, list].concat()))[0].hangs,
+        summary::open(&incident(&[snapshot, list].concat()))[0].hangs,
         None
     );
 }

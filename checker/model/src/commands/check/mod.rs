@@ -1,27 +1,27 @@
 //! `fencepost check`: searches targets and compares their violations with the known ones.
 
-mod few;
-mod meeting;
+mod fault_coverage;
+mod fault_interaction;
+mod fault_sampling;
 mod repair;
 mod report;
-mod sharing;
-mod struck;
 mod summary;
 mod text;
+mod thread_allocation;
 
 use crate::args::{Check, CheckProfile, Mode};
 use crate::exit::{Exit, Failure};
 use crate::model::{self, SCENARIOS, Scenario, Source, Target};
 use crate::modes::Plan;
-use crate::output::{say, say_json};
+use crate::output::{print_json, print_text};
 use crate::parallel::in_order;
 use crate::search::search;
 use crate::{run, traces};
 use fencepost_junit as junit;
 use fencepost_spec::scenario::{Profile, pairs};
 use report::{Report, RunReport};
-use sharing::Sharing;
 use std::time::Instant;
+use thread_allocation::ThreadAllocation;
 
 pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
     let started = Instant::now();
@@ -31,11 +31,11 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     }
     let titles: Vec<_> = selected.iter().map(|target| target.title()).collect();
     let plan = Plan::of(args, &titles)?;
-    let sharing = Sharing::of(args, &selected);
+    let allocation = ThreadAllocation::of(args, &selected);
     let with_liveness = |it: Target| {
         [
             Some(it),
-            it.on_fair_cycles().filter(|_| plan.judges_liveness()),
+            it.on_fair_cycles().filter(|_| plan.checks_liveness()),
         ]
     };
     let targets: Vec<_> = selected
@@ -54,41 +54,41 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         let options = run::options(
             &target.title(),
             &args.limits,
-            sharing.threads_each,
+            allocation.threads_each,
             progress,
         );
         let report = RunReport::of(args, &plan, target, search(target, Some(&plan), &options)?)?;
-        Ok(repair::judged(args, report))
+        Ok(repair::apply(args, report))
     };
     let print = |run: &RunReport| match args.verbose && !json {
-        true => say(&text::of_run(run, !args.is_of_all())?),
+        true => print_text(&text::of_run(run, !args.is_of_all())?),
         false => Ok(()),
     };
-    let runs = in_order(sharing.at_once, targets.len(), check, print)?;
+    let runs = in_order(allocation.at_once, targets.len(), check, print)?;
     let report = Report::of(runs, started.elapsed());
     if let Some(path) = &args.junit {
         let cases: Vec<_> = report.runs.iter().map(RunReport::junit_case).collect();
         traces::write(path, &junit::report("fencepost check", &cases, None))?;
     }
     if json {
-        say_json(report.is_ok(), &report)?;
+        print_json(report.is_ok(), &report)?;
     } else {
         if let Some(never) = report
             .never
             .as_ref()
             .filter(|_| args.verbose && args.is_of_all() && args.shard.is_none())
         {
-            say(&text::uncovered(never))?;
+            print_text(&text::uncovered(never))?;
         }
-        say(&summary::of(args, &report)?)?;
+        print_text(&summary::of(args, &report)?)?;
     }
     Ok(Exit::of_report(report.is_ok()))
 }
 
 /// The named targets, or those of the profile to which the mutant and the rule changes apply.
 fn select(args: &Check) -> Result<Vec<Target>, Failure> {
-    let named = model::named_targets(&args.scenarios, &args.own.entries()?, args.rules)?;
-    let settings = args.own.settings()?;
+    let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
+    let settings = args.inputs.settings()?;
     let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
     let modify = |target: Target| target.with_settings(&settings)?.with_mutant(mutant);
     if !args.is_of_all() {

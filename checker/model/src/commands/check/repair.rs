@@ -7,13 +7,13 @@ use std::fmt::Write;
 
 /// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property
 /// holds. A scenario's own declared violations apply to its own rules.
-pub(super) fn judged(args: &Check, mut report: RunReport) -> RunReport {
+pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     let Some(entry) = report.target.scenario.protocol() else {
         return report;
     };
     let mut lines = entry.word().split(';').map(str::trim_start);
     let says = !entry.is_built_in() && lines.any(|line| line.starts_with("breaks"));
-    let changed = !args.own.changes.is_empty() || !entry.settings().is_empty() && !says;
+    let changed = !args.inputs.changes.is_empty() || !entry.settings().is_empty() && !says;
     if !changed || report.mutant.is_some() || report.stats.incomplete.is_some() {
         return report;
     }
@@ -23,7 +23,7 @@ pub(super) fn judged(args: &Check, mut report: RunReport) -> RunReport {
 }
 
 /// Lists the properties that the changed rules repair, one line per run.
-pub(super) fn told(text: &mut String, runs: &[RunReport]) {
+pub(super) fn summary(text: &mut String, runs: &[RunReport]) {
     let mut rows: Vec<((&str, &str), Vec<&str>)> = Vec::new();
     for run in runs.iter().filter(|run| !run.repaired.is_empty()) {
         let name = (run.scenario, run.rules);

@@ -1,13 +1,13 @@
 //! The result of `fencepost check`. The serialized fields are its JSON interface.
 
-use super::few::{self, Sets};
-use super::meeting::Meeting;
+use super::fault_interaction::Interaction;
+use super::fault_sampling::{self, CombinationCoverage};
 use crate::address;
 use crate::args::Check;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
-use crate::modes::{How, Never, Observed, Plan, Seen, Symmetry};
+use crate::modes::{How, Observations, Observed, Plan, Symmetry, Uncovered};
 use crate::program;
 use crate::search::{Counterexample, Searched, Stats};
 use crate::traces::replay;
@@ -23,7 +23,7 @@ pub(super) struct Report {
     /// Wall-clock time; runs overlap.
     pub seconds: f64,
     /// The actions and cells that no run covered; `None` if a run was resumed.
-    pub never: Option<Never>,
+    pub never: Option<Uncovered>,
     pub runs: Vec<RunReport>,
 }
 
@@ -57,9 +57,9 @@ pub(super) struct RunReport {
     cells: Option<usize>,
     /// For a fault combination: whether the faults interacted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub met: Option<Meeting>,
+    pub met: Option<Interaction>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub together: Vec<Sets>,
+    pub together: Vec<CombinationCoverage>,
     #[serde(skip)]
     pub target: Target,
     #[serde(skip)]
@@ -101,7 +101,7 @@ pub(super) struct Path {
 
 impl Report {
     pub(super) fn of(runs: Vec<RunReport>, elapsed: Duration) -> Self {
-        let mut seen = Seen::default();
+        let mut seen = Observations::default();
         runs.iter()
             .flat_map(|run| &run.observed.seen)
             .for_each(|it| seen.join(it));
@@ -109,7 +109,7 @@ impl Report {
         Self {
             distinct: runs.iter().map(|run| run.stats.distinct).sum(),
             seconds: elapsed.as_secs_f64(),
-            never: (!resumed).then(|| Never::of(&seen)),
+            never: (!resumed).then(|| Uncovered::of(&seen)),
             runs,
         }
     }
@@ -150,7 +150,8 @@ impl RunReport {
         let missing = known.iter().filter(|id| !sampled && !violated.contains(id));
         let missing: Vec<_> = missing.map(|id| id.name()).collect();
         let met = target.protocol().zip(observed.met.as_ref());
-        let met = met.and_then(|(run, met)| Meeting::of(run, target.modification().is_some(), met));
+        let met =
+            met.and_then(|(run, met)| Interaction::of(run, target.modification().is_some(), met));
         Ok(Self {
             kind: if target.fair { "liveness" } else { "safety" },
             scenario: target.scenario.name,
@@ -160,7 +161,7 @@ impl RunReport {
             ok: missing.is_empty()
                 && unexpected.is_empty()
                 && (sampled || stats.incomplete.is_none())
-                && met.as_ref().is_none_or(Meeting::is_ok),
+                && met.as_ref().is_none_or(Interaction::is_ok),
             mode: args.mode().name(),
             seed,
             symmetry: observed.symmetry.take(),
@@ -179,7 +180,11 @@ impl RunReport {
             never: observed.never.take(),
             cells: observed.seen.as_ref().map(|seen| seen.cells.len()),
             met,
-            together: observed.together.iter().flat_map(Sets::of).collect(),
+            together: observed
+                .together
+                .iter()
+                .flat_map(CombinationCoverage::of)
+                .collect(),
             target,
             observed,
         })
@@ -232,7 +237,7 @@ impl Violation {
         let (known, explore, page) = match target.protocol().zip(found.sampled_faults) {
             // The Explorer's breadth-first search would take too long to find it again.
             Some((run, faults)) => (
-                few::is_known(run, faults, id),
+                fault_sampling::is_known(run, faults, id),
                 format!("{check} --traces DIR, then {program} explore the trace in it"),
                 address::end_of(trace.target, &replay(trace)?.choices),
             ),

@@ -1,7 +1,7 @@
 //! The summary that ends `fencepost check`: counts, known violations, one counterexample, the verdict.
 
 use super::report::{Report, RunReport, Violation};
-use super::{few, repair, struck, text};
+use super::{fault_coverage, fault_sampling, repair, text};
 use crate::args::{Check, CheckProfile, Mode, RulesArg};
 use crate::exit::Failure;
 use crate::model::Mutant;
@@ -23,8 +23,13 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             .into_iter()
             .filter_map(|rules| tally(report, rules)),
     );
-    out += &struck::met(report);
-    out.extend(report.runs.iter().map(|run| few::told(&run.together)));
+    out += &fault_coverage::summary(report);
+    out.extend(
+        report
+            .runs
+            .iter()
+            .map(|run| fault_sampling::summary(&run.together)),
+    );
     let known: Vec<_> = report.violations().filter(|it| it.known).collect();
     if args.is_of_all() && mutant.is_none() && !known.is_empty() {
         out += &match args.profile {
@@ -42,7 +47,7 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     if let Some((first, others)) = shown.split_first() {
         out += &format!("\n{}{}", text::counterexample(first, false)?, list(others));
     }
-    repair::told(&mut out, &report.runs);
+    repair::summary(&mut out, &report.runs);
     for run in report.runs.iter().filter(|run| !run.ok) {
         for problem in run.problems() {
             out += &format!("\n{} {}: {problem}\n", run.scenario, run.rules);
@@ -50,7 +55,7 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     }
     let modification = mutant
         .map(|it| it.id.to_owned())
-        .or_else(|| args.own.title());
+        .or_else(|| args.inputs.title());
     let verdict = verdict(modification, report, &shown);
     let (states, time) = (count(report.distinct), seconds(report.seconds));
     out += &format!(
@@ -83,13 +88,17 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
             Cause::from(mutant)
         );
     }
-    let files = args.own.files.iter().map(|file| file.display().to_string());
+    let files = args
+        .inputs
+        .files
+        .iter()
+        .map(|file| file.display().to_string());
     let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
     let subject = match names.is_empty() {
         true => "Kafka 4.4.0 transactions".to_owned(),
         false => names.join(", "),
     };
-    let changes = args.own.title().map(|it| format!(" with {it}"));
+    let changes = args.inputs.title().map(|it| format!(" with {it}"));
     let fixed = if args.rules == RulesArg::Tv2Fixed {
         " under tv2-fixed"
     } else {

@@ -3,7 +3,7 @@
 use super::report::{RunReport, Violation};
 use crate::cells::Named;
 use crate::exit::Failure;
-use crate::modes::{Never, Symmetry};
+use crate::modes::{Symmetry, Uncovered};
 use crate::output::bold;
 use crate::program;
 use crate::traces::{Cause, Trace, replay, text};
@@ -139,7 +139,7 @@ pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String
 }
 
 /// Lists the actions and cells that no run covered.
-pub(super) fn uncovered(never: &Never) -> String {
+pub(super) fn uncovered(never: &Uncovered) -> String {
     let mut out = String::new();
     if !never.actions.is_empty() {
         out += &format!("Actions that no run took: {}.\n", never.actions.join(", "));

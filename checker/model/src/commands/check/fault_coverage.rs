@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 /// The number of fault combinations that interacted in some run.
-pub(super) fn met(report: &Report) -> String {
+pub(super) fn summary(report: &Report) -> String {
     let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
     for run in &report.runs {
         if let Some(strike) = run.target.scenario.protocol().and_then(|it| it.strike()) {

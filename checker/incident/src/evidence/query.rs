@@ -1,7 +1,7 @@
 //! Translates incident evidence into a query condition for the model.
 
-use super::incident::{Fate, Incident};
-use crate::causes::Seen;
+use super::incident::{ExpectedOutcome, Incident};
+use crate::causes::Constraints;
 use fencepost_model::exit::Failure;
 use fencepost_spec::ask::Condition;
 
@@ -10,13 +10,13 @@ const MOST: usize = 2;
 
 /// The evidence from which a query is built.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Clues {
+pub struct Query {
     ids: Vec<Subject>,
     partitions: Vec<Subject>,
     /// Error responses, in query syntax.
     answers: Vec<String>,
     /// The evidence about the producers.
-    pub(super) seen: Seen,
+    pub(super) seen: Constraints,
     /// Whether a partition has an open transaction that no coordinator knows.
     hangs: bool,
     /// Whether a transaction is still open after its timeout.
@@ -29,12 +29,12 @@ struct Subject {
     name: String,
     /// Its facts, each as the query text that follows its name.
     facts: Vec<String>,
-    worst: Weight,
+    worst: Severity,
 }
 
 /// The severity of a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Weight {
+pub(super) enum Severity {
     /// No transaction is undecided.
     Settled,
     /// A transaction is in progress.
@@ -46,15 +46,15 @@ pub(super) enum Weight {
 /// The timeout that Kafka's tools print for a transaction with an external transaction manager.
 pub(super) const TWO_PHASE_TIMEOUT_MS: i64 = i32::MAX as i64;
 
-impl Clues {
+impl Query {
     /// Combines the evidence from all outputs in a file.
     pub(super) fn of(incident: &Incident) -> Self {
-        let mut clues = Self::default();
+        let mut query = Self::default();
         for it in incident.transactions.values() {
-            clues.seen.two_phase |= it.timeout_ms == Some(TWO_PHASE_TIMEOUT_MS);
-            clues.state(&it.id, &it.state, it.is_overdue());
+            query.seen.two_phase |= it.timeout_ms == Some(TWO_PHASE_TIMEOUT_MS);
+            query.state(&it.id, &it.state, it.is_overdue());
             if it.epoch >= Some(32_766) {
-                clues.id(&it.id, Weight::Wrong, "epoch >= 32766");
+                query.id(&it.id, Severity::Wrong, "epoch >= 32766");
             }
         }
         for (partition, committed) in &incident.markers {
@@ -62,18 +62,18 @@ impl Clues {
                 true => "has a commit marker",
                 false => "has an abort marker",
             };
-            clues.partition(partition, Weight::Settled, fact);
+            query.partition(partition, Severity::Settled, fact);
         }
-        let hangs = |it| matches!(incident.fate(it), Fate::Hangs(_));
+        let hangs = |it| matches!(incident.expected_outcome(it), ExpectedOutcome::Hangs(_));
         let (hanging, open): (Vec<_>, Vec<_>) = incident.held.iter().partition(|it| hangs(it));
         for it in &hanging {
-            clues.hanging(&it.partition, OPEN);
+            query.hanging(&it.partition, OPEN);
         }
         let is_free = |name: &str| hanging.iter().all(|it| it.partition != name);
         for it in open.iter().filter(|it| is_free(&it.partition)) {
-            clues.partition(&it.partition, Weight::Open, OPEN);
+            query.partition(&it.partition, Severity::Open, OPEN);
         }
-        clues
+        query
     }
 
     /// The conditions to search for, in order: all facts, then those of the first ID and partition, then those of the hanging
@@ -93,7 +93,7 @@ impl Clues {
     }
 
     /// The file's evidence about the producers.
-    pub fn seen(&self) -> &Seen {
+    pub fn seen(&self) -> &Constraints {
         &self.seen
     }
 
@@ -139,8 +139,8 @@ impl Clues {
         let all = self.ids.iter().chain(&self.partitions);
         let worst = all.map(|it| it.worst).max();
         let most = match worst {
-            None | Some(Weight::Settled) => 1,
-            Some(Weight::Open | Weight::Wrong) => MOST,
+            None | Some(Severity::Settled) => 1,
+            Some(Severity::Open | Severity::Wrong) => MOST,
         };
         let is_chosen = |it: &&Subject| among.len() == 1 || Some(it.worst) == worst;
         among.iter().filter(is_chosen).take(most).collect()
@@ -164,26 +164,26 @@ impl Clues {
     }
 
     /// Records a rejected request.
-    pub(super) fn answered(&mut self, fact: String) {
+    pub(super) fn add_rejection(&mut self, fact: String) {
         if !self.answers.contains(&fact) {
             self.answers.push(fact);
         }
     }
 
     /// Records a fact about a partition.
-    pub(super) fn partition(&mut self, name: &str, weight: Weight, fact: &str) {
-        add(&mut self.partitions, name, weight, fact);
+    pub(super) fn partition(&mut self, name: &str, severity: Severity, fact: &str) {
+        add(&mut self.partitions, name, severity, fact);
     }
 
     /// Records a fact about a transactional ID.
-    fn id(&mut self, name: &str, weight: Weight, fact: &str) {
-        add(&mut self.ids, name, weight, fact);
+    fn id(&mut self, name: &str, severity: Severity, fact: &str) {
+        add(&mut self.ids, name, severity, fact);
     }
 
     /// Records a hanging transaction: one that is open on a partition but unknown to any coordinator.
     pub(super) fn hanging(&mut self, partition: &str, fact: &str) {
         self.hangs = true;
-        self.partition(partition, Weight::Wrong, &format!("{fact}{FOREVER}"));
+        self.partition(partition, Severity::Wrong, &format!("{fact}{FOREVER}"));
     }
 
     /// Records the state of a transactional ID, given by its Kafka name.
@@ -199,11 +199,11 @@ impl Clues {
         match (forever, is_settled) {
             (true, _) if state == "Ongoing" => {
                 self.is_overdue = true;
-                self.id(id, Weight::Wrong, state);
+                self.id(id, Severity::Wrong, state);
             }
-            (true, _) => self.id(id, Weight::Wrong, &format!("{state}{FOREVER}")),
-            (false, true) => self.id(id, Weight::Settled, state),
-            (false, false) => self.id(id, Weight::Open, state),
+            (true, _) => self.id(id, Severity::Wrong, &format!("{state}{FOREVER}")),
+            (false, true) => self.id(id, Severity::Settled, state),
+            (false, false) => self.id(id, Severity::Open, state),
         }
     }
 }
@@ -215,18 +215,18 @@ const HANGS: &str = "L1 broken";
 /// A fact about a partition.
 const OPEN: &str = "has an open transaction";
 
-fn add(known: &mut Vec<Subject>, name: &str, weight: Weight, fact: &str) {
+fn add(known: &mut Vec<Subject>, name: &str, severity: Severity, fact: &str) {
     let at = known.iter().position(|it| it.name == name);
     let at = at.unwrap_or_else(|| {
         known.push(Subject {
             name: name.to_owned(),
             facts: Vec::new(),
-            worst: Weight::Settled,
+            worst: Severity::Settled,
         });
         known.len() - 1
     });
     let subject = &mut known[at];
-    subject.worst = subject.worst.max(weight);
+    subject.worst = subject.worst.max(severity);
     if !subject.facts.iter().any(|it| it == fact) {
         subject.facts.push(fact.to_owned());
     }

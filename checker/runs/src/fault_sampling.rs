@@ -17,49 +17,49 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::Found;
+use crate::instrumented::{self, Instrumented};
 use crate::sum::Sum;
-use crate::watched::{self, Watched};
 
 /// The maximum number of distinct faults in a walk.
 pub const AT_ONCE: usize = 5;
 
 /// The budget of each fault. A larger one makes walks longer and counterexamples hard to minimise.
-const TIMES: u8 = 3;
+const FAULT_BUDGET: u8 = 3;
 
 /// The number of candidate fault sets per walk. The one that adds the most coverage is chosen, as in the covering array
 /// construction of Cohen et al. (1997).
 const DRAWS: usize = 32;
 
 /// The score of an uncovered fault combination. It decreases with each walk that enabled the combination without injecting it.
-const NEWS: u64 = 1_000;
+const UNCOVERED_SCORE: u64 = 1_000;
 
 /// The fault combinations that have been injected within a single walk.
 #[derive(Clone, Debug)]
-pub struct Together {
+pub struct FaultCoverage {
     faults: Faults,
-    struck: HashSet<Faults>,
-    in_vain: HashMap<Faults, u64>,
+    injected: HashSet<Faults>,
+    misses: HashMap<Faults, u64>,
 }
 
-impl Together {
+impl FaultCoverage {
     fn none(faults: Faults) -> Self {
         Self {
             faults,
-            struck: HashSet::new(),
-            in_vain: HashMap::new(),
+            injected: HashSet::new(),
+            misses: HashMap::new(),
         }
     }
 
     /// The number of covered fault combinations of this size, and the total number.
     pub fn count(&self, size: usize) -> (usize, usize) {
-        let struck = self.struck.iter().filter(|set| set.count() == size);
-        (struck.count(), self.faults.subsets(size).len())
+        let injected = self.injected.iter().filter(|set| set.count() == size);
+        (injected.count(), self.faults.subsets(size).len())
     }
 
     /// Chooses the faults of the next walk.
     fn choose(&self, random: &mut Random) -> Faults {
         let drawn = (0..DRAWS).map(|_| self.draw(random));
-        let chosen = drawn.max_by_key(|set| self.news(*set));
+        let chosen = drawn.max_by_key(|set| self.score(*set));
         chosen.unwrap_or(self.faults)
     }
 
@@ -75,19 +75,19 @@ impl Together {
         Faults::of(drawn)
     }
 
-    fn news(&self, chosen: Faults) -> u64 {
-        let sets = several(chosen).filter(|set| !self.struck.contains(set));
-        sets.map(|set| NEWS / (1 + self.in_vain.get(&set).unwrap_or(&0)))
+    fn score(&self, chosen: Faults) -> u64 {
+        let sets = several(chosen).filter(|set| !self.injected.contains(set));
+        sets.map(|set| UNCOVERED_SCORE / (1 + self.misses.get(&set).unwrap_or(&0)))
             .sum()
     }
 
     /// Records a finished walk, in which the `chosen` faults were enabled and the `struck` ones were injected.
-    fn note(&mut self, chosen: Faults, struck: Faults) {
+    fn note(&mut self, chosen: Faults, injected: Faults) {
         for set in several(chosen) {
-            if struck.include(set) {
-                self.struck.insert(set);
+            if injected.include(set) {
+                self.injected.insert(set);
             } else {
-                *self.in_vain.entry(set).or_default() += 1;
+                *self.misses.entry(set).or_default() += 1;
             }
         }
     }
@@ -99,14 +99,14 @@ fn several(faults: Faults) -> impl Iterator<Item = Faults> {
 }
 
 /// A counterexample, and the world of its walk.
-struct Kept {
+struct Counterexample {
     /// Whether the walk's faults are known to violate the property.
     known: bool,
     world: World,
     hit: Hit<State, Action>,
 }
 
-impl Watched {
+impl Instrumented {
     /// Whether the scenario enables more faults than one walk should have.
     pub fn has_many_faults(&self) -> bool {
         self.world.scenario.budgets.iter().count() > AT_ONCE
@@ -124,29 +124,29 @@ impl Watched {
         options: &Options,
         walks: Simulation,
         known: impl Fn(Faults) -> u32,
-    ) -> Result<(Found, Together), TooManyProperties> {
+    ) -> Result<(Found, FaultCoverage), TooManyProperties> {
         let budgets = self.world.scenario.budgets;
-        let mut together = Together::none(Faults::of(budgets.iter().map(|(fault, _)| fault)));
-        let mut kept: BTreeMap<u32, Kept> = BTreeMap::new();
-        let mut sum = Sum::new(options, self.walked_nowhere(walks)?);
+        let mut coverage = FaultCoverage::none(Faults::of(budgets.iter().map(|(fault, _)| fault)));
+        let mut kept: BTreeMap<u32, Counterexample> = BTreeMap::new();
+        let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for walk in 0..walks.walks {
             let mut random = Random::new(walks.seed, walk);
-            let chosen = together.choose(&mut random);
+            let chosen = coverage.choose(&mut random);
             let one = Simulation {
                 seed: random.number(),
                 walks: 1,
                 ..walks
             };
             let world = with(&self.world, only(chosen, budgets));
-            let (found, struck) = self.walk_once(&world, &sum.left(), one)?;
-            together.note(chosen, struck);
+            let (found, injected) = self.walk_once(&world, &sum.left(), one)?;
+            coverage.note(chosen, injected);
             for hit in &found.violations {
                 let known = known(chosen) >> hit.bit & 1 == 1;
                 let rank = (known, hit.trace.len());
-                let is_better = |it: &Kept| rank < (it.known, it.hit.trace.len());
+                let is_better = |it: &Counterexample| rank < (it.known, it.hit.trace.len());
                 if kept.get(&hit.bit).is_none_or(is_better) {
                     let (world, hit) = (world.clone(), hit.clone());
-                    kept.insert(hit.bit, Kept { known, world, hit });
+                    kept.insert(hit.bit, Counterexample { known, world, hit });
                 }
             }
             if !sum.add(found) {
@@ -156,10 +156,10 @@ impl Watched {
         let mut found = sum.found();
         found.violations = kept
             .into_values()
-            .map(Kept::shortened)
+            .map(Counterexample::shortened)
             .collect::<Result<_, _>>()?;
         found.ways = found.violations.clone();
-        Ok((found, together))
+        Ok((found, coverage))
     }
 
     /// Runs one walk in another world, and returns its result and the injected faults. Its coverage is merged into `self`.
@@ -172,39 +172,39 @@ impl Watched {
         let budgets = world.scenario.budgets;
         let seen = Arc::new(AtomicU32::new(0));
         let noted = Arc::clone(&seen);
-        let checks = watched::checks()?.witnesses(["struck"], move |_, state: &State| {
-            noted.fetch_or(struck(budgets, state), Ordering::Relaxed);
+        let checks = instrumented::checks()?.witnesses(["struck"], move |_, state: &State| {
+            noted.fetch_or(injected(budgets, state), Ordering::Relaxed);
             0
         })?;
-        let watched = Watched::new(world.clone());
+        let watched = Instrumented::new(world.clone());
         let found = run_simulation(&watched, &checks, options, walk);
         self.join(&watched);
         let seen = seen.load(Ordering::Relaxed);
         let faults = (0..).zip(budgets.iter());
-        let struck = faults.filter(|(at, _)| seen >> at & 1 == 1);
-        Ok((found, Faults::of(struck.map(|(_, (fault, _))| fault))))
+        let injected = faults.filter(|(at, _)| seen >> at & 1 == 1);
+        Ok((found, Faults::of(injected.map(|(_, (fault, _))| fault))))
     }
 }
 
 /// The injected faults, as a bitmask in budget order.
-fn struck(budgets: Budgets, state: &State) -> u32 {
+fn injected(budgets: Budgets, state: &State) -> u32 {
     let faults = (0..).zip(budgets.iter());
-    let struck = faults.filter(|(_, (fault, n))| state.budgets.left(*fault) < *n);
-    struck.fold(0, |bits, (at, _)| bits | 1 << at)
+    let injected = faults.filter(|(_, (fault, n))| state.budgets.left(*fault) < *n);
+    injected.fold(0, |bits, (at, _)| bits | 1 << at)
 }
 
-impl Kept {
+impl Counterexample {
     /// Minimises the counterexample's steps and fault budgets.
     fn shortened(mut self) -> Result<Hit<State, Action>, TooManyProperties> {
-        let checks = watched::checks()?;
+        let checks = instrumented::checks()?;
         self.hit = self
             .hit
-            .minimised(&Watched::new(self.world.clone()), &checks);
+            .minimised(&Instrumented::new(self.world.clone()), &checks);
         // Dependent steps, such as a restart and the subsequent recovery, can only be removed together.
         let budgets = self.world.scenario.budgets;
         for (fault, _) in budgets.iter() {
             if let Some(without) = self.without(fault) {
-                let world = Watched::new(without.world.clone());
+                let world = Instrumented::new(without.world.clone());
                 let hit = without.hit.minimised(&world, &checks);
                 self = Self { hit, ..without };
             }
@@ -260,7 +260,7 @@ impl Kept {
 fn only(faults: Faults, budgets: Budgets) -> Budgets {
     let chosen = budgets.iter().filter(|(fault, _)| faults.contains(*fault));
     chosen.fold(Budgets::default(), |chosen, (fault, n)| {
-        chosen.with(fault, n.min(TIMES))
+        chosen.with(fault, n.min(FAULT_BUDGET))
     })
 }
 
@@ -280,9 +280,9 @@ mod tests {
     const WALKS: u64 = 60;
 
     /// The scenario with this name or inline definition.
-    fn watched(scenario: &str, rules: RuleSet) -> Watched {
+    fn watched(scenario: &str, rules: RuleSet) -> Instrumented {
         let entry = named(scenario).expect("a scenario");
-        Watched::new(World::new(entry.scenario(rules), entry.rules(rules)))
+        Instrumented::new(World::new(entry.scenario(rules), entry.rules(rules)))
     }
 
     fn walks(walks: u64) -> Simulation {
@@ -294,27 +294,30 @@ mod tests {
     }
 
     /// The number of fault triples covered when walks select their faults with `choose`.
-    fn threes(choose: impl Fn(&Together, &mut Random) -> Faults) -> usize {
+    fn covered_triples(choose: impl Fn(&FaultCoverage, &mut Random) -> Faults) -> usize {
         let crowd = watched("crowd", RuleSet::Tv2);
         let budgets = crowd.world.scenario.budgets;
-        let mut together = Together::none(Faults::of(budgets.iter().map(|(fault, _)| fault)));
+        let mut coverage = FaultCoverage::none(Faults::of(budgets.iter().map(|(fault, _)| fault)));
         for walk in 0..WALKS {
             let mut random = Random::new(0, walk);
-            let chosen = choose(&together, &mut random);
+            let chosen = choose(&coverage, &mut random);
             let world = with(&crowd.world, only(chosen, budgets));
             let seed = random.number();
             let one = Simulation { seed, ..walks(1) };
-            let (_, struck) = crowd
+            let (_, injected) = crowd
                 .walk_once(&world, &Options::default(), one)
                 .expect("the model has at most 64 properties");
-            together.note(chosen, struck);
+            coverage.note(chosen, injected);
         }
-        together.count(3).0
+        coverage.count(3).0
     }
 
     #[test]
     fn guided_fault_sampling_covers_more_triples_than_random_sampling() {
-        let (leaning, by_lot) = (threes(Together::choose), threes(Together::draw));
+        let (leaning, by_lot) = (
+            covered_triples(FaultCoverage::choose),
+            covered_triples(FaultCoverage::draw),
+        );
         assert!(leaning * 10 > by_lot * 11, "{leaning} and {by_lot}");
     }
 
@@ -324,10 +327,10 @@ mod tests {
         for walk in 0..5 {
             let seed = Random::new(0, walk).number();
             let one = Simulation { seed, ..walks(1) };
-            let (_, struck) = crowd
+            let (_, injected) = crowd
                 .walk_once(&crowd.world, &Options::default(), one)
                 .expect("the model has at most 64 properties");
-            assert!(struck.count() > AT_ONCE, "{struck}");
+            assert!(injected.count() > AT_ONCE, "{injected}");
         }
     }
 
@@ -340,9 +343,9 @@ mod tests {
             let found = crowd.walk_with_few_faults(&Options::default(), walks(WALKS), |_| 0);
             found.expect("the model has at most 64 properties")
         };
-        let ((found, together), (again, _)) = (walked(), walked());
+        let ((found, coverage), (again, _)) = (walked(), walked());
         assert_eq!(found.digest, again.digest);
-        assert!(!found.violations.is_empty() && together.count(2) == (15, 15));
+        assert!(!found.violations.is_empty() && coverage.count(2) == (15, 15));
         for (hit, same) in found.violations.iter().zip(&again.violations) {
             assert_eq!(hit.trace, same.trace);
             let states = (hit.trace.first(), hit.trace.last());

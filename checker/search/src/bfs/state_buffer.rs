@@ -4,14 +4,14 @@ use crate::storage::{Place, Spool, StorageError};
 
 /// Live states followed by reusable slots. The live range may have gaps.
 #[derive(Debug)]
-pub(super) struct Room<S> {
+pub(super) struct StateBuffer<S> {
     slots: Vec<S>,
     used: usize,
     /// A bit for each gap.
     left_out: u64,
 }
 
-impl<S> Room<S> {
+impl<S> StateBuffer<S> {
     pub(super) fn with_capacity(states: usize) -> Self {
         Self::from(Vec::with_capacity(states))
     }
@@ -80,8 +80,8 @@ impl<S> Room<S> {
     }
 }
 
-impl<S: Clone> Room<S> {
-    /// The next free slot, holding an old state or a copy of `like`. [`Room::keep`] makes it live.
+impl<S: Clone> StateBuffer<S> {
+    /// The next free slot, holding an old state or a copy of `like`. [`StateBuffer::keep`] makes it live.
     #[inline]
     pub(super) fn slot(&mut self, like: &S) -> &mut S {
         if self.used == self.slots.len() {
@@ -107,7 +107,7 @@ impl<S: Clone> Room<S> {
     }
 }
 
-impl<S> From<Vec<S>> for Room<S> {
+impl<S> From<Vec<S>> for StateBuffer<S> {
     fn from(slots: Vec<S>) -> Self {
         Self {
             used: slots.len(),
@@ -117,51 +117,55 @@ impl<S> From<Vec<S>> for Room<S> {
     }
 }
 
-impl<S> Default for Room<S> {
+impl<S> Default for StateBuffer<S> {
     fn default() -> Self {
         Self::from(Vec::new())
     }
 }
 
 /// States per buffer, so that a bit mask fits one word.
-pub(super) const ROOM: usize = u64::BITS as usize;
+pub(super) const BUFFER_STATES: usize = u64::BITS as usize;
 
 /// The bits among the lowest `count` that `marks` lacks.
 #[inline]
 fn unmarked(marks: u64, count: usize) -> u64 {
-    !marks & u64::MAX.unbounded_shr((ROOM - count) as u32)
+    !marks & u64::MAX.unbounded_shr((BUFFER_STATES - count) as u32)
 }
 
-/// A sequence of states in buffers, of which only the last has fewer than [`ROOM`] until states are removed.
-pub(super) struct Rooms<S> {
+/// A sequence of states in buffers, of which only the last has fewer than [`BUFFER_STATES`] until states are removed.
+pub(super) struct StateBuffers<S> {
     /// The first buffers, if they have been spilled.
     pub(super) spooled: Vec<Place>,
-    rooms: Vec<Room<S>>,
+    buffers: Vec<StateBuffer<S>>,
 }
 
-impl<S> Rooms<S> {
+impl<S> StateBuffers<S> {
     pub(super) fn new() -> Self {
         Self {
             spooled: Vec::new(),
-            rooms: Vec::new(),
+            buffers: Vec::new(),
         }
     }
 
     /// The buffers in memory.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Room<S>> {
-        self.rooms.iter()
+    pub(super) fn iter(&self) -> impl Iterator<Item = &StateBuffer<S>> {
+        self.buffers.iter()
     }
 
     /// The last buffer, after adding a spare one if it is full.
     #[inline]
-    pub(super) fn open(&mut self, spare: &mut Vec<Room<S>>) -> &mut Room<S> {
-        if self.rooms.last().is_none_or(|room| room.len() == ROOM) {
-            let room = spare.pop();
-            self.rooms
-                .push(room.unwrap_or_else(|| Room::with_capacity(ROOM)));
+    pub(super) fn open(&mut self, spare: &mut Vec<StateBuffer<S>>) -> &mut StateBuffer<S> {
+        if self
+            .buffers
+            .last()
+            .is_none_or(|buffer| buffer.len() == BUFFER_STATES)
+        {
+            let buffer = spare.pop();
+            self.buffers
+                .push(buffer.unwrap_or_else(|| StateBuffer::with_capacity(BUFFER_STATES)));
         }
-        let last = self.rooms.len() - 1;
-        &mut self.rooms[last]
+        let last = self.buffers.len() - 1;
+        &mut self.buffers[last]
     }
 
     /// Writes the buffers with at least `least` states to `spool`, if there is one, and recycles them.
@@ -169,38 +173,38 @@ impl<S> Rooms<S> {
         &mut self,
         spool: Option<&Spool<S>>,
         least: usize,
-        spare: &mut Vec<Room<S>>,
+        spare: &mut Vec<StateBuffer<S>>,
     ) -> Result<(), StorageError> {
         let Some(spool) = spool else {
             return Ok(());
         };
-        for mut room in self.rooms.extract_if(.., |room| room.len() >= least) {
-            self.spooled.push(room.write(spool)?);
-            room.clear();
-            spare.push(room);
+        for mut buffer in self.buffers.extract_if(.., |buffer| buffer.len() >= least) {
+            self.spooled.push(buffer.write(spool)?);
+            buffer.clear();
+            spare.push(buffer);
         }
         Ok(())
     }
 
     /// Keeps the states whose bit is set in `marks`, which has a word per buffer. Empty buffers move to `spare`.
-    pub(super) fn retain(&mut self, marks: &[u64], spare: &mut Vec<Room<S>>) {
+    pub(super) fn retain(&mut self, marks: &[u64], spare: &mut Vec<StateBuffer<S>>) {
         let (spooled, resident) = marks.split_at(self.spooled.len());
         for (place, marks) in self.spooled.iter_mut().zip(spooled) {
             place.left_out = unmarked(*marks, place.states);
         }
-        for (room, marks) in self.rooms.iter_mut().zip(resident) {
-            room.retain(*marks);
+        for (buffer, marks) in self.buffers.iter_mut().zip(resident) {
+            buffer.retain(*marks);
         }
-        spare.extend(self.rooms.extract_if(.., |room| room.len() == 0));
+        spare.extend(self.buffers.extract_if(.., |buffer| buffer.len() == 0));
     }
 }
 
-impl<S> IntoIterator for Rooms<S> {
-    type Item = Room<S>;
-    type IntoIter = std::vec::IntoIter<Room<S>>;
+impl<S> IntoIterator for StateBuffers<S> {
+    type Item = StateBuffer<S>;
+    type IntoIter = std::vec::IntoIter<StateBuffer<S>>;
 
     fn into_iter(self) -> Self::IntoIter {
-        self.rooms.into_iter()
+        self.buffers.into_iter()
     }
 }
 
@@ -208,39 +212,39 @@ impl<S> IntoIterator for Rooms<S> {
 mod tests {
     use super::*;
 
-    fn states<S: Clone>(room: &Room<S>) -> Vec<S> {
-        room.iter().cloned().collect()
+    fn states<S: Clone>(buffer: &StateBuffer<S>) -> Vec<S> {
+        buffer.iter().cloned().collect()
     }
 
     #[test]
     fn slots_are_reused() {
-        let mut room = Room::from(vec![1, 2, 3]);
-        room.clear();
-        assert_eq!(*room.slot(&9), 1);
-        room.keep();
+        let mut buffer = StateBuffer::from(vec![1, 2, 3]);
+        buffer.clear();
+        assert_eq!(*buffer.slot(&9), 1);
+        buffer.keep();
         let mut state = 7;
-        room.swap_in(&mut state);
-        assert_eq!((states(&room), state), (vec![1, 7], 2));
-        room.swap_in(&mut 5);
-        room.swap_in(&mut 6);
-        assert_eq!(states(&room), [1, 7, 5, 6]);
-        assert_eq!(*room.slot(&9), 9);
-        assert_eq!(room.len(), 4);
+        buffer.swap_in(&mut state);
+        assert_eq!((states(&buffer), state), (vec![1, 7], 2));
+        buffer.swap_in(&mut 5);
+        buffer.swap_in(&mut 6);
+        assert_eq!(states(&buffer), [1, 7, 5, 6]);
+        assert_eq!(*buffer.slot(&9), 9);
+        assert_eq!(buffer.len(), 4);
     }
 
     #[test]
     fn retain_preserves_order_and_capacity() {
-        for size in [1, 2, ROOM] {
+        for size in [1, 2, BUFFER_STATES] {
             for left in 0..=size {
-                let mut room = Room::from((0..size).collect::<Vec<_>>());
+                let mut buffer = StateBuffer::from((0..size).collect::<Vec<_>>());
                 // Seven divides none of the sizes, so the retained states are scattered.
                 let keep = |state: &usize| state * 7 % size < left;
-                room.retain((0..size).filter(keep).map(|slot| 1 << slot).sum());
+                buffer.retain((0..size).filter(keep).map(|slot| 1 << slot).sum());
                 let expected: Vec<_> = (0..size).filter(keep).collect();
-                assert_eq!((room.len(), states(&room)), (left, expected));
-                assert_eq!(room.slots.len(), size);
+                assert_eq!((buffer.len(), states(&buffer)), (left, expected));
+                assert_eq!(buffer.slots.len(), size);
                 // An empty buffer can be reused without clearing it.
-                assert!(left > 0 || room.used == 0);
+                assert!(left > 0 || buffer.used == 0);
             }
         }
     }
@@ -248,13 +252,13 @@ mod tests {
     #[test]
     fn only_empty_buffers_are_recycled() {
         let mut spare = Vec::new();
-        let mut rooms = Rooms::new();
-        for mut state in 0..=ROOM {
-            rooms.open(&mut spare).swap_in(&mut state);
+        let mut buffers = StateBuffers::new();
+        for mut state in 0..=BUFFER_STATES {
+            buffers.open(&mut spare).swap_in(&mut state);
         }
-        rooms.retain(&[0, 1], &mut spare);
+        buffers.retain(&[0, 1], &mut spare);
         assert_eq!(spare.len(), 1);
-        let left: Vec<usize> = rooms.iter().flat_map(states).collect();
-        assert_eq!(left, [ROOM]);
+        let left: Vec<usize> = buffers.iter().flat_map(states).collect();
+        assert_eq!(left, [BUFFER_STATES]);
     }
 }

@@ -1,7 +1,9 @@
 //! Summarises the file's own evidence: which producer has an open transaction on which partition, since when, and the remedy.
 
-use super::incident::{Fate, Held, Incident, Rejection, Transaction, is_named};
-use super::question::TWO_PHASE_TIMEOUT_MS;
+use super::incident::{
+    ExpectedOutcome, Incident, OpenTransaction, Rejection, Transaction, is_named,
+};
+use super::query::TWO_PHASE_TIMEOUT_MS;
 use fencepost_model::numbers::{several, utc};
 use serde::Serialize;
 use std::fmt::Write;
@@ -45,18 +47,23 @@ const SHOWN: usize = 5;
 
 /// All open transactions: hanging ones first, then overdue ones, then the oldest.
 pub(super) fn open(incident: &Incident) -> Vec<Open> {
-    let fates = incident.held.iter().map(|it| (it, incident.fate(it)));
+    let fates = incident
+        .held
+        .iter()
+        .map(|it| (it, incident.expected_outcome(it)));
     let fates: Vec<_> = fates.collect();
     let lost = fates
         .iter()
-        .filter(|(_, fate)| !matches!(fate, Fate::Known(_)));
+        .filter(|(_, fate)| !matches!(fate, ExpectedOutcome::Known(_)));
     let mut all: Vec<Open> = lost.map(|(it, fate)| held(it, *fate)).collect();
     all.sort_by_key(|it| it.hangs != Some(true));
     let known = incident.transactions.values().filter(|it| it.is_open());
     let mut known: Vec<_> = known.collect();
     known.sort_by_key(|it| (!it.is_overdue(), it.started_ms.unwrap_or(i64::MAX)));
     all.extend(known.into_iter().map(|it| {
-        let of_it = fates.iter().filter(|(_, fate)| *fate == Fate::Known(it));
+        let of_it = fates
+            .iter()
+            .filter(|(_, fate)| *fate == ExpectedOutcome::Known(it));
         let of_it: Vec<_> = of_it.map(|(held, _)| *held).collect();
         transaction(it, &of_it)
     }));
@@ -64,7 +71,7 @@ pub(super) fn open(incident: &Incident) -> Vec<Open> {
 }
 
 /// Formats the open transactions and the rejected requests as text.
-pub(super) fn told(open: &[Open], refused: &[Rejection]) -> String {
+pub(super) fn format_evidence(open: &[Open], refused: &[Rejection]) -> String {
     let mut text = String::new();
     for it in open.iter().take(SHOWN) {
         // Writing to a string does not fail.
@@ -92,10 +99,10 @@ fn more(all: usize) -> String {
 }
 
 /// Describes a transaction that is open on a partition, and that no coordinator is known to end.
-fn held(held: &Held, fate: Fate<'_>) -> Open {
+fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
     let (hangs, of) = match fate {
-        Fate::Hangs(of) => (true, of),
-        Fate::Known(_) | Fate::Unknown => (false, None),
+        ExpectedOutcome::Hangs(of) => (true, of),
+        ExpectedOutcome::Known(_) | ExpectedOutcome::Unknown => (false, None),
     };
     let name = of.map(|it| printable(&it.id));
     let who = producer(held.producer, name.clone(), held.epoch);
@@ -134,7 +141,7 @@ fn held(held: &Held, fate: Fate<'_>) -> Open {
         }
         false => {
             says += "\n  The file does not show whether its coordinator will end it.";
-            ("To check the live cluster:", vec![LOOK.to_owned()])
+            ("To check the live cluster:", vec![FIND_HANGING.to_owned()])
         }
     };
     Open {
@@ -158,7 +165,7 @@ fn held(held: &Held, fate: Fate<'_>) -> Open {
 }
 
 /// Describes a transaction that is open on its coordinator, with start offsets where partition data provides them.
-fn transaction(it: &Transaction, held: &[&Held]) -> Open {
+fn transaction(it: &Transaction, held: &[&OpenTransaction]) -> Open {
     let listed = it.partitions.iter().flatten();
     // An unnamed partition can only be the transaction's sole one.
     let is_sole = listed.clone().count() == 1 && held.len() == 1;
@@ -220,9 +227,9 @@ fn transaction(it: &Transaction, held: &[&Held]) -> Open {
 }
 
 const HANGING: &str = "fencepost txn hanging --abort --bootstrap HOST:PORT";
-const LOOK: &str = "fencepost txn hanging --bootstrap HOST:PORT";
+const FIND_HANGING: &str = "fencepost txn hanging --bootstrap HOST:PORT";
 
-fn kafkas_abort(held: &Held) -> String {
+fn kafkas_abort(held: &OpenTransaction) -> String {
     let at = held.partition.rsplit_once('-');
     let at = at.filter(|_| is_named(&held.partition));
     let (topic, partition) = at.unwrap_or(("T", "P"));

@@ -1,6 +1,6 @@
 //! Coverage gaps of one run or of all runs: actions never taken, and decision-table cells never hit.
 
-use super::watched::Seen;
+use super::instrumented::Observations;
 use crate::cells::Named;
 use crate::tables;
 use fencepost_spec::scenario::Scenario;
@@ -11,16 +11,16 @@ use std::collections::BTreeSet;
 
 /// The coverage gaps of all runs combined.
 #[derive(Debug, Serialize)]
-pub(crate) struct Never {
+pub(crate) struct Uncovered {
     /// Verbs of the vocabulary.
     pub actions: Vec<String>,
     /// Cells that `fencepost table` prints.
     pub cells: Vec<Named>,
 }
 
-impl Never {
+impl Uncovered {
     /// The gaps in this coverage.
-    pub(crate) fn of(seen: &Seen) -> Self {
+    pub(crate) fn of(seen: &Observations) -> Self {
         let printed = tables::printed();
         let cells = printed.iter().filter(|cell| !seen.cells.contains(cell));
         Self {
@@ -31,7 +31,7 @@ impl Never {
 }
 
 /// The possible actions that a run never took: those tried in some state but enabled in none, and faults with an unused budget.
-pub(super) fn never(scenario: &Scenario, seen: &Seen) -> Vec<String> {
+pub(super) fn never(scenario: &Scenario, seen: &Observations) -> Vec<String> {
     let faults = scenario
         .budgets
         .iter()

@@ -12,9 +12,9 @@ use stateright::{Model, Property};
 
 /// A world with one property.
 #[derive(Clone)]
-pub struct Judged(pub World);
+pub struct Combined(pub World);
 
-impl Model for Judged {
+impl Model for Combined {
     type State = State;
     type Action = Action;
 
@@ -41,12 +41,12 @@ impl Model for Judged {
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: the model is within the limit.
-pub fn checks() -> Result<Checks<Judged>, TooManyProperties> {
-    let checks = property_checks(|it: &Judged| &it.0, 0)?;
+pub fn checks() -> Result<Checks<Combined>, TooManyProperties> {
+    let checks = property_checks(|it: &Combined| &it.0, 0)?;
     Ok(checks.stepping(|judged, from, action, to| judged.0.take_into(from, &action, to, |_| ())))
 }
 
-impl Judged {
+impl Combined {
     /// Measures this engine.
     #[inline(never)]
     pub fn bench(&self, name: &str, checks: &Checks<Self>) -> BenchRow {

@@ -21,7 +21,7 @@ const fn words(numbers: usize) -> usize {
 }
 
 /// A world that records coverage. Recording costs only a read of shared memory, unless the coverage is new.
-pub struct Watched {
+pub struct Instrumented {
     /// The world.
     pub world: World,
     /// A guard order that overrides Kafka's.
@@ -34,7 +34,7 @@ pub struct Watched {
 
 /// The coverage recorded in a world.
 #[derive(Clone, Debug, Default)]
-pub struct Seen {
+pub struct Observations {
     /// The verbs that were tried, as positions in [`VERBS`].
     pub tried: BTreeSet<usize>,
     /// The verbs that were taken.
@@ -43,7 +43,7 @@ pub struct Seen {
     pub cells: BTreeSet<Cell>,
 }
 
-impl Seen {
+impl Observations {
     /// Merges another run's coverage.
     pub fn join(&mut self, other: &Self) {
         self.tried.extend(&other.tried);
@@ -52,7 +52,7 @@ impl Seen {
     }
 }
 
-impl Watched {
+impl Instrumented {
     /// Wraps a world, with empty coverage.
     pub fn new(world: World) -> Self {
         Self {
@@ -76,12 +76,12 @@ impl Watched {
     }
 
     /// The coverage so far.
-    pub fn seen(&self) -> Seen {
+    pub fn seen(&self) -> Observations {
         let cells = self
             .cells
             .lock()
             .unwrap_or_else(|poisoned| poisoned.into_inner());
-        Seen {
+        Observations {
             tried: numbers(&self.tried),
             taken: numbers(&self.taken),
             cells: cells.clone(),
@@ -142,7 +142,7 @@ fn numbers(bits: &[AtomicU64]) -> BTreeSet<usize> {
     (0..bits.len() * 64).filter(is_set).collect()
 }
 
-impl Model for Watched {
+impl Model for Instrumented {
     type State = State;
     type Action = Action;
 
@@ -164,20 +164,20 @@ impl Model for Watched {
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: the model is within the limit.
-pub fn checks() -> Result<Checks<Watched>, TooManyProperties> {
-    let checks = property_checks(|it: &Watched| &it.world, 0)?;
+pub fn checks() -> Result<Checks<Instrumented>, TooManyProperties> {
+    let checks = property_checks(|it: &Instrumented| &it.world, 0)?;
     // The number of verbs fits in a `u16`.
     let checks = checks.ways(|_, action: &Action| action.verb_number() as u16);
     Ok(checks.stepping(|watched, from, action, to| watched.step(from, &action, to)))
 }
 
-impl Watched {
+impl Instrumented {
     /// Searches breadth first until a property outside the bitmask `known` is violated.
     ///
     /// # Errors
     /// Never returns [`TooManyProperties`]: the model is within the limit.
     pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
-        let checks = property_checks(|it: &Watched| &it.world, known)?;
+        let checks = property_checks(|it: &Instrumented| &it.world, known)?;
         let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
         let options = Options {
             stop_at_first: true,
@@ -234,7 +234,7 @@ impl Watched {
     }
 
     /// The result of a simulation with no walks.
-    pub(crate) fn walked_nowhere(&self, walks: Simulation) -> Result<Found, TooManyProperties> {
+    pub(crate) fn empty_outcome(&self, walks: Simulation) -> Result<Found, TooManyProperties> {
         let none = Simulation { walks: 0, ..walks };
         Ok(self.simulate(&checks()?, &Options::default(), none))
     }
@@ -272,7 +272,7 @@ mod tests {
     fn coverage_records_taken_actions_and_distinct_cells() {
         let entry = find("smoke").expect("a scenario of the catalogue");
         let rules = RuleSet::Tv2;
-        let watched = Watched::new(World::new(entry.scenario(rules), entry.rules(rules)));
+        let watched = Instrumented::new(World::new(entry.scenario(rules), entry.rules(rules)));
         let mut state = watched.init_states().remove(0);
         assert!(watched.seen().taken.is_empty());
         for _ in 0..10 {

@@ -5,22 +5,22 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use rayon_core::{ThreadPool, ThreadPoolBuilder};
+use rayon_core::ThreadPoolBuilder;
 
 /// How long a waiting thread spins. An idle virtual CPU can be slow to wake, which made two sleeping threads slower than one.
 const AWAKE: Duration = Duration::from_millis(10);
 /// Spin iterations between yields: a few microseconds.
-const LOOKS: usize = 256;
+const SPINS: usize = 256;
 
 /// The calling thread and others.
-pub(super) struct Crew {
+pub(super) struct ThreadPool {
     /// None when the calling thread is alone.
-    others: Option<ThreadPool>,
+    others: Option<rayon_core::ThreadPool>,
     /// The phase counter, on which waiting threads spin.
     begun: Arc<AtomicU64>,
 }
 
-impl Crew {
+impl ThreadPool {
     /// A pool of `threads` threads, including the caller. If spawning fails, the caller works alone, with the same results.
     pub(super) fn of(threads: usize) -> Self {
         let others = threads.saturating_sub(1);
@@ -72,7 +72,7 @@ impl Crew {
     }
 }
 
-impl Drop for Crew {
+impl Drop for ThreadPool {
     /// There is no next phase to wait for.
     fn drop(&mut self) {
         self.begun.fetch_add(1, Ordering::Relaxed);
@@ -83,7 +83,7 @@ impl Drop for Crew {
 fn stay_awake_until(over: impl Fn() -> bool) {
     let until = Instant::now() + AWAKE;
     while Instant::now() < until {
-        for _ in 0..LOOKS {
+        for _ in 0..SPINS {
             if over() {
                 return;
             }
@@ -139,9 +139,9 @@ mod tests {
     #[test]
     fn results_keep_the_order_of_the_jobs() {
         for threads in [1, 2, 3] {
-            let crew = Crew::of(threads);
+            let pool = ThreadPool::of(threads);
             for jobs in [0, 1, 2, 7] {
-                let results = crew.run(
+                let results = pool.run(
                     &mut vec![(); threads],
                     (0..jobs).map(|job| move |_: &mut ()| job * 10).collect(),
                 );
@@ -154,6 +154,6 @@ mod tests {
     #[should_panic(expected = "a job fails")]
     fn a_panic_reaches_the_caller() {
         let job = |number| move |_: &mut ()| assert_eq!(number, 0, "a job fails");
-        Crew::of(2).run(&mut [(), ()], vec![job(0), job(1)]);
+        ThreadPool::of(2).run(&mut [(), ()], vec![job(0), job(1)]);
     }
 }

@@ -2,16 +2,16 @@
 
 use stateright::Model;
 
-use super::room::Rooms;
+use super::state_buffer::StateBuffers;
 use crate::fingerprint::Fingerprint;
 use crate::links::Link;
 use crate::visited::{Shard, Sharing};
 
 /// Candidate transitions in search order, as parallel lists. Aligned to two cache lines to avoid false sharing.
 #[repr(align(128))]
-pub(super) struct Findings<M: Model> {
+pub(super) struct Candidates<M: Model> {
     pub(super) links: Vec<Link>,
-    pub(super) states: Rooms<M::State>,
+    pub(super) states: StateBuffers<M::State>,
     /// Empty unless there is an observer.
     pub(super) actions: Vec<M::Action>,
     /// Those that violate a property.
@@ -32,7 +32,7 @@ pub(super) struct Violating {
 }
 
 /// Candidates whose fingerprints belong to one shard of the visited set, in the order of the search. Aligned for the
-/// same reason as [`Findings`].
+/// same reason as [`Candidates`].
 #[derive(Default)]
 #[repr(align(128))]
 pub(super) struct ShardList {
@@ -44,11 +44,11 @@ pub(super) struct ShardList {
 /// A bit for each candidate.
 pub(super) type Marks = Vec<u64>;
 
-impl<M: Model> Findings<M> {
+impl<M: Model> Candidates<M> {
     pub(super) fn new(sharing: Sharing) -> Self {
         Self {
             links: Vec::new(),
-            states: Rooms::new(),
+            states: StateBuffers::new(),
             actions: Vec::new(),
             violating: Vec::new(),
             marks: Marks::new(),
@@ -84,7 +84,7 @@ impl<M: Model> Findings<M> {
 
     /// Queues the next candidate for deduplication, before it is pushed.
     #[inline]
-    pub(super) fn ask(&mut self, fingerprint: Fingerprint) {
+    pub(super) fn enqueue(&mut self, fingerprint: Fingerprint) {
         let list = &mut self.lists[self.sharing.shard_of(fingerprint)];
         list.fingerprints.push(fingerprint);
         // Fits: `round` limits the number of parents.

@@ -29,13 +29,13 @@ const MORE: [&str; 6] = [
 
 /// The runs in which values are tried.
 #[derive(Default)]
-pub(crate) struct Grounds {
-    runs: Vec<Ground>,
+pub(crate) struct CandidateRuns {
+    runs: Vec<CandidateRun>,
 }
 
 /// A run under Kafka's rules.
 #[derive(Clone)]
-pub(crate) struct Ground {
+pub(crate) struct CandidateRun {
     /// The run.
     pub run: Run,
     /// The digest of its states. `None` for a run that is used only if a catalogued mutant changes the same rule.
@@ -48,7 +48,7 @@ pub(crate) struct Ground {
     contested: HashSet<Precedence>,
 }
 
-impl Grounds {
+impl CandidateRuns {
     /// The default set, a few [`MORE`], and the runs that only mutants use, most of which have no violation without a mutant.
     pub(crate) fn new(values: &[Value], limits: &Limits) -> Result<Self, Failure> {
         let default = CATALOGUE.iter().filter(|it| it.profile == Profile::Default);
@@ -58,11 +58,11 @@ impl Grounds {
         runs.extend(of_mutants());
         let orders: Vec<_> = values.iter().filter_map(Value::order).collect();
         let has_rules = orders.len() < values.len();
-        let ground = |at: usize| -> Result<_, Failure> {
+        let candidate = |at: usize| -> Result<_, Failure> {
             let run = runs[at];
             let options = run::options(&run::name(run, None), limits, 1, false);
             let world = run::world(run, None);
-            let mut ground = Ground {
+            let mut candidate = CandidateRun {
                 run,
                 digest: None,
                 complete: true,
@@ -71,42 +71,42 @@ impl Grounds {
             };
             if has_rules && at < searched {
                 let (found, cells) = fencepost_runs::cells(&world, &options);
-                ground.digest = Some(found.digest);
-                ground.complete &= found.incomplete.is_none();
-                ground.cells = cells.into_keys().collect();
+                candidate.digest = Some(found.digest);
+                candidate.complete &= found.incomplete.is_none();
+                candidate.cells = cells.into_keys().collect();
             }
             if !orders.is_empty() {
                 let (found, contested) = fencepost_runs::contested(&world, &orders, &options);
-                ground.digest = Some(found.digest).filter(|_| at < searched);
-                ground.complete &= found.incomplete.is_none();
-                ground.contested = contested;
+                candidate.digest = Some(found.digest).filter(|_| at < searched);
+                candidate.complete &= found.incomplete.is_none();
+                candidate.contested = contested;
             }
-            Ok(ground)
+            Ok(candidate)
         };
         let threads = limits.thread_count();
-        let runs = crate::parallel::in_order(threads, runs.len(), ground, |_| Ok(()))?;
+        let runs = crate::parallel::in_order(threads, runs.len(), candidate, |_| Ok(()))?;
         Ok(Self { runs })
     }
 
     /// Whether every search was exhaustive, so that no difference between a value and Kafka's can have been missed.
     pub(crate) fn are_complete(&self) -> bool {
-        self.runs.iter().all(|ground| ground.complete)
+        self.runs.iter().all(|candidate| candidate.complete)
     }
 
     /// The runs that this value can affect. A single cell's value is tested only in runs that hit the cell, and a guard order
     /// only in runs where it changes some response.
-    pub(crate) fn of(&self, value: &Value) -> Vec<&Ground> {
+    pub(crate) fn of(&self, value: &Value) -> Vec<&CandidateRun> {
         match value {
             Value::Rule(setting) => self.of_rule(setting),
             Value::Order(swap) => {
-                let tells = |it: &&Ground| it.contested.contains(&swap.precedence);
+                let tells = |it: &&CandidateRun| it.contested.contains(&swap.precedence);
                 self.runs.iter().filter(tells).collect()
             }
         }
     }
 
     /// Runs in which a catalogued mutant changes the same rule come first.
-    fn of_rule(&self, setting: &Setting) -> Vec<&Ground> {
+    fn of_rule(&self, setting: &Setting) -> Vec<&CandidateRun> {
         let wanted = cell(setting);
         let decides = |seen: &BTreeSet<Cell>| {
             let Some((request, state, answer)) = &wanted else {
@@ -119,12 +119,12 @@ impl Grounds {
             seen.iter().any(is_it)
         };
         let near = near(setting);
-        let matters = |ground: &&Ground| match ground.digest {
-            Some(_) => decides(&ground.cells),
-            None => near.contains(ground.run.0.name),
+        let matters = |candidate: &&CandidateRun| match candidate.digest {
+            Some(_) => decides(&candidate.cells),
+            None => near.contains(candidate.run.0.name),
         };
         let mut runs: Vec<_> = self.runs.iter().filter(matters).collect();
-        runs.sort_by_key(|ground| !near.contains(&ground.run.0.name));
+        runs.sort_by_key(|candidate| !near.contains(&candidate.run.0.name));
         runs
     }
 }

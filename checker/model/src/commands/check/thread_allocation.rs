@@ -9,14 +9,14 @@ const RUNS_EACH: usize = 4;
 
 /// Concurrent runs share nothing, so they scale better than one multi-threaded search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Sharing {
+pub(super) struct ThreadAllocation {
     /// The number of concurrent runs.
     pub at_once: usize,
     /// The threads per run.
     pub threads_each: usize,
 }
 
-impl Sharing {
+impl ThreadAllocation {
     /// Divides the threads between this command's runs. Runs are sequential if one may need all the memory or time.
     pub(super) fn of(args: &Check, runs: &[Target]) -> Self {
         let threads = args.limits.thread_count();
@@ -41,26 +41,26 @@ mod tests {
     use super::*;
     use fencepost_spec::scenario::{CATALOGUE, RuleSet};
 
-    fn sharing(flags: &str, profile: Profile, runs: usize) -> (usize, usize) {
+    fn allocation(flags: &str, profile: Profile, runs: usize) -> (usize, usize) {
         let args = Check::from_flags(flags);
         let entry = CATALOGUE.iter().find(|entry| entry.profile == profile);
         let run = (entry.expect("each profile has a scenario"), RuleSet::Tv2);
-        let sharing = Sharing::of(&args, &vec![run.into(); runs]);
-        (sharing.at_once, sharing.threads_each)
+        let allocation = ThreadAllocation::of(&args, &vec![run.into(); runs]);
+        (allocation.at_once, allocation.threads_each)
     }
 
     #[test]
     fn runs_execute_concurrently_only_if_there_are_many() {
-        assert_eq!(sharing("--threads 1", Profile::Default, 100), (1, 1));
-        assert_eq!(sharing("--threads 2", Profile::Default, 100), (2, 1));
-        assert_eq!(sharing("--threads 2", Profile::Default, 7), (1, 2));
-        assert_eq!(sharing("--threads 8", Profile::Default, 8), (2, 4));
-        assert_eq!(sharing("--threads 8", Profile::Default, 0), (1, 8));
+        assert_eq!(allocation("--threads 1", Profile::Default, 100), (1, 1));
+        assert_eq!(allocation("--threads 2", Profile::Default, 100), (2, 1));
+        assert_eq!(allocation("--threads 2", Profile::Default, 7), (1, 2));
+        assert_eq!(allocation("--threads 8", Profile::Default, 8), (2, 4));
+        assert_eq!(allocation("--threads 8", Profile::Default, 0), (1, 8));
     }
 
     #[test]
     fn nightly_and_resource_limited_runs_execute_sequentially() {
-        assert_eq!(sharing("--threads 2", Profile::Nightly, 100), (1, 2));
+        assert_eq!(allocation("--threads 2", Profile::Nightly, 100), (1, 2));
         for flags in [
             "--spill 9",
             "--visited-memory 9GB",
@@ -69,7 +69,7 @@ mod tests {
             "--time-limit 9s",
         ] {
             let flags = format!("--threads 2 {flags}");
-            assert_eq!(sharing(&flags, Profile::Default, 100), (1, 2));
+            assert_eq!(allocation(&flags, Profile::Default, 100), (1, 2));
         }
     }
 }

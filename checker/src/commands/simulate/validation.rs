@@ -17,7 +17,7 @@ const MOST_STATES: usize = 10_000;
 
 /// Statistics of the validation against the model.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) struct Judged {
+pub(super) struct ValidationStats {
     /// The number of seeds validated.
     pub seeds: u64,
     /// The number of events from their nodes.
@@ -28,7 +28,7 @@ pub(super) struct Judged {
     pub given_up: u64,
 }
 
-impl AddAssign for Judged {
+impl AddAssign for ValidationStats {
     fn add_assign(&mut self, other: Self) {
         self.seeds += other.seeds;
         self.events += other.events;
@@ -55,7 +55,7 @@ impl Events for Shown {
 
 /// Validates successive node incarnations as one broker. Events lost in a crash are treated as never having happened.
 #[derive(Debug)]
-pub(super) struct ByModel {
+pub(super) struct ModelValidation {
     validator: Validator,
     refusal: Option<Refusal>,
     shown: Shown,
@@ -71,7 +71,7 @@ pub(super) struct ByModel {
     kept: Option<Vec<Event>>,
 }
 
-impl ByModel {
+impl ModelValidation {
     /// Like `new`, but retains the validated events.
     pub(super) fn keeping(version: TransactionVersion) -> Self {
         Self {
@@ -109,9 +109,9 @@ impl ByModel {
     }
 
     /// The statistics so far.
-    pub(super) fn judged(&self) -> Judged {
+    pub(super) fn judged(&self) -> ValidationStats {
         let summary = self.validator.summary();
-        Judged {
+        ValidationStats {
             seeds: 1,
             events: summary.events,
             judged: summary.judged,
@@ -158,7 +158,7 @@ impl ByModel {
     }
 }
 
-impl Observer for ByModel {
+impl Observer for ModelValidation {
     fn begins(&mut self, found: Position) -> Box<dyn Watch> {
         self.written(found);
         self.waiting.clear();
@@ -205,8 +205,8 @@ mod tests {
 
     use super::*;
 
-    fn watched(plan: &Plan) -> (Outcome, Judged) {
-        let model = Rc::new(RefCell::new(ByModel::new(plan.transaction_version)));
+    fn watched(plan: &Plan) -> (Outcome, ValidationStats) {
+        let model = Rc::new(RefCell::new(ModelValidation::new(plan.transaction_version)));
         let outcome = simulate_watched(plan, model.clone());
         let judged = model.borrow().judged();
         (outcome, judged)

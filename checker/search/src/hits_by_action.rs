@@ -9,7 +9,7 @@ const MOST_TERMINAL: usize = 4096;
 
 /// One worker's hits.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Ways {
+pub(crate) struct HitsByAction {
     /// The lowest-numbered hit of each bit and way.
     first: BTreeMap<(u32, u16), u64>,
     /// The lowest-numbered terminal violations, in order. They are classified at the end, because their predecessors are
@@ -17,7 +17,7 @@ pub(crate) struct Ways {
     terminal: Vec<(u64, u64)>,
 }
 
-impl Ways {
+impl HitsByAction {
     /// Records that state number `state` violates these bits, with `way` as the kind of its last action.
     pub(crate) fn record(&mut self, bits: u64, way: u16, state: u64) {
         for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn merging_keeps_the_lowest_numbered_violation() {
-        let (mut one, mut other) = (Ways::default(), Ways::default());
+        let (mut one, mut other) = (HitsByAction::default(), HitsByAction::default());
         one.record(0b101, 7, 30);
         other.record(0b1, 7, 20);
         other.record_terminal(0b1, 10);
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn the_lowest_terminal_states_are_kept_regardless_of_insertion_order() {
         let most = MOST_TERMINAL as u64;
-        let mut ways = Ways::default();
+        let mut ways = HitsByAction::default();
         for state in (most..2 * most).chain(0..most / 2) {
             ways.record_terminal(1, state);
         }

@@ -14,7 +14,7 @@ const BLAMED: &str = " ◀";
 
 /// It declares no properties to stateright: violations are part of each state's text.
 #[derive(Clone)]
-pub(crate) struct Shown<M> {
+pub(crate) struct Adapter<M> {
     model: Arc<M>,
     title: String,
     drawn: Arc<AtomicBool>,
@@ -65,7 +65,7 @@ impl<M: Model> fmt::Debug for Facts<M> {
     }
 }
 
-impl<M: Model> Shown<M> {
+impl<M: Model> Adapter<M> {
     pub(crate) fn new(model: M, title: String) -> Self {
         Self {
             model: Arc::new(model),
@@ -85,7 +85,7 @@ impl<M: Model> Shown<M> {
     }
 }
 
-impl<M: Model> stateright::Model for Shown<M> {
+impl<M: Model> stateright::Model for Adapter<M> {
     type State = Facts<M>;
     type Action = M::Action;
 

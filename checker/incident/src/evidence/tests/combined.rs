@@ -1,7 +1,7 @@
 //! Combining and reporting several tool outputs in one file.
 
-use super::{asked, clues, incident, parse};
-use crate::evidence::account;
+use super::{condition_of, incident, parse, query};
+use crate::evidence::summary;
 
 const LIST: &str = "TransactionalId\tCoordinator\tProducerId\tTransactionState\t\n\
                     nightly        \t1          \t7         \tCompleteAbort   \t\n\
@@ -15,18 +15,18 @@ const DUMP: &str = "Dumping /data/orders-2/00000000000000000000.log\nLog startin
                     isTransactional: true isControl: false CreateTime: 1798032984309 isvalid: true\n\
                     | offset: 41 CreateTime: 1798032984309 keySize: 1 valueSize: 1 sequence: 0 headerKeys: [] key: a payload: 1\n";
 
-fn told(text: &str) -> String {
-    account::told(&account::open(&incident(text)), &[])
+fn format_evidence(text: &str) -> String {
+    summary::format_evidence(&summary::open(&incident(text)), &[])
 }
 
 #[test]
 fn only_the_open_transaction_of_a_completed_id_is_reported_as_hanging() {
     for text in [format!("{LIST}{PRODUCERS}"), format!("{PRODUCERS}\n{LIST}")] {
         assert_eq!(
-            asked(&text),
+            condition_of(&text),
             "p0 has an open transaction forever and L1 broken"
         );
-        let told = told(&text);
+        let told = format_evidence(&text);
         let first = "the described partition is held open by producer 7 (nightly, epoch 3) from offset 41, last written \
                      2026-12-23 13:36:24 UTC.\n  No coordinator will end it: nightly is CompleteAbort, and";
         assert!(told.starts_with(first), "{told}");
@@ -39,9 +39,13 @@ fn only_the_open_transaction_of_a_completed_id_is_reported_as_hanging() {
 fn the_command_line_names_the_partition_of_a_table() {
     let command = "$ kafka-transactions.sh --bootstrap-server b:9092 describe-producers --topic orders --partition=2\n";
     let text = format!("$ kafka-transactions.sh list\n{LIST}{command}{PRODUCERS}");
-    assert_eq!(clues(&text).names()[0], "p0 is orders-2");
+    assert_eq!(query(&text).names()[0], "p0 is orders-2");
     let abort = "kafka-transactions.sh --bootstrap-server HOST:PORT abort --topic orders --partition 2 --start-offset 41";
-    assert!(told(&text).contains(abort), "{}", told(&text));
+    assert!(
+        format_evidence(&text).contains(abort),
+        "{}",
+        format_evidence(&text)
+    );
 }
 
 #[test]
@@ -51,16 +55,16 @@ fn a_transaction_in_several_outputs_is_reported_once() {
         format!("{DUMP}{HANGING}"),
         format!("{PRODUCERS}{HANGING}{DUMP}"),
     ] {
-        let clues = clues(&text);
+        let query = query(&text);
         assert_eq!(
-            clues.names(),
+            query.names(),
             [
                 "p0 is orders-2",
                 "L1 broken: no coordinator has that transaction"
             ],
             "{text}"
         );
-        assert_eq!(account::open(&incident(&text)).len(), 1, "{text}");
+        assert_eq!(summary::open(&incident(&text)).len(), 1, "{text}");
     }
 }
 
@@ -80,15 +84,18 @@ fn an_open_transaction_is_reported_with_its_timeout_deadline() {
                     Its coordinator aborts it at 2026-12-23 13:37:24 UTC, after 60 s, if its producer does not end it. \
                     To inspect it, or to abort it now:\n    fencepost txn describe cart --bootstrap HOST:PORT\n    \
                     fencepost txn abort cart --bootstrap HOST:PORT\n";
-    assert_eq!(told(&text), expected);
+    assert_eq!(format_evidence(&text), expected);
     // The partition's log provides the start offset.
     let both = format!("{text}{DUMP}");
-    assert!(told(&both).contains("holds orders-2 from offset 41 open"));
-    assert_eq!(asked(&both), "id 0 Ongoing and p0 has an open transaction");
+    assert!(format_evidence(&both).contains("holds orders-2 from offset 41 open"));
+    assert_eq!(
+        condition_of(&both),
+        "id 0 Ongoing and p0 has an open transaction"
+    );
     // The coordinator's transaction has a different partition, so this one will get no marker.
     let other = text.replace("[2]", "[3]") + DUMP;
-    assert!(told(&other).contains("cart is Ongoing, but not on this partition"));
-    assert_eq!(asked(&record(5, "")), "id 0 CompleteAbort");
+    assert!(format_evidence(&other).contains("cart is Ongoing, but not on this partition"));
+    assert_eq!(condition_of(&record(5, "")), "id 0 CompleteAbort");
 }
 
 #[test]
@@ -110,7 +117,7 @@ fn open_transactions_are_sorted_overdue_first_then_by_age() {
     let head = "TransactionalId\tProducerId\tTransactionState\tTransactionTimeoutMs\tCurrentTransactionStartTimeMs\tTransactionDurationMs\n";
     let rows = "young\t1\tOngoing\t900000\t1798032990000\t10\nold\t2\tOngoing\t900000\t1798032900000\t90010\n\
                 overdue\t3\tOngoing\t5000\t1798032970000\t20010\n";
-    let open = account::open(&incident(&format!("{head}{rows}")));
+    let open = summary::open(&incident(&format!("{head}{rows}")));
     let ids: Vec<_> = open
         .iter()
         .flat_map(|it| it.transactional_id.as_deref())

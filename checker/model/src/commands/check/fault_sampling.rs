@@ -2,7 +2,7 @@
 
 use crate::numbers::several;
 use crate::select::{self, Run};
-use fencepost_runs::Together;
+use fencepost_runs::FaultCoverage;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::{Faults, reasons};
@@ -11,7 +11,7 @@ use std::fmt::Write;
 
 /// The coverage of fault combinations of one size.
 #[derive(Debug, Serialize)]
-pub(super) struct Sets {
+pub(super) struct CombinationCoverage {
     /// How many faults each has.
     pub faults: usize,
     /// The number of combinations injected within a single walk.
@@ -20,9 +20,9 @@ pub(super) struct Sets {
     pub of: usize,
 }
 
-impl Sets {
+impl CombinationCoverage {
     /// The coverage of each combination size from two upwards.
-    pub(super) fn of(together: &Together) -> Vec<Self> {
+    pub(super) fn of(together: &FaultCoverage) -> Vec<Self> {
         let sizes = 2..=fencepost_runs::AT_ONCE;
         let of_size = sizes.map(|faults| {
             let (struck, of) = together.count(faults);
@@ -33,7 +33,7 @@ impl Sets {
 }
 
 /// Formats the coverage as one line.
-pub(super) fn told(sets: &[Sets]) -> String {
+pub(super) fn summary(sets: &[CombinationCoverage]) -> String {
     let parts = sets.iter().map(|it| {
         let sets = several(it.of, "set");
         format!("{} of {sets} of {} faults", it.struck, it.faults)
@@ -56,5 +56,5 @@ pub(super) fn is_known(run: Run, faults: Faults, property: Id) -> bool {
     let budgets = run.0.scenario(run.1).budgets;
     let inherits = budgets.left(Fault::Stranger) == 0 || faults.contains(Fault::Stranger);
     reasons::breaks(faults, run.1).contains(&property)
-        || inherits && select::known_broken(run).contains(&property)
+        || inherits && select::known_violations(run).contains(&property)
 }

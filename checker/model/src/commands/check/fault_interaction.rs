@@ -1,14 +1,14 @@
 //! Whether the faults of a run interacted, and whether that was expected.
 
 use crate::select::Run;
-use fencepost_runs::Met;
+use fencepost_runs::FaultInteraction;
 use fencepost_spec::scenario::pairs::found;
 use fencepost_spec::trace::Line;
 use serde::Serialize;
 
 /// Whether the faults of a pair interacted.
 #[derive(Debug, Serialize)]
-pub(super) struct Meeting {
+pub(super) struct Interaction {
     /// The number of states that are reachable only with both faults.
     pub states: u64,
     /// Whether any such states are expected.
@@ -18,9 +18,9 @@ pub(super) struct Meeting {
     pub way: Vec<String>,
 }
 
-impl Meeting {
+impl Interaction {
     /// There is no expectation under rules other than Kafka's.
-    pub(super) fn of((entry, rules): Run, changed: bool, met: &Met) -> Option<Self> {
+    pub(super) fn of((entry, rules): Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
         let known = found::of(entry.strike()?, rules);
         let states = met.mattered;
         let expected = match known.filter(|_| !changed) {

@@ -1,7 +1,7 @@
 //! Symmetry reduction: states that differ only by a permutation of identities are visited once.
 
 use crate::exit::Failure;
-use fencepost_runs::watched::Watched;
+use fencepost_runs::instrumented::Instrumented;
 use fencepost_search::Checks;
 use fencepost_spec::world::World;
 use fencepost_spec::world::symmetry::{Renaming, canonical};
@@ -38,7 +38,10 @@ impl Orbits {
     ///
     /// # Errors
     /// [`Failure::Internal`], which is not expected to occur.
-    pub(super) fn reduce(&self, checks: Checks<Watched>) -> Result<Checks<Watched>, Failure> {
+    pub(super) fn reduce(
+        &self,
+        checks: Checks<Instrumented>,
+    ) -> Result<Checks<Instrumented>, Failure> {
         if self.symmetries.is_empty() {
             return Ok(checks);
         }
@@ -46,7 +49,7 @@ impl Orbits {
         let checks = checks.symmetry(move |_, state| canonical(&symmetries, state).0);
         let (symmetries, stood_for) = (Arc::clone(&self.symmetries), Arc::clone(&self.stood_for));
         // Witnesses are evaluated once per visited state, so a witness that never holds serves as a counter.
-        let count = move |_: &Watched, state: &_| {
+        let count = move |_: &Instrumented, state: &_| {
             let size = canonical(&symmetries, state).1;
             stood_for.fetch_add(size as u64, Ordering::Relaxed);
             0

@@ -8,29 +8,29 @@ use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::world::{State, World};
 use std::collections::HashSet;
 
+use crate::instrumented::{self, Instrumented};
 use crate::sum::Sum;
-use crate::watched::{self, Watched};
-use crate::{Found, Way};
+use crate::{Found, Path};
 
 /// The interaction of two faults in one search.
-pub struct Met {
+pub struct FaultInteraction {
     /// The number of states in which all of the faults have been injected.
     pub struck: u64,
     /// The number of those states that are unreachable without all of the faults, ignoring remaining budgets.
     pub mattered: u64,
     /// The shortest path to such a state, if requested.
-    pub way: Option<Way>,
+    pub way: Option<Path>,
 }
 
 /// The states of a run, ignoring budgets, partitioned by whether all of the faults have been injected.
-struct Meeting {
+struct InteractionObserver {
     faults: Faults,
     budgets: Budgets,
     struck: HashSet<u128>,
     others: HashSet<u128>,
 }
 
-impl Meeting {
+impl InteractionObserver {
     fn of(world: &World, faults: Faults) -> Self {
         Self {
             faults,
@@ -40,13 +40,13 @@ impl Meeting {
         }
     }
 
-    fn have_struck(&self, state: &State) -> bool {
+    fn all_injected(&self, state: &State) -> bool {
         let spent = |fault: Fault| state.budgets.left(fault) < self.budgets.left(fault);
         self.faults.iter().all(spent)
     }
 }
 
-impl Observer<Watched> for Meeting {
+impl Observer<Instrumented> for InteractionObserver {
     fn fork(&self) -> Self {
         Self {
             struck: HashSet::new(),
@@ -60,16 +60,16 @@ impl Observer<Watched> for Meeting {
         self.others.extend(other.others);
     }
 
-    fn state(&mut self, _: &Watched, state: &State) {
+    fn state(&mut self, _: &Instrumented, state: &State) {
         let digest = state.digest_without_budgets().bits();
-        match self.have_struck(state) {
+        match self.all_injected(state) {
             true => self.struck.insert(digest),
             false => self.others.insert(digest),
         };
     }
 }
 
-impl Watched {
+impl Instrumented {
     /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `told` is set.
     ///
     /// # Errors
@@ -79,20 +79,20 @@ impl Watched {
         &self,
         checks: &Checks<Self>,
         options: &Options,
-        (faults, told): (Faults, bool),
-    ) -> Result<(Found, Met), TooManyProperties> {
-        let meeting = Meeting::of(&self.world, faults);
-        let (found, meeting) = run_bfs_observed(self, checks, options, meeting);
-        let only: HashSet<_> = meeting
+        (faults, with_path): (Faults, bool),
+    ) -> Result<(Found, FaultInteraction), TooManyProperties> {
+        let observer = InteractionObserver::of(&self.world, faults);
+        let (found, observer) = run_bfs_observed(self, checks, options, observer);
+        let only: HashSet<_> = observer
             .struck
-            .difference(&meeting.others)
+            .difference(&observer.others)
             .copied()
             .collect();
-        let met = Met {
-            struck: meeting.struck.len() as u64,
+        let met = FaultInteraction {
+            struck: observer.struck.len() as u64,
             mattered: only.len() as u64,
-            way: match told && !only.is_empty() {
-                true => way(&self.world, only, options)?,
+            way: match with_path && !only.is_empty() {
+                true => shortest_path(&self.world, only, options)?,
                 false => None,
             },
         };
@@ -101,11 +101,11 @@ impl Watched {
 }
 
 /// The shortest path to one of these states, ignoring remaining budgets.
-fn way(
+fn shortest_path(
     world: &World,
     states: HashSet<u128>,
     options: &Options,
-) -> Result<Option<Way>, TooManyProperties> {
+) -> Result<Option<Path>, TooManyProperties> {
     let checks = Checks::new(
         ["met"],
         move |_: &World, state: &State| {
@@ -118,16 +118,16 @@ fn way(
         ..options.clone()
     };
     let hit = run_bfs(world, &checks, &options).violations.pop();
-    Ok(hit.map(|hit| Way {
+    Ok(hit.map(|hit| Path {
         actions: hit.trace.actions,
         states: hit.trace.states,
     }))
 }
 
 /// The maximum multiple of the requested walks to run while no walk has injected all of the faults.
-const PATIENCE: u64 = 8;
+const MAX_ROUNDS: u64 = 8;
 
-impl Watched {
+impl Instrumented {
     /// Runs random walks until one injects all of these faults, or the limit is reached. Counterexamples are minimised.
     ///
     /// # Errors
@@ -138,13 +138,13 @@ impl Watched {
         options: &Options,
         walks: Simulation,
         faults: Faults,
-    ) -> Result<(Found, Met), TooManyProperties> {
-        let meeting = Meeting::of(&self.world, faults);
-        let checks = watched::checks()?.witnesses(["struck"], move |_, state: &State| {
-            u64::from(meeting.have_struck(state))
+    ) -> Result<(Found, FaultInteraction), TooManyProperties> {
+        let observer = InteractionObserver::of(&self.world, faults);
+        let checks = instrumented::checks()?.witnesses(["struck"], move |_, state: &State| {
+            u64::from(observer.all_injected(state))
         })?;
-        let mut sum = Sum::new(options, self.walked_nowhere(walks)?);
-        for part in 0..PATIENCE {
+        let mut sum = Sum::new(options, self.empty_outcome(walks)?);
+        for part in 0..MAX_ROUNDS {
             let seed = walks.seed.wrapping_add(part);
             let walked = self.simulate(&checks, &sum.left(), Simulation { seed, ..walks });
             let met = walked.witness("struck").is_some();
@@ -154,7 +154,7 @@ impl Watched {
         }
         let all = sum.found();
         let struck = u64::from(all.witness("struck").is_some());
-        let met = Met {
+        let met = FaultInteraction {
             struck,
             mattered: struck,
             way: None,
