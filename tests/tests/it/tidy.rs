@@ -78,6 +78,7 @@ const ACYCLIC: &[&str] = &[
     "checker/runs/src",
     "conformance/bench/src",
     "conformance/chaos/src",
+    "conformance/harness/src",
     "conformance/lockstep/src",
     "conformance/simulation/src",
     "impl/src",
@@ -86,6 +87,7 @@ const ACYCLIC: &[&str] = &[
     "impl/cluster/src",
     "impl/storage/src",
     "impl/tls/src",
+    "impl/wire/src",
     "spec/src",
 ];
 
@@ -174,6 +176,30 @@ fn the_model_binary_depends_on_no_implementation_crate() {
     );
     for heavy in ["kafka-protocol", "openraft", "ring", "rustls"] {
         assert!(!names.contains(heavy), "{heavy}");
+    }
+}
+
+/// `conform` and `replay` run the suite. The commands that operate on a user's cluster must not rely on it.
+#[test]
+fn administration_and_benchmarks_do_not_import_the_suite() {
+    for package in ["fencepost-admin", "fencepost-bench"] {
+        let packages = built(&["--package", package, "--edges", "normal"]);
+        let has_suite = packages
+            .iter()
+            .any(|it| it.starts_with("fencepost-conformance "));
+        assert!(!has_suite, "{package}");
+    }
+    let commands = root().join("checker/src/commands");
+    for path in sources("checker/src/commands") {
+        let name = path
+            .strip_prefix(&commands)
+            .expect("a source")
+            .to_string_lossy();
+        let runs_suite = name.starts_with("conform") || name.starts_with("replay");
+        assert!(
+            runs_suite || !text(&path).contains("conformance::suite"),
+            "{name}"
+        );
     }
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use fencepost_conformance::suite::kafka_server;
+use fencepost_harness::kafka_server;
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 

@@ -1,12 +1,12 @@
 //! The brokers under test: their settings and processes.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, io, thread};
 
-use fencepost_conformance::suite::Serve;
-use fencepost_conformance::suite::kafka_server::{KafkaServer, StartError};
+use fencepost_harness::kafka_server::{KafkaServer, StartError};
+use fencepost_harness::{Serve, free_address};
 use fencepost_wire::{ClientConfig, Endpoint};
 use tempfile::TempDir;
 
@@ -277,10 +277,6 @@ fn cluster_init(id: usize, voters: &str) -> io::Result<TempDir> {
         true => Ok(data),
         false => Err(io::Error::other(String::from_utf8_lossy(&output.stderr))),
     }
-}
-
-fn free_address() -> io::Result<SocketAddr> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {
