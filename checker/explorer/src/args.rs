@@ -1,6 +1,6 @@
 //! The arguments of the Explorer's commands.
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use fencepost_model::address::DEFAULT_ADDRESS;
 use fencepost_model::args::help::example;
 use fencepost_model::args::{RulesArg, UserInputs, time};
@@ -16,6 +16,15 @@ pub enum Command {
     /// Serve one model to `explore`.
     #[command(hide = true)]
     ServeModel(ServeModel),
+}
+
+/// Which web UI to serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Ui {
+    /// Fencepost's: every model, traces and shortest counterexamples.
+    Fencepost,
+    /// stateright's unmodified Explorer, on the actor model of one scenario.
+    Stateright,
 }
 
 /// `fencepost explore`.
@@ -37,6 +46,9 @@ pub struct Explore {
     /// Find the shortest counterexample of this property and open it.
     #[arg(long, value_name = "PROPERTY")]
     pub at: Option<String>,
+    /// The web UI.
+    #[arg(long, ignore_case = true, default_value = "fencepost")]
+    pub ui: Ui,
     /// The listen address; loopback only. Port 0 picks a free port.
     #[arg(long, value_name = "HOST:PORT", default_value = DEFAULT_ADDRESS)]
     pub address: String,

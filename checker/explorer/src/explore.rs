@@ -1,15 +1,17 @@
 //! `fencepost explore`: the start page, or a scenario or the end of a trace in the Explorer.
 
-use crate::args::Explore;
+use crate::args::{Explore, Ui};
 use crate::counterexample::counterexample;
 use crate::front::{Settings, listen, serve};
+use crate::stateright_ui;
 use fencepost_model::address;
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{Trace, replay};
-use fencepost_model::{builtin_traces, select};
+use fencepost_model::{actor_model, builtin_traces, select};
+use fencepost_spec::properties::Id;
 use fencepost_spec::trace::Expect;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -29,13 +31,42 @@ struct OpenedModel {
     steps: usize,
 }
 
+impl OpenedModel {
+    fn new(target: Target, steps: usize) -> Self {
+        Self {
+            scenario: target.scenario.name,
+            rules: target.rules_name(),
+            mutant: target.mutant_id(),
+            steps,
+        }
+    }
+}
+
 /// Runs the command until the process is terminated.
 pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     let listener = listen(&args.address)?;
     let address = listener
         .local_addr()
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    let trace = trace(args)?;
+    let subject = subject(args)?;
+    if args.ui == Ui::Stateright {
+        let Subject::Scenario(target, property) = subject else {
+            return Err(Failure::Usage(
+                "--ui stateright needs a scenario or a mutant".to_owned(),
+            ));
+        };
+        // A mutant that violates only liveness opens at its initial state.
+        let property = property.filter(|it| args.at.is_some() || actor_model::is_checked(*it));
+        let server = stateright_ui::Server::start(listener, target, property)?;
+        let model = OpenedModel::new(target, server.steps);
+        announce(
+            format!("http://{address}/{}", server.fragment),
+            Some(model),
+            json,
+        )?;
+        return Err(server.wait());
+    }
+    let trace = subject.trace()?;
     let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
         None => "/".to_owned(),
         Some((target, Ok(run))) => address::end_of(target, &run.choices),
@@ -44,20 +75,8 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
             return Ok(Exit::Finding);
         }
     };
-    let opened = Opened {
-        url: format!("http://{address}{path}"),
-        model: trace.map(|it| OpenedModel {
-            scenario: it.target.scenario.name,
-            rules: it.target.rules_name(),
-            mutant: it.target.mutant_id(),
-            steps: it.lines.len(),
-        }),
-    };
-    if json {
-        print_json(true, &opened)?;
-    } else {
-        print_text(&format!("Open {}\nPress Ctrl-C to stop.\n", opened.url))?;
-    }
+    let model = trace.map(|it| OpenedModel::new(it.target, it.lines.len()));
+    announce(format!("http://{address}{path}"), model, json)?;
     let traces = args.traces.clone();
     serve(
         listener,
@@ -70,8 +89,39 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::AsExpected)
 }
 
-/// The trace to open, which is empty for a scenario alone; `None` for the start page.
-fn trace(args: &Explore) -> Result<Option<Trace>, Failure> {
+fn announce(url: String, model: Option<OpenedModel>, json: bool) -> Result<(), Failure> {
+    match json {
+        true => print_json(true, &Opened { url, model }),
+        false => print_text(&format!("Open {url}\nPress Ctrl-C to stop.\n")),
+    }
+}
+
+/// What the arguments select.
+enum Subject {
+    StartPage,
+    Trace(Trace),
+    /// At its initial state, or at a counterexample of the property.
+    Scenario(Target, Option<Id>),
+}
+
+impl Subject {
+    /// The trace to open, which is empty for a scenario alone; `None` for the start page.
+    fn trace(self) -> Result<Option<Trace>, Failure> {
+        Ok(match self {
+            Self::StartPage => None,
+            Self::Trace(trace) => Some(trace),
+            Self::Scenario(target, Some(property)) => Some(counterexample(target, property)?),
+            Self::Scenario(target, None) => Some(Trace {
+                description: String::new(),
+                target,
+                expect: Expect::Holds,
+                lines: Vec::new(),
+            }),
+        })
+    }
+}
+
+fn subject(args: &Explore) -> Result<Subject, Failure> {
     let usage = |message: &str| Err(Failure::Usage(message.to_owned()));
     let has_options = args.rules.is_some() || args.at.is_some() || !args.inputs.changes.is_empty();
     let is_trace = |name: &str| {
@@ -86,13 +136,13 @@ fn trace(args: &Explore) -> Result<Option<Trace>, Failure> {
                     "a trace has its own rules; expected no --rules, --rule, --mutant or --at",
                 );
             }
-            return Trace::read(Path::new(name)).map(Some);
+            return Trace::read(Path::new(name)).map(Subject::Trace);
         }
         (None, []) if args.mutant.is_some() => None,
         (None, []) if has_options => {
             return usage("--rules, --rule and --at need a scenario or a mutant");
         }
-        (None, []) => return Ok(None),
+        (None, []) => return Ok(Subject::StartPage),
         (Some(name), []) => Some(name),
         (None, [entry]) => Some(entry.word()),
         (_, _) => return usage("more than one scenario; expected one"),
@@ -102,15 +152,7 @@ fn trace(args: &Explore) -> Result<Option<Trace>, Failure> {
         .mutant
         .and(target.expected_violations().first().copied());
     let property = args.at.as_deref().map(select::property).transpose()?;
-    Ok(Some(match property.or(of_mutant) {
-        Some(property) => counterexample(target, property)?,
-        None => Trace {
-            description: String::new(),
-            target,
-            expect: Expect::Holds,
-            lines: Vec::new(),
-        },
-    }))
+    Ok(Subject::Scenario(target, property.or(of_mutant)))
 }
 
 /// The first matching plan of the mutant, or else the scenario under its last rule set.

@@ -15,9 +15,10 @@ mod model_server;
 mod models;
 mod pages;
 mod saved;
+mod stateright_ui;
 mod tour;
 
-pub use args::{Command, Explore, ServeModel};
+pub use args::{Command, Explore, ServeModel, Ui};
 
 use fencepost_model::address;
 use fencepost_model::exit::{Exit, Failure};

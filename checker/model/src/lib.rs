@@ -8,6 +8,7 @@
 #![doc(hidden)]
 #![warn(unreachable_pub)]
 
+pub mod actor_model;
 pub mod address;
 pub mod args;
 mod bounds;

@@ -18,6 +18,7 @@ mod saved_traces;
 mod serve;
 mod simulated;
 mod started;
+mod stateright;
 mod support;
 mod tidy;
 mod told;

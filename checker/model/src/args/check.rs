@@ -40,6 +40,16 @@ impl Mode {
     }
 }
 
+/// Which model checker searches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Engine {
+    /// Fencepost's: fast, with shortest counterexamples and liveness.
+    Fencepost,
+    /// stateright's, on the actor model and without reductions: safety only. --max-states counts generated states, by default
+    /// 3,000,000.
+    Stateright,
+}
+
 /// Whether to do something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Switch {
@@ -67,6 +77,9 @@ pub struct Check {
     /// Which set of scenarios.
     #[arg(long, ignore_case = true, default_value = "default")]
     pub profile: CheckProfile,
+    /// The model checker.
+    #[arg(long, ignore_case = true, default_value = "fencepost")]
+    pub engine: Engine,
     /// How to search.
     #[arg(long, ignore_case = true, default_value = "bfs")]
     pub mode: Mode,

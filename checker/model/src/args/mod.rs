@@ -6,7 +6,7 @@ mod limits;
 mod shard;
 pub mod user_inputs;
 
-pub use check::{Check, CheckProfile, Mode, Switch};
+pub use check::{Check, CheckProfile, Engine, Mode, Switch};
 pub use limits::{Limits, time};
 pub use shard::Shard;
 pub use user_inputs::UserInputs;

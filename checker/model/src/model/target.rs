@@ -10,7 +10,7 @@ use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::Id;
 use fencepost_spec::properties::fair::{FAIR_SCENARIOS, ON_CYCLES};
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec::scenario::{self, Entry, Granularity, RuleSet};
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]
@@ -77,6 +77,17 @@ impl Target {
 
     pub fn with_faults(self, budgets: Budgets) -> Self {
         self.edited(|entry| entry.with_faults(budgets))
+    }
+
+    /// The same scenario with `answers: in steps`.
+    pub fn with_every_delivery_a_step(self) -> Self {
+        self.edited(|entry| {
+            if entry.scenario(self.rules).granularity == Granularity::E0 {
+                return entry;
+            }
+            let like = if entry.is_built_in() { "like: " } else { "" };
+            scenario::named(&format!("{like}{};answers: in steps", entry.word())).unwrap_or(entry)
+        })
     }
 
     fn edited(mut self, edit: impl FnOnce(&'static Entry) -> &'static Entry) -> Self {

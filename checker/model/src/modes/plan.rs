@@ -1,6 +1,6 @@
 //! Builds a search plan from the flags of `fencepost check`, and validates their combination.
 
-use crate::args::{Check, CheckProfile, Mode, Switch};
+use crate::args::{Check, CheckProfile, Engine, Mode, Switch};
 use crate::exit::Failure;
 use fencepost_search::Simulation;
 use std::path::PathBuf;
@@ -15,6 +15,8 @@ const STEPS: u32 = 10_000;
 /// How every run of a command is searched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
+    /// The model checker.
+    pub engine: Engine,
     /// The search mode.
     pub how: How,
     /// Whether symmetry reduction is enabled.
@@ -60,6 +62,7 @@ impl Plan {
     /// # Errors
     /// [`Failure::Usage`] for conflicting flags, or if the directory to resume from has no checkpoint of these runs.
     pub fn of(args: &Check, names: &[String]) -> Result<Self, Failure> {
+        fit_engine(args)?;
         fit_together(args)?;
         let how = match args.mode() {
             Mode::Bfs => How::Bfs(store(args)),
@@ -83,6 +86,7 @@ impl Plan {
             )));
         }
         Ok(Self {
+            engine: args.engine,
             how,
             symmetry: args.symmetry == Switch::On,
             spill: args.spill,
@@ -95,7 +99,28 @@ impl Plan {
 
     /// Whether liveness is also checked. That needs the whole state graph, and therefore a breadth-first search.
     pub fn checks_liveness(&self) -> bool {
-        matches!(self.how, How::Bfs(_))
+        self.engine == Engine::Fencepost && matches!(self.how, How::Bfs(_))
+    }
+}
+
+fn fit_engine(args: &Check) -> Result<(), Failure> {
+    let ours_only = [
+        ("--mode dfs", args.mode == Mode::Dfs),
+        ("--mode simulate", args.mode == Mode::Simulate),
+        ("--profile triples", args.mode() != args.mode),
+        ("--symmetry on", args.symmetry == Switch::On),
+        ("--checkpoint", args.checkpoint.is_some()),
+        ("--resume", args.resume.is_some()),
+        ("--spill", args.spill.is_some()),
+        ("--visited-memory", args.visited_memory.is_some()),
+        ("--max-memory", args.limits.max_memory.is_some()),
+        ("--time-limit", args.limits.time_limit.is_some()),
+    ];
+    match ours_only.iter().find(|(_, is_given)| *is_given) {
+        Some((flag, _)) if args.engine == Engine::Stateright => Err(Failure::Usage(format!(
+            "{flag} cannot be used with --engine stateright; expected --engine fencepost"
+        ))),
+        _ => Ok(()),
     }
 }
 

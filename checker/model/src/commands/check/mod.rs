@@ -9,14 +9,14 @@ mod summary;
 mod text;
 mod thread_allocation;
 
-use crate::args::{Check, CheckProfile, Mode};
+use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::exit::{Exit, Failure};
 use crate::model::{self, SCENARIOS, Scenario, Source, Target};
 use crate::modes::Plan;
 use crate::output::{print_json, print_text};
 use crate::parallel::in_order;
 use crate::search::search;
-use crate::{run, traces};
+use crate::{actor_model, run, traces};
 use fencepost_junit as junit;
 use fencepost_spec::scenario::{Profile, pairs};
 use report::{Report, RunReport};
@@ -45,10 +45,9 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         .collect();
     let check = |at: usize| {
         let target = targets[at];
-        if let Some(run) = target
-            .protocol()
-            .filter(|_| !target.fair && args.mode() != Mode::Simulate)
-        {
+        if let Some(run) = target.protocol().filter(|_| {
+            !target.fair && args.mode() != Mode::Simulate && args.engine == Engine::Fencepost
+        }) {
             run::warn_if_large(run, &args.limits);
         }
         let options = run::options(
@@ -57,7 +56,11 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
             allocation.threads_each,
             progress,
         );
-        let report = RunReport::of(args, &plan, target, search(target, Some(&plan), &options)?)?;
+        let searched = match args.engine {
+            Engine::Fencepost => search(target, Some(&plan), &options)?,
+            Engine::Stateright => actor_model::search(target, &options)?,
+        };
+        let report = RunReport::of(args, &plan, target, searched)?;
         Ok(repair::apply(args, report))
     };
     let print = |run: &RunReport| match args.verbose && !json {
@@ -96,6 +99,7 @@ fn select(args: &Check) -> Result<Vec<Target>, Failure> {
     }
     let targets = profile(args.profile)
         .into_iter()
+        .filter(|it| args.engine == Engine::Fencepost || it.protocol().is_some())
         .flat_map(|it| Target::all(it, args.rules));
     let targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
     if targets.is_empty() {

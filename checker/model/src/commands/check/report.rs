@@ -2,8 +2,7 @@
 
 use super::fault_interaction::Interaction;
 use super::fault_sampling::{self, CombinationCoverage};
-use crate::address;
-use crate::args::Check;
+use crate::args::{Check, Engine};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
@@ -11,6 +10,7 @@ use crate::modes::{How, Observations, Observed, Plan, Symmetry, Uncovered};
 use crate::program;
 use crate::search::{Counterexample, Searched, Stats};
 use crate::traces::replay;
+use crate::{actor_model, address};
 use fencepost_junit as junit;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::Id;
@@ -22,7 +22,7 @@ pub(super) struct Report {
     pub distinct: u64,
     /// Wall-clock time; runs overlap.
     pub seconds: f64,
-    /// The actions and cells that no run covered; `None` if a run was resumed.
+    /// The actions and cells that no run covered; `None` if a run was resumed or used stateright.
     pub never: Option<Uncovered>,
     pub runs: Vec<RunReport>,
 }
@@ -36,6 +36,12 @@ pub(super) struct RunReport {
     pub mutant: Option<&'static str>,
     changed_rules: Vec<String>,
     pub ok: bool,
+    /// `stateright`, if that searched.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub engine: Option<&'static str>,
+    /// The scenario's reductions that stateright's search did not apply.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub disabled_reductions: Vec<&'static str>,
     pub mode: &'static str,
     pub seed: Option<u64>,
     pub symmetry: Option<Symmetry>,
@@ -105,11 +111,13 @@ impl Report {
         runs.iter()
             .flat_map(|run| &run.observed.seen)
             .for_each(|it| seen.join(it));
-        let resumed = runs.iter().any(|run| run.observed.resumed);
+        let is_unknown = runs
+            .iter()
+            .any(|run| run.observed.resumed || run.engine.is_some());
         Self {
             distinct: runs.iter().map(|run| run.stats.distinct).sum(),
             seconds: elapsed.as_secs_f64(),
-            never: (!resumed).then(|| Uncovered::of(&seen)),
+            never: (!is_unknown).then(|| Uncovered::of(&seen)),
             runs,
         }
     }
@@ -130,9 +138,19 @@ impl RunReport {
         target: Target,
         searched: Searched,
     ) -> Result<Self, Failure> {
-        let (known, violated) = (target.known_violations(), searched.violated());
+        let (mut known, violated) = (target.known_violations(), searched.violated());
         let (stats, mut observed) = (searched.stats, searched.observed);
         let mut check = format!("{} check {}", program::name(), target.arguments());
+        let mut bounds = with_model!(target, |model| model.bounds());
+        let (mut engine, mut disabled_reductions) = (None, Vec::new());
+        if args.engine == Engine::Stateright {
+            let system = actor_model::system(target)?;
+            known.retain(|id| actor_model::is_checked(*id));
+            check += " --engine stateright";
+            bounds = system.world().bounds();
+            (engine, disabled_reductions) =
+                (Some("stateright"), system.disabled_reductions().to_vec());
+        }
         let mut seed = None;
         if let How::Simulate(it) = plan.how {
             check += &format!(" --mode simulate --seed {} --walks {}", it.seed, it.walks);
@@ -162,10 +180,12 @@ impl RunReport {
                 && unexpected.is_empty()
                 && (sampled || stats.incomplete.is_none())
                 && met.as_ref().is_none_or(Interaction::is_ok),
+            engine,
+            disabled_reductions,
             mode: args.mode().name(),
             seed,
             symmetry: observed.symmetry.take(),
-            bounds: with_model!(target, |model| model.bounds()),
+            bounds,
             stats,
             expected: match (known.is_empty(), sampled) {
                 (true, false) => "holds",
@@ -239,6 +259,15 @@ impl Violation {
             Some((run, faults)) => (
                 fault_sampling::is_known(run, faults, id),
                 format!("{check} --traces DIR, then {program} explore the trace in it"),
+                address::end_of(trace.target, &replay(trace)?.choices),
+            ),
+            None if args.engine == Engine::Stateright => (
+                target.known_violations().contains(&id),
+                format!(
+                    "{program} explore {} --at {} --ui stateright",
+                    target.arguments(),
+                    id.name()
+                ),
                 address::end_of(trace.target, &replay(trace)?.choices),
             ),
             None => (

@@ -23,6 +23,7 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             .into_iter()
             .filter_map(|rules| tally(report, rules)),
     );
+    out.extend(engine_note(report));
     out += &fault_coverage::summary(report);
     out.extend(
         report
@@ -105,6 +106,19 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         ""
     };
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
+}
+
+/// What a search by stateright covers.
+fn engine_note(report: &Report) -> Option<String> {
+    let engine = report.runs.first()?.engine?;
+    let mut note =
+        format!("\nSearched by {engine}, on the actor model. Liveness was not checked.\n");
+    let disabled = report.runs.iter().flat_map(|run| &run.disabled_reductions);
+    let disabled = Vec::from_iter(BTreeSet::from_iter(disabled.copied()));
+    if !disabled.is_empty() {
+        note += &format!("Reductions not applied: {}.\n", disabled.join("; "));
+    }
+    Some(note)
 }
 
 fn tally(report: &Report, rules: RuleSet) -> Option<String> {

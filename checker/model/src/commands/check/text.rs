@@ -69,7 +69,7 @@ fn headline(run: &RunReport) -> String {
     };
     let seed = run.seed.map(|seed| format!(" with seed {seed}"));
     format!(
-        "{}: {} distinct, {} generated, depth {}, {:.1} s, {}{}, digest {}\n",
+        "{}: {} distinct, {} generated, depth {}, {:.1} s, {}{}, {}\n",
         bold(&format!(
             "{}{kind}: {}{unexpected}",
             run.target.title(),
@@ -81,7 +81,10 @@ fn headline(run: &RunReport) -> String {
         stats.seconds,
         run.mode,
         seed.unwrap_or_default(),
-        stats.digest
+        run.engine.map_or_else(
+            || format!("digest {}", stats.digest),
+            |it| format!("by {it}")
+        )
     )
 }
 

@@ -1,0 +1,78 @@
+//! stateright's unmodified Explorer on the actor model of one scenario.
+
+use fencepost_model::actor_model::{self, MAX_GENERATED};
+use fencepost_model::exit::Failure;
+use fencepost_model::model::Target;
+use fencepost_spec::actor_model::{ActorSystem, Counterexample};
+use fencepost_spec::properties::Id;
+use stateright::Model;
+use std::net::{TcpListener, TcpStream};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+
+pub(crate) struct Server {
+    /// The URL fragment that opens the counterexample; empty without one.
+    pub fragment: String,
+    /// The length of the counterexample.
+    pub steps: usize,
+    thread: JoinHandle<()>,
+}
+
+impl Server {
+    /// Finds a counterexample of `property`, if given, then serves on the listener's address. Returns once it accepts connections.
+    pub(crate) fn start(
+        listener: TcpListener,
+        target: Target,
+        property: Option<Id>,
+    ) -> Result<Self, Failure> {
+        let system = actor_model::system(target)?;
+        let found = property
+            .map(|id| counterexample(&system, target, id))
+            .transpose()?;
+        let address = listener
+            .local_addr()
+            .map_err(|error| Failure::Internal(error.to_string()))?;
+        // stateright binds its own socket. The listener has reserved the port during the search.
+        drop(listener);
+        let thread = thread::spawn(move || drop(system.checker().serve(address)));
+        while TcpStream::connect(address).is_err() {
+            if thread.is_finished() {
+                return Err(Failure::Internal(format!(
+                    "stateright's server cannot listen on {address}"
+                )));
+            }
+            thread::sleep(PROBE_INTERVAL);
+        }
+        Ok(Self {
+            steps: found.as_ref().map_or(0, |it| it.steps.len()),
+            fragment: found.map(|it| it.explorer_fragment).unwrap_or_default(),
+            thread,
+        })
+    }
+
+    /// Blocks while the server runs. It stops only by a panic, which has then been printed.
+    pub(crate) fn wait(self) -> Failure {
+        let _ = self.thread.join();
+        Failure::Internal("stateright's server stopped".to_owned())
+    }
+}
+
+fn counterexample(
+    system: &ActorSystem,
+    target: Target,
+    property: Id,
+) -> Result<Counterexample, Failure> {
+    let system = system.clone().with_properties(&[property]);
+    let system = system.map_err(|error| Failure::Usage(error.to_string()))?;
+    // With one thread, the search is breadth first throughout and gives the same URL each time.
+    let mut report = system.check(1, Some(MAX_GENERATED));
+    let (name, title) = (property.name(), target.title());
+    report.counterexamples.pop().ok_or_else(|| {
+        Failure::Usage(match report.is_complete {
+            true => format!("{name} holds in {title}; expected a violated property"),
+            false => format!("stateright found no violation of {name} in {title} within {MAX_GENERATED} generated states"),
+        })
+    })
+}

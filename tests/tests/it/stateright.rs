@@ -1,0 +1,129 @@
+//! `check --engine stateright` and `explore --ui stateright`.
+
+use crate::explorer::server::Explorer;
+use crate::support::{code, fencepost, json, stderr};
+use serde_json::Value;
+use std::process::Output;
+
+fn run(line: &str) -> Output {
+    fencepost(&Vec::from_iter(line.split(' ')))
+}
+
+/// The exit code and the first run of a check.
+fn check(arguments: &str) -> (i32, Value) {
+    let output = run(&format!("check {arguments} --threads 1 --json"));
+    assert!(!output.stdout.is_empty(), "{}", stderr(&output));
+    (code(&output), json(&output)["runs"][0].take())
+}
+
+fn violations(run: &Value) -> &[Value] {
+    run["violations"].as_array().expect("a list")
+}
+
+#[test]
+fn both_engines_reach_the_same_verdicts_in_the_same_json() {
+    for (arguments, exit, violated) in [
+        ("smoke --rules tv2", 0, &[][..]),
+        ("late --rules tv2 --mutant M02", 1, &["S7"]),
+        // This scenario delivers responses at once, which the actor model does not.
+        ("offsets-only --rules tv1 --mutant M55", 1, &["S7"]),
+    ] {
+        let ours = check(arguments);
+        let theirs = check(&format!("{arguments} --engine stateright"));
+        assert_eq!([ours.0, theirs.0], [exit; 2], "{arguments}");
+        for run in [&ours.1, &theirs.1] {
+            let ids = violations(run)
+                .iter()
+                .filter_map(|it| it["property"].as_str());
+            assert_eq!(
+                Vec::from_iter(ids.filter(|id| id.starts_with('S'))),
+                violated
+            );
+        }
+        for field in ours.1.as_object().expect("a run").keys() {
+            assert!(theirs.1.get(field).is_some(), "{field}");
+        }
+        assert_eq!(theirs.1["engine"], "stateright");
+        assert_eq!(theirs.1["bounds"]["granularity"], "E0");
+        assert!(theirs.1["distinct"].as_u64() >= ours.1["distinct"].as_u64());
+    }
+}
+
+#[test]
+fn saved_counterexamples_replay() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    for arguments in [
+        "offsets-only --rules tv1 --mutant M55",
+        // stateright's path needs a message that pruning drops.
+        "storage --rules tv1 --mutant M14c --max-states 12000",
+    ] {
+        let traces = folder.path().display();
+        let (_, run) = check(&format!(
+            "{arguments} --engine stateright --traces {traces}"
+        ));
+        assert!(!violations(&run).is_empty(), "{arguments}");
+        for violation in violations(&run) {
+            let path = violation["saved"].as_str().expect("a path");
+            let replayed = json(&fencepost(&["replay", path, "--json"]));
+            let violated = replayed["violations"].as_array().expect("a list");
+            assert!(violated.contains(&violation["property"]), "{replayed}");
+        }
+    }
+}
+
+#[test]
+fn a_search_that_reaches_its_limit_is_incomplete() {
+    let (exit, run) = check("timer --rules tv2 --engine stateright --max-states 100");
+    assert_eq!((exit, run["verdict"].as_str()), (1, Some("incomplete")));
+}
+
+#[test]
+fn what_stateright_cannot_do_is_a_usage_error() {
+    let explore = "explore --ui stateright --address 127.0.0.1:0";
+    for (line, reason) in [
+        (
+            "check smoke --engine stateright --mode dfs",
+            "--mode dfs cannot be used",
+        ),
+        (
+            "check smoke --engine stateright --time-limit 5s",
+            "--time-limit cannot be used",
+        ),
+        ("check kill --engine stateright", "only the protocol model"),
+        (explore, "needs a scenario"),
+        (
+            &format!("{explore} S1_leaderless_tv2.trace"),
+            "needs a scenario",
+        ),
+        (&format!("{explore} kill"), "only the protocol model"),
+        (&format!("{explore} smoke --at L1"), "liveness property"),
+        (&format!("{explore} smoke --at S1"), "S1 holds"),
+    ] {
+        let output = run(line);
+        assert_eq!(code(&output), 2, "{line}");
+        assert!(stderr(&output).contains(reason), "{}", stderr(&output));
+    }
+}
+
+#[test]
+fn the_hint_opens_the_counterexample_in_the_explorer_of_stateright() {
+    let (_, run) = check("late --rules tv2 --mutant M02 --engine stateright");
+    let hint = violations(&run)[0]["explore"].as_str().expect("a hint");
+    let explorer = Explorer::start(&Vec::from_iter(hint.split(' ').skip(2)));
+    assert!(explorer.get("/").body.contains("Stateright Explorer"));
+    assert!(explorer.get("/.status").body.contains("\"S14\""));
+
+    // The last step of the URL is among the successors of the state before it, and has a sequence diagram.
+    let url = explorer.opened["url"].as_str().expect("a URL");
+    let (_, steps) = url.split_once("#/steps").expect("a fragment");
+    let (before, last) = steps.rsplit_once('/').expect("a step");
+    assert_eq!(explorer.opened["steps"], before.matches('/').count());
+    // HTTP/1.0, because the server would otherwise send a long response in chunks.
+    let response = explorer.ask(format!("GET /.states{before} HTTP/1.0\r\n\r\n").as_bytes());
+    let successors: Value = serde_json::from_str(&response.body).expect("JSON");
+    let state = &successors[last.parse::<usize>().expect("an index")];
+    assert!(
+        state["svg"].as_str().is_some_and(|it| it.contains("<svg")),
+        "{state}"
+    );
+}
