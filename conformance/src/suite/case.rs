@@ -2,8 +2,8 @@
 
 use std::panic::RefUnwindSafe;
 
+use super::context::{Outcome, TestContext};
 use super::judge::Configuration;
-use super::stage::{Outcome, Stage};
 
 /// The requirement level, as in RFC 2119.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -122,27 +122,27 @@ impl std::fmt::Display for Need {
 /// Steps that are held as data.
 pub trait Script: std::fmt::Debug + Sync + RefUnwindSafe {
     /// Runs the steps.
-    fn play(&self, stage: &mut Stage) -> Outcome;
+    fn play(&self, s: &mut TestContext) -> Outcome;
 }
 
 /// The steps of a case.
 #[derive(Clone, Copy, Debug)]
 pub enum Body {
     /// A Rust function.
-    Written(fn(&mut Stage) -> Outcome),
+    Written(fn(&mut TestContext) -> Outcome),
     /// A random walk, and its seed.
-    Seeded(fn(&mut Stage, u64) -> Outcome, u64),
+    Seeded(fn(&mut TestContext, u64) -> Outcome, u64),
     /// A path of the transition tour, or the requests of a trace.
     Scripted(&'static dyn Script),
 }
 
 impl Body {
     /// Runs the steps.
-    pub(super) fn play(self, stage: &mut Stage) -> Outcome {
+    pub(super) fn play(self, s: &mut TestContext) -> Outcome {
         match self {
-            Self::Written(steps) => steps(stage),
-            Self::Seeded(steps, seed) => steps(stage, seed),
-            Self::Scripted(script) => script.play(stage),
+            Self::Written(steps) => steps(s),
+            Self::Seeded(steps, seed) => steps(s, seed),
+            Self::Scripted(script) => script.play(s),
         }
     }
 }

@@ -4,7 +4,8 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use super::case::{Case, Level};
-use super::stage::{Exchange, Setting, Stage, Stop};
+use super::context::{Exchange, RunConfig, Stop, TestContext};
+use super::steps::{cleanup, setup};
 
 /// The result of running a case.
 pub(super) struct Played {
@@ -24,7 +25,7 @@ impl Played {
     }
 
     /// A case whose outcome is unknown.
-    fn out_of_sight(setting: &Setting, case: &Case, why: String) -> Self {
+    fn out_of_sight(setting: &RunConfig, case: &Case, why: String) -> Self {
         Self {
             left: vec![format!(
                 "resources created by {}: {why}",
@@ -36,7 +37,7 @@ impl Played {
 }
 
 /// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
-pub(super) fn played(case: Case, setting: &Setting, time: Duration) -> Played {
+pub(super) fn played(case: Case, setting: &RunConfig, time: Duration) -> Played {
     let patience = match case.level {
         // 32,766 sequential epoch bumps, each with an fsync.
         Level::Slow => 20,
@@ -45,24 +46,24 @@ pub(super) fn played(case: Case, setting: &Setting, time: Duration) -> Played {
         Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => 1,
     };
     let case_limit = (setting.case_limit * patience).min(time);
-    let on_stage = Setting {
+    let config = RunConfig {
         case_limit,
         ..setting.clone()
     };
-    // The stage's own deadline comes first; this one is for a broker that drips bytes.
+    // The context's own deadline comes first; this one is for a broker that drips bytes.
     let grace = case_limit + setting.timeout * 4;
     let (sender, receiver) = mpsc::channel();
     let thread = std::thread::Builder::new()
         .name(case.id.to_owned())
         .spawn(move || {
-            let mut stage = Stage::new(&on_stage, case.id);
-            let outcome = stage.open().and_then(|()| case.body.play(&mut stage));
-            let stop = stage.ended(outcome);
-            let left = stage.clear();
+            let mut s = TestContext::new(&config, case.id);
+            let outcome = setup::create_topic(&mut s).and_then(|()| case.body.play(&mut s));
+            let stop = s.transcript.finish(outcome, &s.router);
+            let left = cleanup::remove_resources(&mut s);
             // The receiver is gone if the case timed out.
             let _ = sender.send(Played {
                 stop,
-                exchanges: stage.into_exchanges(),
+                exchanges: s.transcript.into_exchanges(),
                 left,
             });
         });

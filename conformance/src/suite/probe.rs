@@ -10,10 +10,11 @@ use fencepost_wire::{
 use serde::Serialize;
 
 use super::case::{Case, Level, Need};
+use super::context::TRANSIENT;
 use super::error::SuiteError;
 use super::judge::Configuration;
 use super::prefix::fresh_prefix;
-use super::stage::{TRANSIENT, lacks_two_phase};
+use super::steps::coordinator::lacks_two_phase;
 use super::versions::negotiate;
 
 /// A level on this broker.

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::case::Requirement;
-use super::stage::Exchange;
+use super::context::Exchange;
 
 /// The outcome of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]

@@ -7,6 +7,7 @@ use fencepost_spec::rules::Rules;
 use fencepost_wire::{ApiVersionsAnswer, Endpoint};
 
 use super::case::{Case, Level, Requirement};
+use super::context::{RunConfig, Stop, rules_of};
 use super::error::SuiteError;
 use super::glob;
 use super::judge::Judge;
@@ -16,7 +17,6 @@ use super::prefix::fresh_prefix;
 use super::probe::{api_versions, lacks};
 use super::result::{CaseResult, Report, Verdict};
 use super::silence::{GIVEN_UP, Silence};
-use super::stage::{Setting, Stop, rules_of};
 use super::table::ours;
 use super::together::{self, Pace};
 use super::walk::{self, Walks};
@@ -120,7 +120,7 @@ pub(super) fn run_cases(
 ) -> Result<Report, SuiteError> {
     let bootstrap = bootstrap.into();
     let answer = api_versions(&bootstrap, options.timeout)?;
-    let setting = Setting {
+    let setting = RunConfig {
         bootstrap,
         timeout: options.timeout,
         case_limit: options.case_limit,
@@ -216,7 +216,7 @@ pub(super) fn matching(mut cases: Vec<Case>, globs: &[String]) -> Vec<Case> {
 
 fn one(
     case: Case,
-    setting: &Setting,
+    setting: &RunConfig,
     answer: &ApiVersionsAnswer,
     options: &Options,
     (time, silence): (Duration, &Silence),
@@ -267,7 +267,7 @@ fn one(
     }
 }
 
-fn reproduce(setting: &Setting, id: &str) -> String {
+fn reproduce(setting: &RunConfig, id: &str) -> String {
     match &setting.judge {
         Some(judge) => {
             let arguments = judge.arguments(setting.transaction_version, id);
@@ -294,11 +294,13 @@ fn judged(case: &Case, stop: Option<Stop>, known: Option<&str>) -> (Verdict, Str
                 format!("optional behaviour (MAY) differs: {found}"),
             ),
         },
-        (Some(Stop::Unread(unread)), known) => judged(case, Some(unread.judged()), known),
+        (Some(Stop::ResponseFailure(unread)), known) => {
+            judged(case, Some(unread.into_verdict()), known)
+        }
     }
 }
 
-fn summed(setting: &Setting, cases: Vec<CaseResult>, taken: Duration) -> Report {
+fn summed(setting: &RunConfig, cases: Vec<CaseResult>, taken: Duration) -> Report {
     let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
     let failed = count(Verdict::Fail) + count(Verdict::UnexpectedPass);
     Report {

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use super::stage::Stop;
+use super::context::Stop;
 
 /// The limit of consecutive timeouts, per concurrent case.
 const ENOUGH: usize = 3;
@@ -34,7 +34,7 @@ impl Silence {
     pub(super) fn heard(&self, stop: Option<&Stop>) {
         let is_silent = match stop {
             Some(Stop::Skip(_)) => return,
-            Some(Stop::Unread(unread)) => unread.is_silence(),
+            Some(Stop::ResponseFailure(unread)) => unread.is_unresponsive(),
             Some(Stop::Wrong(_) | Stop::Unclear(_)) | None => false,
         };
         // A late response does not revive an abandoned run.

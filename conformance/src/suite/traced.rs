@@ -10,10 +10,12 @@ use fencepost_spec::world::{Action, Seed};
 use fencepost_wire::Endpoint;
 
 use super::case::{Body, Case, Level, Need, Requirement, Script};
+use super::context::{Outcome, SendMode, TestContext};
 use super::error::SuiteError;
 use super::result::{CaseResult, Report};
 use super::runner::{self, Options};
-use super::stage::{Manner, Outcome, Stage};
+use super::steps::{compare, setup};
+use super::tour::drive;
 use super::tour::{Command, Place};
 
 /// Why a trace cannot be driven.
@@ -229,16 +231,16 @@ pub fn replay_on(
 
 impl Script for Vec<Command> {
     /// Runs the requests, then compares everything that can be read.
-    fn play(&self, stage: &mut Stage) -> Outcome {
-        stage.put(Manner::Once);
+    fn play(&self, s: &mut TestContext) -> Outcome {
+        s.set_mode(SendMode::Once);
         for command in self {
-            stage.drive(*command)?;
+            drive(s, *command)?;
         }
-        stage.put(Manner::Insisting);
-        stage.settle_if_busy()?;
+        s.set_mode(SendMode::Retrying);
+        setup::settle_if_busy(s)?;
         if self.contains(&Command::DeleteTopic) {
             return Ok(());
         }
-        stage.compare_all()
+        compare::all(s)
     }
 }

@@ -5,7 +5,9 @@ use fencepost_spec::types::*;
 use fencepost_storage::Random;
 
 use super::case::{Body, Case, Level, Need, Requirement};
-use super::stage::{Manner, Outcome, Stage};
+use super::context::{Outcome, SendMode, TestContext};
+use super::steps::{broker, compare, coordinator, setup};
+use super::tour::drive;
 use super::tour::{Command, Place};
 
 /// Requests of a walk, reads not counted: as many as the model's small offsets hold.
@@ -92,53 +94,53 @@ pub fn named(id: &str) -> Option<Case> {
 }
 
 /// Walks.
-fn play(stage: &mut Stage, seed: u64) -> Outcome {
+fn play(s: &mut TestContext, seed: u64) -> Outcome {
     let mut random = Random::new(seed);
-    stage.init()?;
-    let produces = match stage.is_tv2() && random.below(4) > 0 {
+    coordinator::init(s)?;
+    let produces = match s.features.is_tv2() && random.below(4) > 0 {
         true => TransactionVersion::Tv2,
         false => TransactionVersion::Tv1,
     };
-    let restarts = stage.restarts_at_once();
+    let restarts = broker::restarts_at_once(s);
     for step in 1..=LENGTH {
         if random.below(12) == 0 {
-            stage.switch();
+            s.producers.switch();
         }
         if restarts && random.below(RESTART_EVERY) == 0 {
             match random.below(3) {
-                0 => stage.restart_broker(false)?,
-                1 => stage.restart_broker(true)?,
-                _ => stage.fail_over()?,
+                0 => broker::restart(s, false)?,
+                1 => broker::restart(s, true)?,
+                _ => broker::fail_over(s)?,
             }
         }
         if random.below(3) > 0 {
-            stage.settle_if_busy()?;
+            setup::settle_if_busy(s)?;
         }
-        let command = choose(stage, produces, &mut random);
-        stage.put(Manner::Once);
-        stage.drive(command)?;
-        stage.put(Manner::Insisting);
+        let command = choose(s, produces, &mut random);
+        s.set_mode(SendMode::Once);
+        drive(s, command)?;
+        s.set_mode(SendMode::Retrying);
         if step % LOOK_EVERY == 0 {
             // A comparison takes several requests, so the state must not change between them.
-            stage.settle_if_busy()?;
-            stage.describe()?;
-            stage.read()?;
+            setup::settle_if_busy(s)?;
+            compare::transaction(s)?;
+            compare::log(s)?;
         }
     }
-    stage.settle_if_busy()?;
-    stage.compare_all()
+    setup::settle_if_busy(s)?;
+    compare::all(s)
 }
 
 /// A client sends one version of Produce; the model keeps separate verification state per version, and Kafka does not
 /// (docs/results/kafka-violations.md).
-fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> Command {
+fn choose(s: &TestContext, produces: TransactionVersion, random: &mut Random) -> Command {
     use TransactionVersion::{Tv1, Tv2};
-    let who = identity(stage, random);
+    let who = identity(s, random);
     let at = Place {
         who,
         partition: random.below(2) as u8,
     };
-    let tv2 = stage.takes_tv2();
+    let tv2 = s.features.accepts_tv2();
     let version = if tv2 && random.below(2) == 0 {
         Tv2
     } else {
@@ -156,12 +158,12 @@ fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> C
         28..34 => Command::Verify(at),
         34..40 if tv2 => Command::AddByBroker(at),
         34..60 => Command::End(version, result, who),
-        60..90 => Command::Produce(produces, at, sequence(stage, at, random)),
+        60..90 => Command::Produce(produces, at, sequence(s, at, random)),
         90..92 if produces == Tv1 => {
             // A plain batch of a later epoch would fence its own coordinator's markers permanently.
-            let who = stage.stored();
+            let who = s.stored();
             let at = Place { who, ..at };
-            Command::ProducePlain(at, sequence(stage, at, random))
+            Command::ProducePlain(at, sequence(s, at, random))
         }
         90..97 => Command::Stage(produces, who, None),
         _ => Command::FetchOffset,
@@ -169,25 +171,25 @@ fn choose(stage: &Stage, produces: TransactionVersion, random: &mut Random) -> C
 }
 
 /// Usually the stored producer ID and epoch, otherwise a neighbouring epoch or an unassigned ID.
-fn identity(stage: &Stage, random: &mut Random) -> Identity {
-    let me = stage.stored();
+fn identity(s: &TestContext, random: &mut Random) -> Identity {
+    let me = s.stored();
     let at = |by| {
         let epoch = me.producer_epoch.0.saturating_add(by).max(0);
         Identity::new(me.producer_id, ProducerEpoch(epoch))
     };
     match random.below(20) {
         0..14 => me,
-        14 | 15 => stage.me(),
+        14 | 15 => s.me(),
         16 => at(-1),
         17 | 18 => at(1),
-        _ => stage.stranger(),
+        _ => s.unassigned(),
     }
 }
 
 /// The next sequence most of the time, else a copy, a gap or the first one.
-fn sequence(stage: &Stage, at: Place, random: &mut Random) -> i32 {
-    let next = stage
-        .oracle()
+fn sequence(s: &TestContext, at: Place, random: &mut Random) -> i32 {
+    let next = s
+        .oracle
         .any_state()
         .and_then(|state| state.partitions[usize::from(at.partition)].producer(at.who.producer_id))
         .filter(|entry| entry.epoch == at.who.producer_epoch)

@@ -1,8 +1,8 @@
 //! Reports stay well-formed whatever text a broker returns.
 
 use super::*;
+use crate::suite::context::Exchange;
 use crate::suite::result::{CaseResult, Verdict};
-use crate::suite::stage::Exchange;
 
 fn case(id: &str, verdict: Verdict, reason: &str) -> CaseResult {
     CaseResult {

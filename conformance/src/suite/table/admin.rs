@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, setup};
 
 const KIP_664: &str = "KIP-664: describe and list transactions";
 const LIST: Need = api(66, "ListTransactions", 1);
@@ -16,14 +17,14 @@ pub(super) const CASES: &[Case] = &[
         KIP_664,
         "DescribeTransactions reports the state, producer and partitions in every phase.",
         |s| {
-            s.describe()?;
-            s.empty(0)?;
-            s.describe()?;
-            s.begin()?;
-            s.describe()?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.describe()
+            compare::transaction(s)?;
+            setup::empty(s, 0)?;
+            compare::transaction(s)?;
+            setup::begin(s)?;
+            compare::transaction(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::transaction(s)
         },
     )
     .at(Level::Admin),
@@ -40,11 +41,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_664,
         "DescribeProducers shows epoch, last sequence and the open transaction's first offset.",
         |s| {
-            s.ongoing(0)?;
-            s.describe_producers()?;
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.settle()?;
-            s.describe_producers()
+            setup::ongoing(s, 0)?;
+            compare::producers(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::producers(s)
         },
     )
     .at(Level::Admin),
@@ -55,11 +56,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_664,
         "ListTransactions filters by state; an unknown state matches nothing.",
         |s| {
-            s.ongoing(0)?;
-            s.list(&[], true, -1, "NONE [Ongoing]")?;
-            s.list(&["Ongoing"], true, -1, "NONE [Ongoing]")?;
-            s.list(&["Empty"], true, -1, "NONE []")?;
-            s.list(&["no-such-state"], true, -1, "NONE []")
+            setup::ongoing(s, 0)?;
+            compare::transactions(s, &[], true, -1, "NONE [Ongoing]")?;
+            compare::transactions(s, &["Ongoing"], true, -1, "NONE [Ongoing]")?;
+            compare::transactions(s, &["Empty"], true, -1, "NONE []")?;
+            compare::transactions(s, &["no-such-state"], true, -1, "NONE []")
         },
     )
     .at(Level::Admin),
@@ -70,9 +71,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_664,
         "ListTransactions filters by producer ID.",
         |s| {
-            s.ongoing(0)?;
-            s.list(&[], true, -1, "NONE [Ongoing]")?;
-            s.list(&[], false, -1, "NONE []")
+            setup::ongoing(s, 0)?;
+            compare::transactions(s, &[], true, -1, "NONE [Ongoing]")?;
+            compare::transactions(s, &[], false, -1, "NONE []")
         },
     )
     .at(Level::Admin),
@@ -83,11 +84,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-994: duration filter",
         "ListTransactions filters by how long a transaction has been open.",
         |s| {
-            s.ongoing(0)?;
+            setup::ongoing(s, 0)?;
             // Longer than 0 ms: the next millisecond of the broker's clock.
-            s.pass_time(Duration::from_millis(5))?;
-            s.list(&[], true, 0, "NONE [Ongoing]")?;
-            s.list(&[], true, 3_600_000, "NONE []")
+            setup::sleep(s, Duration::from_millis(5))?;
+            compare::transactions(s, &[], true, 0, "NONE [Ongoing]")?;
+            compare::transactions(s, &[], true, 3_600_000, "NONE []")
         },
     )
     .may()

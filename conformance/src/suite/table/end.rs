@@ -1,47 +1,48 @@
 //! EndTxn: the decision tables of v0 to v4 and of v5, cell by cell.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit, Outcome, Stage};
+use crate::suite::context::{Abort, Commit, Outcome, TestContext};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 use fencepost_spec::types::TransactionResult;
 
 const KIP_98: &str = "KIP-98: EndTxn";
 const KIP_890: &str = "KIP-890 part 2: EndTxn v5";
 
 /// Sends one result at each epoch around the stored one, the valid epoch last.
-fn every_epoch(s: &mut Stage, version: i16, verb: TransactionResult) -> Outcome {
+fn every_epoch(s: &mut TestContext, version: i16, verb: TransactionResult) -> Outcome {
     let stored = s.me().producer_epoch.0;
-    s.end(version, s.stranger(), verb)?;
-    s.end(version, s.at(stored + 1), verb)?;
+    coordinator::end(s, version, s.unassigned(), verb)?;
+    coordinator::end(s, version, s.at(stored + 1), verb)?;
     for epoch in 0..stored {
-        s.end(version, s.at(epoch), verb)?;
+        coordinator::end(s, version, s.at(epoch), verb)?;
     }
-    s.end(version, s.at(stored), verb)?;
-    s.settle()?;
-    s.describe()
+    coordinator::end(s, version, s.at(stored), verb)?;
+    setup::settle(s)?;
+    compare::transaction(s)
 }
 
 /// A transaction ended by `done`, then `verb` with every epoch around.
 fn complete(
-    s: &mut Stage,
+    s: &mut TestContext,
     version: i16,
     done: TransactionResult,
     verb: TransactionResult,
 ) -> Outcome {
-    s.complete(2, done, version)?;
+    setup::complete(s, 2, done, version)?;
     every_epoch(s, version, verb)?;
-    s.read()
+    compare::log(s)
 }
 
 /// A transaction ended by `done`; the same request again, then the other verb.
-fn again(s: &mut Stage, version: i16, done: TransactionResult) -> Outcome {
-    s.ongoing(2)?;
+fn again(s: &mut TestContext, version: i16, done: TransactionResult) -> Outcome {
+    setup::ongoing(s, 2)?;
     let before = s.me();
-    s.end(version, before, done)?;
-    s.settle()?;
-    s.end(version, before, done)?;
-    s.end(version, before, opposite(done))?;
-    s.settle()?;
-    s.read()
+    coordinator::end(s, version, before, done)?;
+    setup::settle(s)?;
+    coordinator::end(s, version, before, done)?;
+    coordinator::end(s, version, before, opposite(done))?;
+    setup::settle(s)?;
+    compare::log(s)
 }
 
 const fn opposite(result: TransactionResult) -> TransactionResult {
@@ -52,16 +53,16 @@ const fn opposite(result: TransactionResult) -> TransactionResult {
 }
 
 /// Sends requests while a commit or abort is pending.
-fn pending(s: &mut Stage, version: i16, done: TransactionResult) -> Outcome {
-    s.ongoing(2)?;
-    s.hold_markers()?;
+fn pending(s: &mut TestContext, version: i16, done: TransactionResult) -> Outcome {
+    setup::ongoing(s, 2)?;
+    partition::hold_markers(s)?;
     let before = s.me();
-    s.end(version, before, done)?;
+    coordinator::end(s, version, before, done)?;
     for verb in [Commit, Abort] {
         for epoch in [1, 2, 3] {
-            s.end(version, s.at(epoch), verb)?;
+            coordinator::end(s, version, s.at(epoch), verb)?;
         }
-        s.end(version, s.stranger(), verb)?;
+        coordinator::end(s, version, s.unassigned(), verb)?;
     }
     Ok(())
 }
@@ -76,7 +77,7 @@ pub(super) const CASES: &[Case] = &[
         &[END_4],
         KIP_98,
         "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
-        |s| s.end(4, s.stranger(), Commit),
+        |s| coordinator::end(s, 4, s.unassigned(), Commit),
     ),
     core(
         "end/02",
@@ -85,7 +86,7 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "A commit in state Empty returns INVALID_TXN_STATE.",
         |s| {
-            s.empty(2)?;
+            setup::empty(s, 2)?;
             every_epoch(s, 4, Commit)
         },
     ),
@@ -96,7 +97,7 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "An abort in state Empty returns INVALID_TXN_STATE.",
         |s| {
-            s.empty(2)?;
+            setup::empty(s, 2)?;
             every_epoch(s, 4, Abort)
         },
     ),
@@ -107,9 +108,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Only the current producer ID and epoch can commit; the epoch is not bumped.",
         |s| {
-            s.ongoing(2)?;
+            setup::ongoing(s, 2)?;
             every_epoch(s, 4, Commit)?;
-            s.read()
+            compare::log(s)
         },
     ),
     core(
@@ -119,9 +120,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Only the current producer ID and epoch can abort; the epoch is not bumped.",
         |s| {
-            s.ongoing(2)?;
+            setup::ongoing(s, 2)?;
             every_epoch(s, 4, Abort)?;
-            s.read()
+            compare::log(s)
         },
     ),
     core(
@@ -179,9 +180,9 @@ pub(super) const CASES: &[Case] = &[
         "KIP-588: PRODUCER_FENCED since v2",
         "A fenced producer gets INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED from v2.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             for version in 0..=4 {
-                s.end(version, s.at(0), Commit)?;
+                coordinator::end(s, version, s.at(0), Commit)?;
             }
             Ok(())
         },
@@ -192,7 +193,7 @@ pub(super) const CASES: &[Case] = &[
         &[END_5, TV1],
         KIP_890,
         "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
-        |s| s.end(5, s.stranger(), Abort),
+        |s| coordinator::end(s, 5, s.unassigned(), Abort),
     ),
     core(
         "end/14",
@@ -201,7 +202,7 @@ pub(super) const CASES: &[Case] = &[
         KIP_890,
         "A commit in state Empty returns INVALID_TXN_STATE.",
         |s| {
-            s.empty(2)?;
+            setup::empty(s, 2)?;
             every_epoch(s, 5, Commit)
         },
     ),
@@ -212,9 +213,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_890,
         "An abort in state Empty bumps the epoch, because the client cannot know whether a transaction began.",
         |s| {
-            s.empty(2)?;
+            setup::empty(s, 2)?;
             every_epoch(s, 5, Abort)?;
-            s.read()
+            compare::log(s)
         },
     ),
     core(
@@ -224,9 +225,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_890,
         "Only the current epoch commits; response and marker carry the bumped epoch.",
         |s| {
-            s.ongoing(2)?;
+            setup::ongoing(s, 2)?;
             every_epoch(s, 5, Commit)?;
-            s.read()
+            compare::log(s)
         },
     ),
     core(
@@ -236,9 +237,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_890,
         "Only the current epoch aborts; response and marker carry the bumped epoch.",
         |s| {
-            s.ongoing(2)?;
+            setup::ongoing(s, 2)?;
             every_epoch(s, 5, Abort)?;
-            s.read()
+            compare::log(s)
         },
     ),
     core(
@@ -297,12 +298,12 @@ pub(super) const CASES: &[Case] = &[
         KIP_890,
         "A retried abort of an empty transaction returns NONE without another epoch bump.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let before = s.me();
-            s.end(5, before, Abort)?;
-            s.settle()?;
-            s.end(5, before, Abort)?;
-            s.end(5, before, Commit)
+            coordinator::end(s, 5, before, Abort)?;
+            setup::settle(s)?;
+            coordinator::end(s, 5, before, Abort)?;
+            coordinator::end(s, 5, before, Commit)
         },
     ),
     core(
@@ -348,12 +349,12 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-6119: a timeout fences the producer",
         "After a transaction timeout, EndTxn v4 returns PRODUCER_FENCED.",
         |s| {
-            s.init_with_timeout(300)?;
-            s.begin()?;
-            s.await_time_out()?;
-            s.end(4, s.me(), Commit)?;
-            s.end(4, s.me(), Abort)?;
-            s.read()
+            coordinator::init_with_timeout(s, 300)?;
+            setup::begin(s)?;
+            setup::await_time_out(s)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            coordinator::end(s, 4, s.me(), Abort)?;
+            compare::log(s)
         },
     )
     .at(Level::Slow),
@@ -364,13 +365,13 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-19367: a timeout bumps the epoch once",
         "After a transaction timeout, EndTxn v5 treats an abort as a retry and rejects a commit.",
         |s| {
-            s.init_with_timeout(300)?;
-            s.begin()?;
-            s.await_time_out()?;
+            coordinator::init_with_timeout(s, 300)?;
+            setup::begin(s)?;
+            setup::await_time_out(s)?;
             let owner = s.me();
-            s.end(5, owner, Commit)?;
-            s.end(5, owner, Abort)?;
-            s.read()
+            coordinator::end(s, 5, owner, Commit)?;
+            coordinator::end(s, 5, owner, Abort)?;
+            compare::log(s)
         },
     )
     .at(Level::Slow),
@@ -381,12 +382,12 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "EndTxn with another transactional ID's producer ID returns INVALID_PRODUCER_ID_MAPPING and has no effect.",
         |s| {
-            s.ongoing(0)?;
+            setup::ongoing(s, 0)?;
             let other = s.me();
-            s.switch();
-            s.ongoing(0)?;
-            s.end(4, other, Commit)?;
-            s.read()
+            s.producers.switch();
+            setup::ongoing(s, 0)?;
+            coordinator::end(s, 4, other, Commit)?;
+            compare::log(s)
         },
     ),
 ];

@@ -1,7 +1,8 @@
 //! Epoch exhaustion.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, setup};
 
 const EXHAUSTED: i16 = i16::MAX - 1;
 const KIP_98: &str = "KIP-98: producer IDs rotate before their epochs run out";
@@ -10,30 +11,30 @@ pub(super) const CASES: &[Case] = &[
     core("epoch/01", "new-producer-id-after-32766", &[INIT_4], KIP_98,
         "Epochs 0 to 32766 are assigned once each, in order, followed by a new producer ID at epoch 0.",
         |s| {
-            s.empty(EXHAUSTED)?;
-            s.init().map(drop)
+            setup::empty(s, EXHAUSTED)?;
+            coordinator::init(s).map(drop)
         }).at(Level::Slow),
     core("epoch/02", "end-v5-at-32766-rotates", ONE_V5, "KAFKA-18660: the response carries the new producer ID",
         "EndTxn v5 at epoch 32766 writes markers at 32767 and returns a new producer ID at epoch 0, as does a retry.",
         |s| {
-            s.ongoing(EXHAUSTED)?;
+            setup::ongoing(s, EXHAUSTED)?;
             let before = s.me();
-            s.end(5, before, Commit)?;
-            s.settle()?;
-            s.end(5, before, Commit)?;
-            s.read()?;
-            s.begin()?;
-            s.end(5, s.me(), Abort)?;
-            s.settle()?;
-            s.read()
+            coordinator::end(s, 5, before, Commit)?;
+            setup::settle(s)?;
+            coordinator::end(s, 5, before, Commit)?;
+            compare::log(s)?;
+            setup::begin(s)?;
+            coordinator::end(s, 5, s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::log(s)
         }).at(Level::Slow),
     core("epoch/03", "fence-at-32766", ONE_TRANSACTION, "KAFKA-20090: fencing at the last epoch rotates the producer ID",
         "InitProducerId aborts a transaction that is open at epoch 32766 and returns a new producer ID.",
         |s| {
-            s.ongoing(EXHAUSTED)?;
-            s.init()?;
-            s.settle()?;
-            s.read()?;
-            s.init().map(drop)
+            setup::ongoing(s, EXHAUSTED)?;
+            coordinator::init(s)?;
+            setup::settle(s)?;
+            compare::log(s)?;
+            coordinator::init(s).map(drop)
         }).at(Level::Slow),
 ];

@@ -1,24 +1,27 @@
 //! Zombies: an older instance of an ID can do nothing once a newer one was given its epoch.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit, Outcome, Stage};
+use crate::suite::context::{Abort, Commit, Outcome, TestContext};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const KIP_98: &str = "KIP-98: zombie fencing";
 
 /// An instance with an open transaction is replaced; the producer ID and epoch of the zombie.
-fn replaced(s: &mut Stage) -> Result<fencepost_spec::types::Identity, crate::suite::stage::Stop> {
-    s.ongoing(0)?;
+fn replaced(
+    s: &mut TestContext,
+) -> Result<fencepost_spec::types::Identity, crate::suite::context::Stop> {
+    setup::ongoing(s, 0)?;
     let zombie = s.me();
-    s.init()?;
-    s.settle()?;
-    s.init()?;
+    coordinator::init(s)?;
+    setup::settle(s)?;
+    coordinator::init(s)?;
     Ok(zombie)
 }
 
-fn nothing_written(s: &mut Stage) -> Outcome {
-    s.settle()?;
-    s.describe()?;
-    s.read()
+fn nothing_written(s: &mut TestContext) -> Outcome {
+    setup::settle(s)?;
+    compare::transaction(s)?;
+    compare::log(s)
 }
 
 pub(super) const CASES: &[Case] = &[
@@ -30,7 +33,7 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's AddPartitionsToTxn returns PRODUCER_FENCED.",
         |s| {
             let zombie = replaced(s)?;
-            s.add(3, zombie)?;
+            coordinator::add(s, 3, zombie)?;
             nothing_written(s)
         },
     ),
@@ -42,7 +45,7 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's Produce v11 returns INVALID_PRODUCER_EPOCH and appends nothing.",
         |s| {
             let zombie = replaced(s)?;
-            s.produce(11, zombie, 1)?;
+            partition::produce(s, 11, zombie, 1)?;
             nothing_written(s)
         },
     ),
@@ -54,7 +57,7 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's commit returns PRODUCER_FENCED; its transaction stays aborted.",
         |s| {
             let zombie = replaced(s)?;
-            s.end(4, zombie, Commit)?;
+            coordinator::end(s, 4, zombie, Commit)?;
             nothing_written(s)
         },
     ),
@@ -66,7 +69,7 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's abort returns PRODUCER_FENCED.",
         |s| {
             let zombie = replaced(s)?;
-            s.end(4, zombie, Abort)?;
+            coordinator::end(s, 4, zombie, Abort)?;
             nothing_written(s)
         },
     ),
@@ -78,8 +81,8 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's EndTxn v5 is rejected after the newer instance began.",
         |s| {
             let zombie = replaced(s)?;
-            s.end(5, zombie, Commit)?;
-            s.end(5, zombie, Abort)?;
+            coordinator::end(s, 5, zombie, Commit)?;
+            coordinator::end(s, 5, zombie, Abort)?;
             nothing_written(s)
         },
     ),
@@ -91,11 +94,11 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's EndTxn does not touch the transaction of its successor.",
         |s| {
             let zombie = replaced(s)?;
-            s.begin()?;
+            setup::begin(s)?;
             let successor = s.me();
-            s.end(4, zombie, Commit)?;
-            s.end(4, zombie, Abort)?;
-            s.end(4, successor, Commit)?;
+            coordinator::end(s, 4, zombie, Commit)?;
+            coordinator::end(s, 4, zombie, Abort)?;
+            coordinator::end(s, 4, successor, Commit)?;
             nothing_written(s)
         },
     ),
@@ -107,11 +110,11 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's Produce does not join the transaction of its successor.",
         |s| {
             let zombie = replaced(s)?;
-            s.begin()?;
+            setup::begin(s)?;
             let successor = s.me();
-            s.produce(11, zombie, 1)?;
-            s.produce(11, successor, 1)?;
-            s.end(4, successor, Commit)?;
+            partition::produce(s, 11, zombie, 1)?;
+            partition::produce(s, 11, successor, 1)?;
+            coordinator::end(s, 4, successor, Commit)?;
             nothing_written(s)
         },
     ),
@@ -123,7 +126,7 @@ pub(super) const CASES: &[Case] = &[
         "A zombie cannot reinitialise with its old producer ID and epoch.",
         |s| {
             let zombie = replaced(s)?;
-            s.init_expecting(zombie)?;
+            coordinator::init_expecting(s, zombie)?;
             nothing_written(s)
         },
     ),
@@ -135,7 +138,7 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's Produce v12 neither appends nor adds the partition.",
         |s| {
             let zombie = replaced(s)?;
-            s.produce(12, zombie, 1)?;
+            partition::produce(s, 12, zombie, 1)?;
             nothing_written(s)
         },
     ),
@@ -147,8 +150,8 @@ pub(super) const CASES: &[Case] = &[
         "A zombie's Produce is also rejected by a partition without state for its producer ID.",
         |s| {
             let zombie = replaced(s)?;
-            s.partition = 1;
-            s.produce(11, zombie, 0)?;
+            s.topics.select(1);
+            partition::produce(s, 11, zombie, 0)?;
             nothing_written(s)
         },
     ),
@@ -159,11 +162,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "AddPartitionsToTxn, EndTxn and Produce reject an epoch that was never assigned.",
         |s| {
-            s.ongoing(1)?;
-            s.add(3, s.at(7))?;
-            s.end(4, s.at(7), Commit)?;
-            s.partition = 1;
-            s.produce(11, s.at(7), 0)?;
+            setup::ongoing(s, 1)?;
+            coordinator::add(s, 3, s.at(7))?;
+            coordinator::end(s, 4, s.at(7), Commit)?;
+            s.topics.select(1);
+            partition::produce(s, 11, s.at(7), 0)?;
             nothing_written(s)
         },
     ),
@@ -174,12 +177,12 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Fencing one transactional ID leaves another one's transaction alone.",
         |s| {
-            s.switch();
-            s.ongoing(0)?;
-            s.switch();
+            s.producers.switch();
+            setup::ongoing(s, 0)?;
+            s.producers.switch();
             replaced(s)?;
-            s.switch();
-            s.end(4, s.me(), Commit)?;
+            s.producers.switch();
+            coordinator::end(s, 4, s.me(), Commit)?;
             nothing_written(s)
         },
     ),
@@ -190,8 +193,8 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890 part 2: EndTxn v5",
         "EndTxn v4 does not bump the epoch, so a v5 abort from the previous instance is treated as a retry.",
         |s| {
-            s.complete(1, Abort, 4)?;
-            s.end(5, s.at(0), Abort)?;
+            setup::complete(s, 1, Abort, 4)?;
+            coordinator::end(s, 5, s.at(0), Abort)?;
             nothing_written(s)
         },
     ),

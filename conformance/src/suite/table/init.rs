@@ -3,7 +3,8 @@
 use fencepost_wire::{InitProducerId, Producer};
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const KIP_360: &str = "KIP-360: expected producer ID and epoch";
 
@@ -14,7 +15,7 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_4],
         "KIP-98: InitProducerId",
         "A new transactional ID gets a producer ID at epoch 0.",
-        |s| s.init().map(drop),
+        |s| coordinator::init(s).map(drop),
     ),
     core(
         "init/02",
@@ -22,7 +23,7 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_4],
         "KIP-98: InitProducerId",
         "Each InitProducerId for an idle transactional ID bumps the epoch by one.",
-        |s| s.empty(3),
+        |s| setup::empty(s, 3),
     ),
     core(
         "init/03",
@@ -31,8 +32,8 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: InitProducerId",
         "Without a transactional ID every request gets a new producer ID at epoch 0.",
         |s| {
-            s.init_idempotent()?;
-            s.init_idempotent().map(drop)
+            coordinator::init_idempotent(s)?;
+            coordinator::init_idempotent(s).map(drop)
         },
     ),
     core(
@@ -42,9 +43,9 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: InitProducerId",
         "Two transactional IDs never share a producer ID.",
         |s| {
-            s.init()?;
-            s.switch();
-            s.init().map(drop)
+            coordinator::init(s)?;
+            s.producers.switch();
+            coordinator::init(s).map(drop)
         },
     ),
     core(
@@ -54,8 +55,8 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "The current producer ID and epoch are accepted, and the epoch is bumped.",
         |s| {
-            s.empty(1)?;
-            s.init_expecting(s.me()).map(drop)
+            setup::empty(s, 1)?;
+            coordinator::init_expecting(s, s.me()).map(drop)
         },
     ),
     core(
@@ -65,11 +66,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "A retry after a lost response returns the same epoch.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let before = s.me();
-            s.init_expecting(before)?;
-            s.init_expecting(before)?;
-            s.init_expecting(before).map(drop)
+            coordinator::init_expecting(s, before)?;
+            coordinator::init_expecting(s, before)?;
+            coordinator::init_expecting(s, before).map(drop)
         },
     ),
     core(
@@ -79,8 +80,8 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "An older epoch returns PRODUCER_FENCED.",
         |s| {
-            s.empty(1)?;
-            s.init_expecting(s.at(0)).map(drop)
+            setup::empty(s, 1)?;
+            coordinator::init_expecting(s, s.at(0)).map(drop)
         },
     ),
     core(
@@ -90,8 +91,8 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "An epoch that was never assigned returns PRODUCER_FENCED.",
         |s| {
-            s.empty(1)?;
-            s.init_expecting(s.at(2)).map(drop)
+            setup::empty(s, 1)?;
+            coordinator::init_expecting(s, s.at(2)).map(drop)
         },
     ),
     core(
@@ -101,8 +102,8 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "Another producer ID returns PRODUCER_FENCED.",
         |s| {
-            s.empty(1)?;
-            s.init_expecting(s.stranger()).map(drop)
+            setup::empty(s, 1)?;
+            coordinator::init_expecting(s, s.unassigned()).map(drop)
         },
     ),
     core(
@@ -112,11 +113,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "After an InitProducerId without an expected epoch, a retry with the older epoch returns PRODUCER_FENCED.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let before = s.me();
-            s.init_expecting(before)?;
-            s.init()?;
-            s.init_expecting(before).map(drop)
+            coordinator::init_expecting(s, before)?;
+            coordinator::init(s)?;
+            coordinator::init_expecting(s, before).map(drop)
         },
     ),
     core(
@@ -126,8 +127,8 @@ pub(super) const CASES: &[Case] = &[
         "KIP-588: PRODUCER_FENCED since v4",
         "Below v4 a fenced producer gets INVALID_PRODUCER_EPOCH.",
         |s| {
-            s.empty(1)?;
-            s.init_version(3, Some(s.at(0))).map(drop)
+            setup::empty(s, 1)?;
+            coordinator::init_version(s, 3, Some(s.at(0))).map(drop)
         },
     ),
     core(
@@ -138,12 +139,12 @@ pub(super) const CASES: &[Case] = &[
         "InitProducerId aborts an open transaction with a bumped epoch, returns CONCURRENT_TRANSACTIONS until the abort \
          completes, and then the next epoch.",
         |s| {
-            s.ongoing(1)?;
-            s.init()?;
-            s.settle()?;
-            s.read()?;
-            s.init()?;
-            s.describe()
+            setup::ongoing(s, 1)?;
+            coordinator::init(s)?;
+            setup::settle(s)?;
+            compare::log(s)?;
+            coordinator::init(s)?;
+            compare::transaction(s)
         },
     ),
     core(
@@ -153,11 +154,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "Another producer ID does not abort an open transaction.",
         |s| {
-            s.ongoing(1)?;
-            s.init_expecting(s.stranger())?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            setup::ongoing(s, 1)?;
+            coordinator::init_expecting(s, s.unassigned())?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     ),
     core(
@@ -167,11 +168,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-360, KAFKA-19367",
         "With the current producer ID and epoch, the open transaction is aborted and a retry succeeds.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             let before = s.me();
-            s.init_expecting(before)?;
-            s.settle()?;
-            s.init_expecting(before).map(drop)
+            coordinator::init_expecting(s, before)?;
+            setup::settle(s)?;
+            coordinator::init_expecting(s, before).map(drop)
         },
     ),
     core(
@@ -181,11 +182,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: InitProducerId",
         "After a commit the epoch is bumped; older and newer epochs are fenced.",
         |s| {
-            s.complete(1, Commit, 4)?;
-            s.init_expecting(s.at(0))?;
-            s.init_expecting(s.at(2))?;
-            s.init_expecting(s.me())?;
-            s.init().map(drop)
+            setup::complete(s, 1, Commit, 4)?;
+            coordinator::init_expecting(s, s.at(0))?;
+            coordinator::init_expecting(s, s.at(2))?;
+            coordinator::init_expecting(s, s.me())?;
+            coordinator::init(s).map(drop)
         },
     ),
     core(
@@ -195,11 +196,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: InitProducerId",
         "After an abort the epoch is bumped; older and newer epochs are fenced.",
         |s| {
-            s.complete(1, Abort, 4)?;
-            s.init_expecting(s.at(0))?;
-            s.init_expecting(s.at(2))?;
-            s.init_expecting(s.me())?;
-            s.init().map(drop)
+            setup::complete(s, 1, Abort, 4)?;
+            coordinator::init_expecting(s, s.at(0))?;
+            coordinator::init_expecting(s, s.at(2))?;
+            coordinator::init_expecting(s, s.me())?;
+            coordinator::init(s).map(drop)
         },
     ),
     core(
@@ -209,12 +210,12 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890: the bump at EndTxn; KIP-360",
         "After EndTxn v5, the previous epoch is treated as a retry and is not bumped again.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             let before = s.me();
-            s.end(5, before, Commit)?;
-            s.settle()?;
-            s.init_expecting(before)?;
-            s.init().map(drop)
+            coordinator::end(s, 5, before, Commit)?;
+            setup::settle(s)?;
+            coordinator::init_expecting(s, before)?;
+            coordinator::init(s).map(drop)
         },
     ),
     core(
@@ -223,7 +224,9 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_4],
         "KIP-98: InitProducerId",
         "An empty transactional ID is invalid.",
-        |s| s.init_refused(InitProducerId::plain(""), &["INVALID_REQUEST"], "KIP-98"),
+        |s| {
+            coordinator::init_rejected(s, InitProducerId::plain(""), &["INVALID_REQUEST"], "KIP-98")
+        },
     ),
     core(
         "init/19",
@@ -233,7 +236,7 @@ pub(super) const CASES: &[Case] = &[
         "A timeout of 0, below 0 or above the broker's limit returns INVALID_TRANSACTION_TIMEOUT.",
         |s| {
             for timeout_ms in [0, -1, i32::MAX] {
-                s.init_with_timeout(timeout_ms)?;
+                coordinator::init_with_timeout(s, timeout_ms)?;
             }
             Ok(())
         },
@@ -247,7 +250,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             for expected in [Producer { id: 5, epoch: -1 }, Producer { id: -1, epoch: 5 }] {
                 let request = InitProducerId::plain("fencepost-refused").expecting(expected);
-                s.init_refused(request, &["INVALID_REQUEST"], KIP_360)?;
+                coordinator::init_rejected(s, request, &["INVALID_REQUEST"], KIP_360)?;
             }
             Ok(())
         },
@@ -259,12 +262,12 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98; observed on Kafka 4.4.0",
         "While a commit or abort is pending, every InitProducerId returns CONCURRENT_TRANSACTIONS.",
         |s| {
-            s.ongoing(1)?;
-            s.hold_markers()?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.init()?;
-            s.init_expecting(s.at(0))?;
-            s.init_expecting(s.stranger()).map(drop)
+            setup::ongoing(s, 1)?;
+            partition::hold_markers(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            coordinator::init(s)?;
+            coordinator::init_expecting(s, s.at(0))?;
+            coordinator::init_expecting(s, s.unassigned()).map(drop)
         },
     )
     .at(Level::Fault),
@@ -275,14 +278,14 @@ pub(super) const CASES: &[Case] = &[
         KIP_360,
         "Expecting another transactional ID's producer ID returns PRODUCER_FENCED and does not affect that producer.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let other = s.me();
-            s.switch();
-            s.empty(1)?;
-            s.init_expecting(other)?;
-            s.init_expecting(s.me())?;
-            s.switch();
-            s.init_expecting(other).map(drop)
+            s.producers.switch();
+            setup::empty(s, 1)?;
+            coordinator::init_expecting(s, other)?;
+            coordinator::init_expecting(s, s.me())?;
+            s.producers.switch();
+            coordinator::init_expecting(s, other).map(drop)
         },
     ),
 ];

@@ -1,8 +1,9 @@
 //! Cases that pause or restart the broker. They run last, because a reload changes the coordinator epoch.
 
 use super::*;
+use crate::suite::context::{Abort, Commit};
 use crate::suite::judge::Configuration;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::steps::{broker, compare, coordinator, partition, setup};
 use fencepost_spec::types::TransactionResult;
 
 const HALTED: &[Need] = &[
@@ -42,31 +43,31 @@ const RESTARTED_V5: &[Need] = &[
 ];
 
 /// Sends requests while a marker is blocked, then completes the transaction and retries EndTxn.
-fn over_halted(s: &mut Stage, version: i16, done: TransactionResult) -> Outcome {
-    s.ongoing(1)?;
-    s.hold_leader()?;
+fn over_halted(s: &mut TestContext, version: i16, done: TransactionResult) -> Outcome {
+    setup::ongoing(s, 1)?;
+    broker::hold_leader(s)?;
     let before = s.me();
-    s.end(version, before, done)?;
+    coordinator::end(s, version, before, done)?;
     for verb in [Commit, Abort] {
         for epoch in 0..=3 {
-            s.end(version, s.at(epoch), verb)?;
+            coordinator::end(s, version, s.at(epoch), verb)?;
         }
-        s.end(version, s.stranger(), verb)?;
+        coordinator::end(s, version, s.unassigned(), verb)?;
     }
-    s.init()?;
-    s.init_expecting(before)?;
-    for who in [s.me(), before, s.stranger()] {
-        s.add(3, who)?;
-        s.add_offsets(3, who)?;
-        s.verify(4, who)?;
-        s.add_by_broker(4, who)?;
+    coordinator::init(s)?;
+    coordinator::init_expecting(s, before)?;
+    for who in [s.me(), before, s.unassigned()] {
+        coordinator::add(s, 3, who)?;
+        coordinator::add_offsets(s, 3, who)?;
+        coordinator::verify(s, 4, who)?;
+        coordinator::add_by_broker(s, 4, who)?;
     }
-    s.describe()?;
-    s.let_go()?;
-    s.settle()?;
-    s.compare_all()?;
-    s.partition = 0;
-    s.end(version, before, done)
+    compare::transaction(s)?;
+    broker::resume(s)?;
+    setup::settle(s)?;
+    compare::all(s)?;
+    s.topics.select(0);
+    coordinator::end(s, version, before, done)
 }
 
 pub(in crate::suite) const CASES: &[Case] = &[
@@ -113,15 +114,15 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "KIP-98: the coordinator loads its log",
         "An open transaction survives a broker crash and commits.",
         |s| {
-            s.ongoing(1)?;
-            s.restart_broker(false)?;
-            s.describe()?;
-            s.verify(4, s.me())?;
-            s.produce(11, s.me(), 1)?;
-            s.add(3, s.me())?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            setup::ongoing(s, 1)?;
+            broker::restart(s, false)?;
+            compare::transaction(s)?;
+            coordinator::verify(s, 4, s.me())?;
+            partition::produce(s, 11, s.me(), 1)?;
+            coordinator::add(s, 3, s.me())?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     )
     .at(Level::Fault),
@@ -132,14 +133,14 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "KIP-890 part 2: the epoch identifies a retry",
         "A commit that is retried after a broker crash returns NONE.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             let before = s.me();
-            s.end(5, before, Commit)?;
-            s.settle()?;
-            s.restart_broker(false)?;
-            s.end(5, before, Commit)?;
-            s.end(5, before, Abort)?;
-            s.compare_all()
+            coordinator::end(s, 5, before, Commit)?;
+            setup::settle(s)?;
+            broker::restart(s, false)?;
+            coordinator::end(s, 5, before, Commit)?;
+            coordinator::end(s, 5, before, Abort)?;
+            compare::all(s)
         },
     )
     .at(Level::Fault),
@@ -150,13 +151,13 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "observed on Kafka 4.4.0; KAFKA-20357 is later",
         "An InitProducerId retry with the previous epoch is recognised, but fenced after a reload: the log does not store that epoch.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let before = s.me();
-            s.init_expecting(before)?;
-            s.init_expecting(before)?;
-            s.restart_broker(true)?;
-            s.init_expecting(before)?;
-            s.describe()
+            coordinator::init_expecting(s, before)?;
+            coordinator::init_expecting(s, before)?;
+            broker::restart(s, true)?;
+            coordinator::init_expecting(s, before)?;
+            compare::transaction(s)
         },
     )
     .at(Level::Fault),
@@ -167,17 +168,17 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "KIP-98: producer state and aborted index are rebuilt",
         "Records, the last stable offset and the aborted transactions are unchanged after a broker crash.",
         |s| {
-            s.complete(1, Commit, 4)?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 1)?;
-            s.end(4, s.me(), Abort)?;
-            s.settle()?;
-            s.switch();
-            s.ongoing(0)?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.restart_broker(false)?;
-            s.compare_all()
+            setup::complete(s, 1, Commit, 4)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 1)?;
+            coordinator::end(s, 4, s.me(), Abort)?;
+            setup::settle(s)?;
+            s.producers.switch();
+            setup::ongoing(s, 0)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            broker::restart(s, false)?;
+            compare::all(s)
         },
     )
     .at(Level::Fault),
@@ -188,13 +189,13 @@ pub(in crate::suite) const CASES: &[Case] = &[
         "KIP-98: producer state is rebuilt from the log",
         "After a broker crash, a retry of the last batch is deduplicated and the next batch is accepted.",
         |s| {
-            s.ongoing(1)?;
-            s.produce(11, s.me(), 1)?;
-            s.restart_broker(false)?;
+            setup::ongoing(s, 1)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            broker::restart(s, false)?;
             for sequence in [1, 3, 2] {
-                s.produce(11, s.me(), sequence)?;
+                partition::produce(s, 11, s.me(), sequence)?;
             }
-            s.read()
+            compare::log(s)
         },
     )
     .at(Level::Fault),

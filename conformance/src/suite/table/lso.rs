@@ -1,7 +1,8 @@
 //! The last stable offset.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const KIP_98: &str = "KIP-98: last stable offset";
 
@@ -12,7 +13,7 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_4],
         KIP_98,
         "An empty partition has high watermark 0 and last stable offset 0.",
-        |s| s.read(),
+        |s| compare::log(s),
     ),
     core(
         "lso/02",
@@ -21,11 +22,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "A transaction without a record in the partition does not hold the last stable offset.",
         |s| {
-            let plain = s.init_idempotent()?;
-            s.empty(0)?;
-            s.add(3, s.me())?;
-            s.produce_plain(11, plain, 0)?;
-            s.read()
+            let plain = coordinator::init_idempotent(s)?;
+            setup::empty(s, 0)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce_plain(s, 11, plain, 0)?;
+            compare::log(s)
         },
     ),
     core(
@@ -35,10 +36,10 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "The first record of an open transaction holds the last stable offset.",
         |s| {
-            s.ongoing(0)?;
-            s.read()?;
-            s.produce(11, s.me(), 1)?;
-            s.read()
+            setup::ongoing(s, 0)?;
+            compare::log(s)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            compare::log(s)
         },
     ),
     core(
@@ -48,18 +49,18 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "The older of two open transactions holds the last stable offset, then the newer one.",
         |s| {
-            s.ongoing(0)?;
-            s.switch();
-            s.ongoing(0)?;
-            s.read()?;
-            s.switch();
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.read()?;
-            s.switch();
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            setup::ongoing(s, 0)?;
+            s.producers.switch();
+            setup::ongoing(s, 0)?;
+            compare::log(s)?;
+            s.producers.switch();
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)?;
+            s.producers.switch();
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     ),
     core(
@@ -69,8 +70,8 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "An abort releases the last stable offset as a commit does.",
         |s| {
-            s.complete(0, Abort, 4)?;
-            s.read()
+            setup::complete(s, 0, Abort, 4)?;
+            compare::log(s)
         },
     ),
     core(
@@ -80,11 +81,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890 part 1: verification",
         "A batch that fails transaction verification leaves no open transaction.",
         |s| {
-            let plain = s.init_idempotent()?;
-            s.empty(0)?;
-            s.produce(11, s.me(), 0)?;
-            s.produce_plain(11, plain, 0)?;
-            s.read()
+            let plain = coordinator::init_idempotent(s)?;
+            setup::empty(s, 0)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            partition::produce_plain(s, 11, plain, 0)?;
+            compare::log(s)
         },
     ),
     core(
@@ -94,14 +95,14 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "An open transaction holds only the partitions that it wrote to.",
         |s| {
-            let plain = s.init_idempotent()?;
-            s.ongoing(0)?;
-            s.partition = 1;
-            s.add(3, s.me())?;
-            s.produce_plain(11, plain, 0)?;
-            s.read()?;
-            s.partition = 0;
-            s.read()
+            let plain = coordinator::init_idempotent(s)?;
+            setup::ongoing(s, 0)?;
+            s.topics.select(1);
+            coordinator::add(s, 3, s.me())?;
+            partition::produce_plain(s, 11, plain, 0)?;
+            compare::log(s)?;
+            s.topics.select(0);
+            compare::log(s)
         },
     ),
     core(
@@ -111,11 +112,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "InitProducerId from a new instance releases the last stable offset that the old one held.",
         |s| {
-            s.ongoing(0)?;
-            s.read()?;
-            s.init()?;
-            s.settle()?;
-            s.read()
+            setup::ongoing(s, 0)?;
+            compare::log(s)?;
+            coordinator::init(s)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     ),
 ];

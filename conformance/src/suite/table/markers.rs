@@ -4,39 +4,44 @@
 //! no further than the coordinator's own abort will: nothing of them outlives the case.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit, MarkerForm, Outcome, Stage};
+use crate::suite::context::{Abort, Commit, Outcome, TestContext};
+use crate::suite::steps::{
+    compare,
+    partition::{self, MarkerForm},
+    setup,
+};
 
 const KIP_98: &str = "KIP-98: WriteTxnMarkers";
 const KIP_1228: &str = "KIP-1228: WriteTxnMarkers v2";
 
 /// A marker at `epoch` over a transaction that is open at epoch 3.
-fn over_open(s: &mut Stage, form: MarkerForm, epoch: i16) -> Outcome {
-    s.ongoing(3)?;
-    s.marker(form, s.at(epoch), Abort, 0)?;
-    s.describe_producers()?;
-    s.read()
+fn over_open(s: &mut TestContext, form: MarkerForm, epoch: i16) -> Outcome {
+    setup::ongoing(s, 3)?;
+    partition::marker(s, form, s.at(epoch), Abort, 0)?;
+    compare::producers(s)?;
+    compare::log(s)
 }
 
 /// Markers where nothing is open any more: below, equal, above, again, below.
-fn over_closed(s: &mut Stage, form: MarkerForm) -> Outcome {
-    s.ongoing(3)?;
-    s.marker(MarkerForm::V1, s.me(), Abort, 0)?;
+fn over_closed(s: &mut TestContext, form: MarkerForm) -> Outcome {
+    setup::ongoing(s, 3)?;
+    partition::marker(s, MarkerForm::V1, s.me(), Abort, 0)?;
     for epoch in [2, 3, 4, 4, 3] {
-        s.marker(form, s.at(epoch), Abort, 0)?;
+        partition::marker(s, form, s.at(epoch), Abort, 0)?;
     }
-    s.read()
+    compare::log(s)
 }
 
 /// An older coordinator's marker after a newer one's.
-fn older_coordinator(s: &mut Stage, form: MarkerForm) -> Outcome {
-    s.ongoing(3)?;
-    s.marker(MarkerForm::V1, s.me(), Abort, 5)?;
-    s.marker(form, s.at(4), Abort, 4)?;
-    s.marker(form, s.at(4), Abort, 5)?;
-    s.marker(form, s.at(5), Abort, 6)?;
-    s.marker(form, s.at(6), Abort, 5)?;
-    s.marker(form, s.at(2), Abort, 1)?;
-    s.read()
+fn older_coordinator(s: &mut TestContext, form: MarkerForm) -> Outcome {
+    setup::ongoing(s, 3)?;
+    partition::marker(s, MarkerForm::V1, s.me(), Abort, 5)?;
+    partition::marker(s, form, s.at(4), Abort, 4)?;
+    partition::marker(s, form, s.at(4), Abort, 5)?;
+    partition::marker(s, form, s.at(5), Abort, 6)?;
+    partition::marker(s, form, s.at(6), Abort, 5)?;
+    partition::marker(s, form, s.at(2), Abort, 1)?;
+    compare::log(s)
 }
 
 const V1: &[Need] = &[INIT_4, ADD_3, PRODUCE_11, MARKERS_1];
@@ -132,9 +137,9 @@ pub(super) const CASES: &[Case] = &[
         OBSERVED,
         "A marker for a producer ID that the partition does not know is appended.",
         |s| {
-            s.empty(0)?;
-            s.marker(MarkerForm::V1, s.me(), Commit, 0)?;
-            s.read()
+            setup::empty(s, 0)?;
+            partition::marker(s, MarkerForm::V1, s.me(), Commit, 0)?;
+            compare::log(s)
         },
     )
     .should()
@@ -146,10 +151,10 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98, KIP-890",
         "After a marker at a higher epoch the older epoch's Produce returns INVALID_PRODUCER_EPOCH.",
         |s| {
-            s.ongoing(3)?;
-            s.marker(MarkerForm::V1, s.at(4), Abort, 0)?;
-            s.produce(11, s.at(3), 1)?;
-            s.read()
+            setup::ongoing(s, 3)?;
+            partition::marker(s, MarkerForm::V1, s.at(4), Abort, 0)?;
+            partition::produce(s, 11, s.at(3), 1)?;
+            compare::log(s)
         },
     ),
     core(
@@ -159,9 +164,9 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "A COMMIT marker alone makes the records visible.",
         |s| {
-            s.ongoing(3)?;
-            s.marker(MarkerForm::V1, s.me(), Commit, 0)?;
-            s.read()
+            setup::ongoing(s, 3)?;
+            partition::marker(s, MarkerForm::V1, s.me(), Commit, 0)?;
+            compare::log(s)
         },
     ),
     core(
@@ -171,11 +176,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: epoch 32767 is reserved for fencing and markers",
         "A marker at epoch 32767 is accepted, also when retried; lower epochs are then rejected.",
         |s| {
-            s.ongoing(3)?;
-            s.marker(MarkerForm::V1, s.at(i16::MAX), Abort, 0)?;
-            s.marker(MarkerForm::V1, s.at(i16::MAX), Abort, 0)?;
-            s.marker(MarkerForm::V1, s.at(i16::MAX - 1), Abort, 0)?;
-            s.read()
+            setup::ongoing(s, 3)?;
+            partition::marker(s, MarkerForm::V1, s.at(i16::MAX), Abort, 0)?;
+            partition::marker(s, MarkerForm::V1, s.at(i16::MAX), Abort, 0)?;
+            partition::marker(s, MarkerForm::V1, s.at(i16::MAX - 1), Abort, 0)?;
+            compare::log(s)
         },
     )
     .at(Level::Fault),
@@ -186,13 +191,13 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "A marker affects only its own partition.",
         |s| {
-            s.ongoing(3)?;
-            s.partition = 1;
-            s.begin()?;
-            s.marker(MarkerForm::V1, s.at(4), Abort, 0)?;
-            s.read()?;
-            s.partition = 0;
-            s.read()
+            setup::ongoing(s, 3)?;
+            s.topics.select(1);
+            setup::begin(s)?;
+            partition::marker(s, MarkerForm::V1, s.at(4), Abort, 0)?;
+            compare::log(s)?;
+            s.topics.select(0);
+            compare::log(s)
         },
     ),
 ];

@@ -17,7 +17,7 @@ mod two_phase;
 mod visible;
 
 use super::case::{Body, Case, Level, Need, Requirement};
-use super::stage::{Outcome, Stage};
+use super::context::{Outcome, TestContext};
 
 /// Every case, in the order of the areas and of the IDs.
 #[must_use]
@@ -47,7 +47,7 @@ const fn core(
     needs: &'static [Need],
     source: &'static str,
     title: &'static str,
-    body: fn(&mut Stage) -> Outcome,
+    body: fn(&mut TestContext) -> Outcome,
 ) -> Case {
     Case {
         id,

@@ -4,24 +4,25 @@ use fencepost_spec::types::TransactionResult;
 use fencepost_wire::GroupMember;
 
 use super::*;
-use crate::suite::stage::{Abort, Commit, Outcome, Stage};
+use crate::suite::context::{Abort, Commit, Outcome, TestContext};
+use crate::suite::steps::{compare, coordinator, group, setup};
 
 const KIP_447: &str = "KIP-447: group metadata in TxnOffsetCommit";
 
 /// Checks stable and plain OffsetFetch while a transaction replaces a committed offset.
-fn staged_then(s: &mut Stage, result: TransactionResult) -> Outcome {
-    s.empty(1)?;
-    s.commit_plainly(3)?;
-    s.add_offsets(3, s.me())?;
-    s.fetch_offset(true)?;
-    s.stage_offset(3, s.me(), 7)?;
-    s.fetch_offset(true)?;
-    s.fetch_offset(false)?;
-    s.stage_offset(3, s.me(), 8)?;
-    s.end(s.end_version(), s.me(), result)?;
-    s.settle()?;
-    s.fetch_offset(true)?;
-    s.fetch_offset(false)
+fn staged_then(s: &mut TestContext, result: TransactionResult) -> Outcome {
+    setup::empty(s, 1)?;
+    group::offset_commit(s, 3)?;
+    coordinator::add_offsets(s, 3, s.me())?;
+    group::fetch_offset(s, true)?;
+    group::txn_offset_commit(s, 3, s.me(), 7)?;
+    group::fetch_offset(s, true)?;
+    group::fetch_offset(s, false)?;
+    group::txn_offset_commit(s, 3, s.me(), 8)?;
+    coordinator::end(s, s.features.end_version(), s.me(), result)?;
+    setup::settle(s)?;
+    group::fetch_offset(s, true)?;
+    group::fetch_offset(s, false)
 }
 
 fn member(generation_id: i32, member_id: &str, instance_id: Option<&str>) -> GroupMember {
@@ -33,30 +34,30 @@ fn member(generation_id: i32, member_id: &str, instance_id: Option<&str>) -> Gro
 }
 
 /// Right and wrong generations of the only member.
-fn generations(s: &mut Stage, version: i16) -> Outcome {
-    s.empty(1)?;
-    s.add_offsets(3, s.me())?;
-    let generation = s.join()?;
-    s.stage_offset_in(version, s.me(), 7, generation)?;
-    s.stage_offset_in(version, s.me(), 8, generation.wrapping_sub(1))?;
-    s.stage_offset_in(version, s.me(), 9, generation.wrapping_add(1))?;
-    s.end(s.end_version(), s.me(), Commit)?;
-    s.settle()?;
-    s.fetch_offset(true)
+fn generations(s: &mut TestContext, version: i16) -> Outcome {
+    setup::empty(s, 1)?;
+    coordinator::add_offsets(s, 3, s.me())?;
+    let generation = group::join(s)?;
+    group::txn_offset_commit_in(s, version, s.me(), 7, generation)?;
+    group::txn_offset_commit_in(s, version, s.me(), 8, generation.wrapping_sub(1))?;
+    group::txn_offset_commit_in(s, version, s.me(), 9, generation.wrapping_add(1))?;
+    coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+    setup::settle(s)?;
+    group::fetch_offset(s, true)
 }
 
 /// Wrong and right producer identities.
-fn identities(s: &mut Stage, version: i16) -> Outcome {
-    s.empty(1)?;
-    s.add_offsets(3, s.me())?;
-    s.stage_offset(version, s.at(0), 5)?;
-    s.stage_offset(version, s.at(2), 5)?;
-    s.stage_offset(version, s.stranger(), 5)?;
-    s.stage_offset(version, s.me(), 7)?;
-    s.stage_offset(version, s.at(0), 6)?;
-    s.end(s.end_version(), s.me(), Commit)?;
-    s.settle()?;
-    s.fetch_offset(true)
+fn identities(s: &mut TestContext, version: i16) -> Outcome {
+    setup::empty(s, 1)?;
+    coordinator::add_offsets(s, 3, s.me())?;
+    group::txn_offset_commit(s, version, s.at(0), 5)?;
+    group::txn_offset_commit(s, version, s.at(2), 5)?;
+    group::txn_offset_commit(s, version, s.unassigned(), 5)?;
+    group::txn_offset_commit(s, version, s.me(), 7)?;
+    group::txn_offset_commit(s, version, s.at(0), 6)?;
+    coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+    setup::settle(s)?;
+    group::fetch_offset(s, true)
 }
 
 const CLASSIC: &[Need] = &[INIT_4, OFFSETS_3, STAGE_3, END_4];
@@ -86,10 +87,10 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890 part 1: verification",
         "Without AddOffsetsToTxn a TxnOffsetCommit below v4 returns INVALID_TXN_STATE and stores no offset.",
         |s| {
-            s.empty(1)?;
-            s.commit_plainly(3)?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.fetch_offset(true)
+            setup::empty(s, 1)?;
+            group::offset_commit(s, 3)?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            group::fetch_offset(s, true)
         },
     ),
     core(
@@ -99,10 +100,10 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890 part 1: verification",
         "Without AddOffsetsToTxn a TxnOffsetCommit v4 returns TRANSACTION_ABORTABLE and stores no offset.",
         |s| {
-            s.empty(1)?;
-            s.commit_plainly(3)?;
-            s.stage_offset(4, s.me(), 7)?;
-            s.fetch_offset(true)
+            setup::empty(s, 1)?;
+            group::offset_commit(s, 3)?;
+            group::txn_offset_commit(s, 4, s.me(), 7)?;
+            group::fetch_offset(s, true)
         },
     ),
     core(
@@ -112,14 +113,14 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890 part 2: implicit add",
         "TxnOffsetCommit v5 begins the transaction and stores a pending offset.",
         |s| {
-            s.empty(1)?;
-            s.commit_plainly(3)?;
-            s.stage_offset(5, s.me(), 7)?;
-            s.describe()?;
-            s.fetch_offset(true)?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(true)
+            setup::empty(s, 1)?;
+            group::offset_commit(s, 3)?;
+            group::txn_offset_commit(s, 5, s.me(), 7)?;
+            compare::transaction(s)?;
+            group::fetch_offset(s, true)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, true)
         },
     ),
     core(
@@ -161,13 +162,13 @@ pub(super) const CASES: &[Case] = &[
         "KIP-447: v0 to v2 carry no group metadata",
         "A commit without group metadata is accepted although the group has members.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
-            s.join()?;
-            s.stage_offset(0, s.me(), 7)?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(false)
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::join(s)?;
+            group::txn_offset_commit(s, 0, s.me(), 7)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, false)
         },
     ),
     core(
@@ -177,22 +178,24 @@ pub(super) const CASES: &[Case] = &[
         KIP_447,
         "An unknown or empty member ID returns UNKNOWN_MEMBER_ID.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
-            let generation = i32::from(s.join()?);
-            s.stage_refused(
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            let generation = i32::from(group::join(s)?);
+            group::txn_offset_commit_rejected(
+                s,
                 3,
                 member(generation, "nobody", None),
                 &["UNKNOWN_MEMBER_ID"],
                 KIP_447,
             )?;
-            s.stage_refused(
+            group::txn_offset_commit_rejected(
+                s,
                 3,
                 member(generation, "", None),
                 &["UNKNOWN_MEMBER_ID"],
                 KIP_447,
             )?;
-            s.fetch_offset(true)
+            group::fetch_offset(s, true)
         },
     ),
     core(
@@ -202,11 +205,17 @@ pub(super) const CASES: &[Case] = &[
         "KIP-345, KIP-447",
         "A static member that the group does not know returns UNKNOWN_MEMBER_ID.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
-            let generation = i32::from(s.join()?);
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            let generation = i32::from(group::join(s)?);
             let nobody = member(generation, "nobody", Some("nobody"));
-            s.stage_refused(3, nobody, &["UNKNOWN_MEMBER_ID"], "KIP-345, KIP-447")
+            group::txn_offset_commit_rejected(
+                s,
+                3,
+                nobody,
+                &["UNKNOWN_MEMBER_ID"],
+                "KIP-345, KIP-447",
+            )
         },
     ),
     core(
@@ -216,10 +225,17 @@ pub(super) const CASES: &[Case] = &[
         KIP_447,
         "A generation of a group that does not exist returns ILLEGAL_GENERATION.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_refused(3, member(0, "", None), &["ILLEGAL_GENERATION"], KIP_447)?;
-            s.stage_refused(
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit_rejected(
+                s,
+                3,
+                member(0, "", None),
+                &["ILLEGAL_GENERATION"],
+                KIP_447,
+            )?;
+            group::txn_offset_commit_rejected(
+                s,
                 3,
                 member(1, "nobody", None),
                 &["ILLEGAL_GENERATION"],
@@ -234,14 +250,14 @@ pub(super) const CASES: &[Case] = &[
         KIP_447,
         "After its last member leaves, a group accepts commits without group metadata.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
-            s.join()?;
-            s.leave()?;
-            s.stage_offset(3, s.me(), 8)?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(true)
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::join(s)?;
+            group::leave(s)?;
+            group::txn_offset_commit(s, 3, s.me(), 8)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, true)
         },
     ),
     core(
@@ -251,14 +267,14 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: offsets and records are atomic",
         "A transaction's records and offsets commit or abort together.",
         |s| {
-            s.ongoing(0)?;
-            s.commit_plainly(3)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.settle()?;
-            s.read()?;
-            s.fetch_offset(true)
+            setup::ongoing(s, 0)?;
+            group::offset_commit(s, 3)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::log(s)?;
+            group::fetch_offset(s, true)
         },
     ),
     core(
@@ -268,14 +284,14 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: zombie fencing",
         "After InitProducerId from a new instance, the old one cannot commit offsets.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
             let zombie = s.me();
-            s.stage_offset(3, zombie, 7)?;
-            s.init()?;
-            s.settle()?;
-            s.stage_offset(3, zombie, 8)?;
-            s.fetch_offset(true)
+            group::txn_offset_commit(s, 3, zombie, 7)?;
+            coordinator::init(s)?;
+            setup::settle(s)?;
+            group::txn_offset_commit(s, 3, zombie, 8)?;
+            group::fetch_offset(s, true)
         },
     ),
 ];

@@ -1,30 +1,31 @@
 //! AddPartitionsToTxn and AddOffsetsToTxn.
 
 use super::*;
-use crate::suite::stage::Outcome;
-use crate::suite::stage::{Abort, Commit, Stage};
+use crate::suite::context::Outcome;
+use crate::suite::context::{Abort, Commit, TestContext};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const KIP_98: &str = "KIP-98: AddPartitionsToTxn";
 const KIP_890: &str = "KIP-890: AddPartitionsToTxn v4, verifyOnly";
 
 /// Wrong and right identities around Empty and Ongoing, by one form of the request.
-fn identities(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
-    s.empty(1)?;
+fn identities(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
+    setup::empty(s, 1)?;
     for step in [STRANGER, 0, 2, 1, 1, STRANGER, 0, 2] {
         ask(s, step)?;
     }
-    s.describe()
+    compare::transaction(s)
 }
 
 /// The current producer ID and epoch and the one before it, after a transaction ended.
-fn after(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
+fn after(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
     for result in [Commit, Abort] {
-        s.complete(1, result, 4)?;
+        setup::complete(s, 1, result, 4)?;
         let epoch = s.me().producer_epoch.0;
         ask(s, epoch - 1)?;
         ask(s, epoch)?;
-        s.describe()?;
-        s.switch();
+        compare::transaction(s)?;
+        s.producers.switch();
     }
     Ok(())
 }
@@ -32,35 +33,35 @@ fn after(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
 /// An unassigned producer ID.
 const STRANGER: i16 = -2;
 
-fn who(s: &Stage, epoch: i16) -> fencepost_spec::types::Identity {
+fn who(s: &TestContext, epoch: i16) -> fencepost_spec::types::Identity {
     if epoch == STRANGER {
-        s.stranger()
+        s.unassigned()
     } else {
         s.at(epoch)
     }
 }
 
-fn client(s: &mut Stage, epoch: i16) -> Outcome {
-    s.add(3, who(s, epoch))
+fn client(s: &mut TestContext, epoch: i16) -> Outcome {
+    coordinator::add(s, 3, who(s, epoch))
 }
 
-fn broker(s: &mut Stage, epoch: i16) -> Outcome {
-    s.add_by_broker(4, who(s, epoch))
+fn broker(s: &mut TestContext, epoch: i16) -> Outcome {
+    coordinator::add_by_broker(s, 4, who(s, epoch))
 }
 
-fn verify(s: &mut Stage, epoch: i16) -> Outcome {
-    s.verify(4, who(s, epoch))
+fn verify(s: &mut TestContext, epoch: i16) -> Outcome {
+    coordinator::verify(s, 4, who(s, epoch))
 }
 
-fn offsets(s: &mut Stage, epoch: i16) -> Outcome {
-    s.add_offsets(3, who(s, epoch))
+fn offsets(s: &mut TestContext, epoch: i16) -> Outcome {
+    coordinator::add_offsets(s, 3, who(s, epoch))
 }
 
 /// Sends requests while a commit or abort is pending.
-fn pending(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
-    s.ongoing(1)?;
-    s.hold_markers()?;
-    s.end(s.end_version(), s.me(), Commit)?;
+fn pending(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
+    setup::ongoing(s, 1)?;
+    partition::hold_markers(s)?;
+    coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
     let epoch = s.me().producer_epoch.0;
     for epoch in [epoch, STRANGER, 0] {
         ask(s, epoch)?;
@@ -71,7 +72,7 @@ fn pending(s: &mut Stage, ask: fn(&mut Stage, i16) -> Outcome) -> Outcome {
 pub(super) const CASES: &[Case] = &[
     core("parts/01", "no-mapping", &[ADD_3], KIP_98,
         "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
-        |s| s.add(3, s.stranger())),
+        |s| coordinator::add(s, 3, s.unassigned())),
     core("parts/02", "client-form-identities", &[INIT_4, ADD_3], KIP_98,
         "Another producer ID returns INVALID_PRODUCER_ID_MAPPING, another epoch PRODUCER_FENCED, and a valid request or its retry NONE.",
         |s| identities(s, client)),
@@ -81,23 +82,23 @@ pub(super) const CASES: &[Case] = &[
     core("parts/04", "verify-only-does-not-add", &[INIT_4, ADD_4], KIP_890,
         "verifyOnly for a partition outside the transaction returns TRANSACTION_ABORTABLE and adds nothing.",
         |s| {
-            s.empty(1)?;
-            s.verify(4, s.me())?;
-            s.describe()
+            setup::empty(s, 1)?;
+            coordinator::verify(s, 4, s.me())?;
+            compare::transaction(s)
         }),
     core("parts/05", "verify-only-in-transaction", &[INIT_4, ADD_3, ADD_4, PRODUCE_11], KIP_890,
         "verifyOnly returns NONE for a partition of the transaction, TRANSACTION_ABORTABLE for another.",
         |s| {
-            s.ongoing(1)?;
-            s.verify(4, s.me())?;
-            s.partition = 1;
-            s.verify(4, s.me())?;
-            s.describe()
+            setup::ongoing(s, 1)?;
+            coordinator::verify(s, 4, s.me())?;
+            s.topics.select(1);
+            coordinator::verify(s, 4, s.me())?;
+            compare::transaction(s)
         }),
     core("parts/06", "verify-only-identities", &[INIT_4, ADD_3, ADD_4, PRODUCE_11], KIP_890,
         "verifyOnly rejects another producer ID and any other epoch.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             for epoch in [STRANGER, 0, 2] {
                 verify(s, epoch)?;
             }
@@ -108,7 +109,7 @@ pub(super) const CASES: &[Case] = &[
         |s| after(s, verify)),
     core("parts/08", "verify-only-no-mapping", &[ADD_4], KIP_890,
         "verifyOnly for an uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
-        |s| s.verify(4, s.stranger())),
+        |s| coordinator::verify(s, 4, s.unassigned())),
     core("parts/09", "broker-form-adds", &[INIT_4, ADD_4, TV1], "KIP-890 part 2: implicit add",
         "A broker's request without verifyOnly adds partitions under the same rules as a client's.",
         |s| identities(s, broker)),
@@ -118,7 +119,7 @@ pub(super) const CASES: &[Case] = &[
         |s| after(s, broker)),
     core("parts/11", "broker-form-no-mapping", &[ADD_4, TV1], "KIP-890 part 2: implicit add",
         "A broker's request for an uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
-        |s| s.add_by_broker(4, s.stranger())),
+        |s| coordinator::add_by_broker(s, 4, s.unassigned())),
     core("parts/12", "offsets-identities", &[INIT_4, OFFSETS_3], "KIP-98: AddOffsetsToTxn",
         "AddOffsetsToTxn validates the producer ID and epoch as AddPartitionsToTxn does.",
         |s| identities(s, offsets)),
@@ -128,14 +129,14 @@ pub(super) const CASES: &[Case] = &[
         |s| after(s, offsets)),
     core("parts/14", "offsets-no-mapping", &[OFFSETS_3], "KIP-98: AddOffsetsToTxn",
         "An uninitialised transactional ID returns INVALID_PRODUCER_ID_MAPPING.",
-        |s| s.add_offsets(3, s.stranger())),
+        |s| coordinator::add_offsets(s, 3, s.unassigned())),
     core("parts/15", "old-versions-know-no-fenced", &[INIT_4, api(24, "AddPartitionsToTxn", 0), api(24, "AddPartitionsToTxn", 1)],
         "KIP-588: PRODUCER_FENCED since v2",
         "A fenced producer gets INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED in v2 and v3.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             for version in 0..=3 {
-                s.add(version, s.at(0))?;
+                coordinator::add(s, version, s.at(0))?;
             }
             Ok(())
         }),
@@ -143,35 +144,35 @@ pub(super) const CASES: &[Case] = &[
         "KIP-588: PRODUCER_FENCED since v2",
         "AddOffsetsToTxn returns INVALID_PRODUCER_EPOCH below v2, and PRODUCER_FENCED from v2.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             for version in 0..=3 {
-                s.add_offsets(version, s.at(0))?;
+                coordinator::add_offsets(s, version, s.at(0))?;
             }
             Ok(())
         }),
     core("parts/17", "second-partition-joins", ONE_TRANSACTION, KIP_98,
         "A second partition joins an open transaction, and both get the marker.",
         |s| {
-            s.ongoing(0)?;
-            s.partition = 1;
-            s.begin()?;
-            s.describe()?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.read()?;
-            s.partition = 0;
-            s.read()
+            setup::ongoing(s, 0)?;
+            s.topics.select(1);
+            setup::begin(s)?;
+            compare::transaction(s)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)?;
+            s.topics.select(0);
+            compare::log(s)
         }),
     core("parts/18", "oldest-version-works", &[INIT_4, api(24, "AddPartitionsToTxn", 0), PRODUCE_11, api(26, "EndTxn", 0)],
         "KIP-98; librdkafka sends v0 only",
         "A client that supports only v0 can run a transaction.",
         |s| {
-            s.empty(0)?;
-            s.add(0, s.me())?;
-            s.produce(11, s.me(), 0)?;
-            s.end(0, s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            setup::empty(s, 0)?;
+            coordinator::add(s, 0, s.me())?;
+            partition::produce(s, 11, s.me(), 0)?;
+            coordinator::end(s, 0, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         }),
     core("parts/19", "pending-client-form", &[INIT_4, ADD_3, PRODUCE_11, END_4, MARKERS_1],
         "KAFKA-18660: a pending transition is checked first",
@@ -192,13 +193,13 @@ pub(super) const CASES: &[Case] = &[
     core("parts/23", "another-ids-identity", &[INIT_4, ADD_3], KIP_98,
         "Another transactional ID's producer ID returns INVALID_PRODUCER_ID_MAPPING and begins no transaction.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let other = s.me();
-            s.switch();
-            s.empty(1)?;
-            s.add(3, other)?;
-            s.describe()?;
-            s.switch();
-            s.describe()
+            s.producers.switch();
+            setup::empty(s, 1)?;
+            coordinator::add(s, 3, other)?;
+            compare::transaction(s)?;
+            s.producers.switch();
+            compare::transaction(s)
         }),
 ];

@@ -1,7 +1,8 @@
 //! Sequences of a producer at one partition.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const KIP_98: &str = "KIP-98: idempotent producer";
 
@@ -13,11 +14,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Batches in sequence are appended one after the other.",
         |s| {
-            s.ongoing(0)?;
+            setup::ongoing(s, 0)?;
             for sequence in 1..=5 {
-                s.produce(11, s.me(), sequence)?;
+                partition::produce(s, 11, s.me(), sequence)?;
             }
-            s.read()
+            compare::log(s)
         },
     ),
     core(
@@ -27,10 +28,10 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "A batch past the next sequence returns OUT_OF_ORDER_SEQUENCE_NUMBER and appends nothing.",
         |s| {
-            s.ongoing(0)?;
-            s.produce(11, s.me(), 2)?;
-            s.produce(11, s.me(), 1)?;
-            s.read()
+            setup::ongoing(s, 0)?;
+            partition::produce(s, 11, s.me(), 2)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            compare::log(s)
         },
     ),
     core(
@@ -40,11 +41,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "A retried batch returns NONE with its original offset and is not appended again.",
         |s| {
-            s.ongoing(0)?;
-            s.produce(11, s.me(), 1)?;
-            s.produce(11, s.me(), 0)?;
-            s.produce(11, s.me(), 1)?;
-            s.read()
+            setup::ongoing(s, 0)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            compare::log(s)
         },
     ),
     core(
@@ -54,13 +55,13 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "The last five batches are recognised; the one before them is out of order.",
         |s| {
-            s.ongoing(0)?;
+            setup::ongoing(s, 0)?;
             for sequence in 1..=5 {
-                s.produce(11, s.me(), sequence)?;
+                partition::produce(s, 11, s.me(), sequence)?;
             }
-            s.produce(11, s.me(), 1)?;
-            s.produce(11, s.me(), 0)?;
-            s.read()
+            partition::produce(s, 11, s.me(), 1)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::log(s)
         },
     ),
     core(
@@ -70,14 +71,14 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Sequence numbers are per partition.",
         |s| {
-            s.ongoing(0)?;
-            s.produce(11, s.me(), 1)?;
-            s.partition = 1;
-            s.begin()?;
-            s.read()?;
-            s.partition = 0;
-            s.produce(11, s.me(), 2)?;
-            s.read()
+            setup::ongoing(s, 0)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            s.topics.select(1);
+            setup::begin(s)?;
+            compare::log(s)?;
+            s.topics.select(0);
+            partition::produce(s, 11, s.me(), 2)?;
+            compare::log(s)
         },
     ),
     core(
@@ -87,12 +88,12 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98, KIP-360",
         "After InitProducerId bumps the epoch, sequences must restart at 0.",
         |s| {
-            s.complete(0, Commit, 4)?;
-            s.init()?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 1)?;
-            s.produce(11, s.me(), 0)?;
-            s.read()
+            setup::complete(s, 0, Commit, 4)?;
+            coordinator::init(s)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 1)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::log(s)
         },
     ),
     core(
@@ -102,11 +103,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: only InitProducerId bumps the epoch",
         "After EndTxn v4, sequences continue into the next transaction.",
         |s| {
-            s.complete(0, Commit, 4)?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 2)?;
-            s.produce(11, s.me(), 1)?;
-            s.read()
+            setup::complete(s, 0, Commit, 4)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 2)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            compare::log(s)
         },
     ),
     core(
@@ -116,11 +117,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890: epoch bump at EndTxn",
         "After EndTxn v5, sequences must restart at 0.",
         |s| {
-            s.complete(0, Abort, 5)?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 1)?;
-            s.produce(11, s.me(), 0)?;
-            s.read()
+            setup::complete(s, 0, Abort, 5)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 1)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::log(s)
         },
     ),
     core(
@@ -130,9 +131,9 @@ pub(super) const CASES: &[Case] = &[
         "KIP-890: no state, sequence 0",
         "A producer that the partition does not know must begin at 0 with Produce v12.",
         |s| {
-            s.empty(0)?;
-            s.produce(12, s.me(), 5)?;
-            s.read()
+            setup::empty(s, 0)?;
+            partition::produce(s, 12, s.me(), 5)?;
+            compare::log(s)
         },
     ),
     core(
@@ -142,11 +143,11 @@ pub(super) const CASES: &[Case] = &[
         OBSERVED,
         "A producer that the partition does not know may begin anywhere with Produce v11.",
         |s| {
-            s.empty(0)?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 5)?;
-            s.produce(11, s.me(), 6)?;
-            s.read()
+            setup::empty(s, 0)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 5)?;
+            partition::produce(s, 11, s.me(), 6)?;
+            compare::log(s)
         },
     )
     .should().at(Level::Full),
@@ -157,12 +158,12 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Sequence and duplicate checks also apply without a transactional ID.",
         |s| {
-            let me = s.init_idempotent()?;
-            s.produce_plain(11, me, 0)?;
-            s.produce_plain(11, me, 2)?;
-            s.produce_plain(11, me, 1)?;
-            s.produce_plain(11, me, 1)?;
-            s.read()
+            let me = coordinator::init_idempotent(s)?;
+            partition::produce_plain(s, 11, me, 0)?;
+            partition::produce_plain(s, 11, me, 2)?;
+            partition::produce_plain(s, 11, me, 1)?;
+            partition::produce_plain(s, 11, me, 1)?;
+            compare::log(s)
         },
     ),
     core(
@@ -173,10 +174,10 @@ pub(super) const CASES: &[Case] = &[
         "A late retry of a committed batch at the same epoch, inside the next transaction, returns NONE with its first \
          offset and appends nothing.",
         |s| {
-            s.complete(0, Commit, 4)?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 0)?;
-            s.read()
+            setup::complete(s, 0, Commit, 4)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::log(s)
         },
     )
     .should().at(Level::Full),
@@ -188,10 +189,10 @@ pub(super) const CASES: &[Case] = &[
         "A late retry of a committed batch outside any transaction is verified before it is found to \
          be a duplicate: TRANSACTION_ABORTABLE, and nothing is appended.",
         |s| {
-            s.complete(0, Commit, 4)?;
-            s.produce(11, s.me(), 0)?;
-            s.describe()?;
-            s.read()
+            setup::complete(s, 0, Commit, 4)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::transaction(s)?;
+            compare::log(s)
         },
     )
     .should().at(Level::Full),
@@ -203,10 +204,10 @@ pub(super) const CASES: &[Case] = &[
         "A late Produce v12 of a batch that EndTxn v4 committed is added before it is found to be a \
          duplicate: NONE, nothing is appended, and the coordinator has a transaction open.",
         |s| {
-            s.complete(0, Commit, 4)?;
-            s.produce(12, s.me(), 0)?;
-            s.describe()?;
-            s.read()
+            setup::complete(s, 0, Commit, 4)?;
+            partition::produce(s, 12, s.me(), 0)?;
+            compare::transaction(s)?;
+            compare::log(s)
         },
     )
     .should()

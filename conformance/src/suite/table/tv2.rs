@@ -1,7 +1,8 @@
 //! What KIP-890 changed: verification, implicit adds, a new epoch for every transaction.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 
 const PART_1: &str = "KIP-890 part 1: verification";
 const PART_2: &str = "KIP-890 part 2: transaction.version 2";
@@ -10,156 +11,156 @@ pub(super) const CASES: &[Case] = &[
     core("tv2/01", "unadded-partition-v11", &[INIT_4, PRODUCE_11], PART_1,
         "Produce v11 to a partition outside the transaction returns TRANSACTION_ABORTABLE, appends nothing.",
         |s| {
-            s.empty(1)?;
-            s.produce(11, s.me(), 0)?;
-            s.read()
+            setup::empty(s, 1)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::log(s)
         }),
     core("tv2/02", "unadded-partition-v10", &[INIT_4, api(0, "Produce", 10)], PART_1,
         "Produce v10 to a partition outside the transaction returns INVALID_TXN_STATE.",
         |s| {
-            s.empty(1)?;
-            s.produce(10, s.me(), 0)?;
-            s.read()
+            setup::empty(s, 1)?;
+            partition::produce(s, 10, s.me(), 0)?;
+            compare::log(s)
         }),
     core("tv2/03", "unadded-second-partition", ONE_TRANSACTION, PART_1,
         "An open transaction does not cover a partition that was not added.",
         |s| {
-            s.ongoing(1)?;
-            s.partition = 1;
-            s.produce(11, s.me(), 0)?;
-            s.read()
+            setup::ongoing(s, 1)?;
+            s.topics.select(1);
+            partition::produce(s, 11, s.me(), 0)?;
+            compare::log(s)
         }),
     core("tv2/04", "epoch-bump-on-every-end", ONE_TV2, PART_2,
         "Under TV2 every EndTxn bumps the epoch, and the next transaction begins at sequence 0.",
         |s| {
-            s.empty(0)?;
+            setup::empty(s, 0)?;
             for result in [Commit, Abort, Commit] {
-                s.produce(12, s.me(), 0)?;
-                s.produce(12, s.me(), 1)?;
-                s.end(5, s.me(), result)?;
-                s.settle()?;
-                s.read()?;
+                partition::produce(s, 12, s.me(), 0)?;
+                partition::produce(s, 12, s.me(), 1)?;
+                coordinator::end(s, 5, s.me(), result)?;
+                setup::settle(s)?;
+                compare::log(s)?;
             }
             Ok(())
         }),
     core("tv2/05", "produce-v12-adds-by-itself", &[INIT_4, PRODUCE_12, TV1], PART_2,
         "Produce v12 begins the transaction and adds its partition.",
         |s| {
-            s.empty(0)?;
-            s.produce(12, s.me(), 0)?;
-            s.describe()?;
-            s.partition = 1;
-            s.produce(12, s.me(), 0)?;
-            s.describe()
+            setup::empty(s, 0)?;
+            partition::produce(s, 12, s.me(), 0)?;
+            compare::transaction(s)?;
+            s.topics.select(1);
+            partition::produce(s, 12, s.me(), 0)?;
+            compare::transaction(s)
         }),
     core("tv2/06", "late-produce-does-not-join-the-next", ONE_TV2, "KIP-890: hanging transactions",
         "A late batch of an ended transaction is rejected, and nothing of it is in the next one.",
         |s| {
-            s.empty(0)?;
-            s.produce(12, s.me(), 0)?;
+            setup::empty(s, 0)?;
+            partition::produce(s, 12, s.me(), 0)?;
             let before = s.me();
-            s.end(5, before, Commit)?;
-            s.settle()?;
-            s.produce(12, before, 1)?;
-            s.produce(12, s.me(), 0)?;
-            s.produce(12, before, 1)?;
-            s.end(5, s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            coordinator::end(s, 5, before, Commit)?;
+            setup::settle(s)?;
+            partition::produce(s, 12, before, 1)?;
+            partition::produce(s, 12, s.me(), 0)?;
+            partition::produce(s, 12, before, 1)?;
+            coordinator::end(s, 5, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         }),
     core("tv2/07", "late-produce-leaves-nothing-open", ONE_TV2, "KIP-890: hanging transactions",
         "A late batch after the end leaves neither a transaction nor a held last stable offset.",
         |s| {
-            s.empty(0)?;
-            s.produce(12, s.me(), 0)?;
+            setup::empty(s, 0)?;
+            partition::produce(s, 12, s.me(), 0)?;
             let before = s.me();
-            s.end(5, before, Abort)?;
-            s.settle()?;
-            s.produce(12, before, 1)?;
-            s.describe()?;
-            s.read()
+            coordinator::end(s, 5, before, Abort)?;
+            setup::settle(s)?;
+            partition::produce(s, 12, before, 1)?;
+            compare::transaction(s)?;
+            compare::log(s)
         }),
     core("tv2/08", "next-transaction-at-once", ONE_TV2, PART_2,
         "The next transaction may begin before the markers of the last one are written.",
         |s| {
-            s.empty(0)?;
+            setup::empty(s, 0)?;
             for _ in 0..5 {
-                s.produce(12, s.me(), 0)?;
-                s.end(5, s.me(), Commit)?;
+                partition::produce(s, 12, s.me(), 0)?;
+                coordinator::end(s, 5, s.me(), Commit)?;
             }
-            s.settle()?;
-            s.read()
+            setup::settle(s)?;
+            compare::log(s)
         }),
     core("tv2/09", "v12-wrong-identities", &[INIT_4, PRODUCE_12, TV1], PART_2,
         "Produce v12 with another epoch or producer ID neither adds nor appends.",
         |s| {
-            s.empty(1)?;
-            s.produce(12, s.at(0), 0)?;
-            s.produce(12, s.stranger(), 0)?;
-            s.describe()?;
-            s.read()
+            setup::empty(s, 1)?;
+            partition::produce(s, 12, s.at(0), 0)?;
+            partition::produce(s, 12, s.unassigned(), 0)?;
+            compare::transaction(s)?;
+            compare::log(s)
         }),
     core("tv2/10", "end-v4-does-not-bump", ONE_TRANSACTION, OBSERVED,
         "The request version selects the protocol, not the feature level: EndTxn v4 keeps the epoch.",
         |s| {
-            s.complete(1, Commit, 4)?;
-            s.describe()?;
-            s.read()
+            setup::complete(s, 1, Commit, 4)?;
+            compare::transaction(s)?;
+            compare::log(s)
         }).should().at(Level::Full),
     core("tv2/11", "end-v5-bumps", ONE_V5, OBSERVED,
         "The request version selects the protocol, not the feature level: EndTxn v5 bumps the epoch.",
         |s| {
-            s.complete(1, Commit, 5)?;
-            s.describe()?;
-            s.read()
+            setup::complete(s, 1, Commit, 5)?;
+            compare::transaction(s)?;
+            compare::log(s)
         }).should().at(Level::Full),
     core("tv2/12", "empty-abort-does-not-touch-partitions", &[INIT_4, END_5, TV1], PART_2,
         "An empty abort writes no marker.",
         |s| {
-            s.empty(0)?;
-            s.end(5, s.me(), Abort)?;
-            s.settle()?;
-            s.read()
+            setup::empty(s, 0)?;
+            coordinator::end(s, 5, s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::log(s)
         }),
     core("tv2/13", "next-add-at-once", ONE_TRANSACTION, "KIP-98: CONCURRENT_TRANSACTIONS",
         "AddPartitionsToTxn right after EndTxn may return CONCURRENT_TRANSACTIONS, and eventually succeeds.",
         |s| {
-            s.empty(0)?;
+            setup::empty(s, 0)?;
             for sequence in 0..5 {
-                s.add(3, s.me())?;
-                s.produce(11, s.me(), sequence)?;
-                s.end(4, s.me(), Commit)?;
+                coordinator::add(s, 3, s.me())?;
+                partition::produce(s, 11, s.me(), sequence)?;
+                coordinator::end(s, 4, s.me(), Commit)?;
             }
-            s.settle()?;
-            s.read()
+            setup::settle(s)?;
+            compare::log(s)
         }),
     core("tv2/14", "plain-batch-inside-a-transaction", &[INIT_4, ADD_3, PRODUCE_11], "KAFKA-14916",
         "A batch without the transactional flag is rejected while its producer has a transaction open.",
         |s| {
-            s.ongoing(1)?;
-            s.produce_plain(11, s.me(), 1)?;
-            s.read()
+            setup::ongoing(s, 1)?;
+            partition::produce_plain(s, 11, s.me(), 1)?;
+            compare::log(s)
         }),
     core("tv2/15", "v12-newer-epoch", ONE_TV2, "KIP-890 part 2: implicit add",
         "Produce v12 with an unassigned epoch is rejected, begins no transaction and does not affect the producer.",
         |s| {
-            s.empty(1)?;
-            s.produce(12, s.at(7), 0)?;
-            s.describe()?;
-            s.produce(12, s.me(), 0)?;
-            s.end(5, s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            setup::empty(s, 1)?;
+            partition::produce(s, 12, s.at(7), 0)?;
+            compare::transaction(s)?;
+            partition::produce(s, 12, s.me(), 0)?;
+            coordinator::end(s, 5, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         }),
     core("tv2/16", "v12-older-epoch", ONE_TV2, "KIP-890 part 2: implicit add",
         "Produce v12 with an older epoch is rejected, begins no transaction and does not affect the producer.",
         |s| {
-            s.empty(1)?;
-            s.produce(12, s.at(0), 0)?;
-            s.describe()?;
-            s.produce(12, s.me(), 0)?;
-            s.end(5, s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            setup::empty(s, 1)?;
+            partition::produce(s, 12, s.at(0), 0)?;
+            compare::transaction(s)?;
+            partition::produce(s, 12, s.me(), 0)?;
+            coordinator::end(s, 5, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         }),
 ];

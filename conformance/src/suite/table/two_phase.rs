@@ -1,7 +1,8 @@
 //! Two-phase commit (KIP-939).
 
 use super::*;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::context::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, setup};
 
 const KIP_939: &str = "KIP-939: two-phase commit";
 const INIT_6: Need = api(22, "InitProducerId", 6);
@@ -13,7 +14,7 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_6],
         KIP_939,
         "InitProducerId with enable2Pc returns an ordinary producer ID and epoch.",
-        |s| s.init_two_phase(false).map(drop),
+        |s| coordinator::init_two_phase(s, false).map(drop),
     )
     .at(Level::TwoPhase),
     core(
@@ -23,11 +24,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_939,
         "Without keepPreparedTxn an open two-phase transaction is aborted.",
         |s| {
-            s.init_two_phase(false)?;
-            s.begin()?;
-            s.init_two_phase(false)?;
-            s.settle()?;
-            s.read()
+            coordinator::init_two_phase(s, false)?;
+            setup::begin(s)?;
+            coordinator::init_two_phase(s, false)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     )
     .at(Level::TwoPhase),
@@ -38,12 +39,12 @@ pub(super) const CASES: &[Case] = &[
         KIP_939,
         "keepPreparedTxn keeps the transaction and returns a new epoch, which can commit it.",
         |s| {
-            s.init_two_phase(false)?;
-            s.begin()?;
-            s.init_two_phase(true)?;
-            s.end(5, s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            coordinator::init_two_phase(s, false)?;
+            setup::begin(s)?;
+            coordinator::init_two_phase(s, true)?;
+            coordinator::end(s, 5, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     )
     .at(Level::TwoPhase),
@@ -54,12 +55,12 @@ pub(super) const CASES: &[Case] = &[
         KIP_939,
         "keepPreparedTxn keeps the transaction and returns a new epoch, which can abort it.",
         |s| {
-            s.init_two_phase(false)?;
-            s.begin()?;
-            s.init_two_phase(true)?;
-            s.end(5, s.me(), Abort)?;
-            s.settle()?;
-            s.read()
+            coordinator::init_two_phase(s, false)?;
+            setup::begin(s)?;
+            coordinator::init_two_phase(s, true)?;
+            coordinator::end(s, 5, s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     )
     .at(Level::TwoPhase),

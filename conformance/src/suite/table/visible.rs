@@ -1,50 +1,55 @@
 //! Visibility for read_committed consumers.
 
 use super::*;
-use crate::suite::stage::{Abort, Commit, Outcome, Stage};
+use crate::suite::context::{Abort, Commit, Outcome, TestContext};
+use crate::suite::steps::{compare, coordinator, partition, setup};
 use fencepost_spec::types::TransactionResult;
 
 const KIP_98: &str = "KIP-98: read_committed";
 
-fn one(s: &mut Stage, result: TransactionResult) -> Outcome {
-    s.ongoing(0)?;
-    s.produce(11, s.me(), 1)?;
-    s.read()?;
-    s.end(s.end_version(), s.me(), result)?;
-    s.settle()?;
-    s.read()
+fn one(s: &mut TestContext, result: TransactionResult) -> Outcome {
+    setup::ongoing(s, 0)?;
+    partition::produce(s, 11, s.me(), 1)?;
+    compare::log(s)?;
+    coordinator::end(s, s.features.end_version(), s.me(), result)?;
+    setup::settle(s)?;
+    compare::log(s)
 }
 
 /// Two transactions on one partition: the first ID opens first, the second ends first.
-fn overlapping(s: &mut Stage, first: TransactionResult, second: TransactionResult) -> Outcome {
-    let plain = s.init_idempotent()?;
-    s.ongoing(0)?;
-    s.switch();
-    s.ongoing(0)?;
-    s.produce_plain(11, plain, 0)?;
-    s.switch();
-    s.produce(11, s.me(), 1)?;
-    s.read()?;
-    s.switch();
-    s.end(s.end_version(), s.me(), second)?;
-    s.settle()?;
-    s.read()?;
-    s.switch();
-    s.end(s.end_version(), s.me(), first)?;
-    s.settle()?;
-    s.read()
+fn overlapping(
+    s: &mut TestContext,
+    first: TransactionResult,
+    second: TransactionResult,
+) -> Outcome {
+    let plain = coordinator::init_idempotent(s)?;
+    setup::ongoing(s, 0)?;
+    s.producers.switch();
+    setup::ongoing(s, 0)?;
+    partition::produce_plain(s, 11, plain, 0)?;
+    s.producers.switch();
+    partition::produce(s, 11, s.me(), 1)?;
+    compare::log(s)?;
+    s.producers.switch();
+    coordinator::end(s, s.features.end_version(), s.me(), second)?;
+    setup::settle(s)?;
+    compare::log(s)?;
+    s.producers.switch();
+    coordinator::end(s, s.features.end_version(), s.me(), first)?;
+    setup::settle(s)?;
+    compare::log(s)
 }
 
 /// Three transactions of one ID, one after the other.
-fn in_a_row(s: &mut Stage, results: [TransactionResult; 3]) -> Outcome {
-    s.empty(0)?;
-    let (mut sequence, version) = (0, s.end_version());
+fn in_a_row(s: &mut TestContext, results: [TransactionResult; 3]) -> Outcome {
+    setup::empty(s, 0)?;
+    let (mut sequence, version) = (0, s.features.end_version());
     for result in results {
-        s.add(3, s.me())?;
-        s.produce(11, s.me(), sequence)?;
-        s.end(version, s.me(), result)?;
-        s.settle()?;
-        s.read()?;
+        coordinator::add(s, 3, s.me())?;
+        partition::produce(s, 11, s.me(), sequence)?;
+        coordinator::end(s, version, s.me(), result)?;
+        setup::settle(s)?;
+        compare::log(s)?;
         sequence = if version >= 5 { 0 } else { sequence + 1 };
     }
     Ok(())
@@ -122,14 +127,14 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Both partitions of a transaction show the same outcome.",
         |s| {
-            s.ongoing(0)?;
-            s.partition = 1;
-            s.begin()?;
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.settle()?;
-            s.read()?;
-            s.partition = 0;
-            s.read()
+            setup::ongoing(s, 0)?;
+            s.topics.select(1);
+            setup::begin(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::log(s)?;
+            s.topics.select(0);
+            compare::log(s)
         },
     ),
     core(
@@ -139,11 +144,11 @@ pub(super) const CASES: &[Case] = &[
         KIP_98,
         "Records before the first open transaction are delivered, those after it wait.",
         |s| {
-            let plain = s.init_idempotent()?;
-            s.produce_plain(11, plain, 0)?;
-            s.ongoing(0)?;
-            s.produce_plain(11, plain, 1)?;
-            s.read()
+            let plain = coordinator::init_idempotent(s)?;
+            partition::produce_plain(s, 11, plain, 0)?;
+            setup::ongoing(s, 0)?;
+            partition::produce_plain(s, 11, plain, 1)?;
+            compare::log(s)
         },
     ),
 ];

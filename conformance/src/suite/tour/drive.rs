@@ -3,90 +3,95 @@
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 
 use super::command::{Command, Place};
-use crate::suite::stage::{Manner, MarkerForm, Outcome, Stage};
+use crate::suite::context::{Outcome, SendMode, TestContext};
+use crate::suite::steps::{
+    broker, coordinator, group,
+    partition::{self, MarkerForm},
+    setup,
+};
 
 /// Above `transaction.max.timeout.ms` wherever that can be set.
 const TOO_LONG: i32 = i32::MAX;
 /// The offset that tours commit.
 pub const OFFSET: u8 = 7;
 
-impl Stage {
-    /// Takes a step.
-    pub fn drive(&mut self, command: Command) -> Outcome {
-        match command {
-            Command::Init(None) => self.init().map(|_| ()),
-            Command::Init(Some(expected)) => self.init_expecting(expected).map(|_| ()),
-            Command::InitIdempotent => self.init_idempotent().map(|_| ()),
-            Command::InitTooLong => self.init_with_timeout(TOO_LONG),
-            Command::Add(at) => self.at_place(at, |s| s.add(3, at.who)),
-            Command::AddOffsets(who) => self.add_offsets(3, who),
-            Command::Verify(at) => self.at_place(at, |s| s.verify(4, at.who)),
-            Command::AddByBroker(at) => self.at_place(at, |s| s.add_by_broker(4, at.who)),
-            Command::End(version, result, who) => self.end(of(version, 4, 5), who, result),
-            Command::Produce(version, at, sequence) => {
-                self.at_place(at, |s| s.produce(of(version, 11, 12), at.who, sequence))
-            }
-            Command::ProducePlain(at, sequence) => {
-                self.at_place(at, |s| s.produce_plain(11, at.who, sequence))
-            }
-            Command::Stage(version, who, None) => {
-                self.partition = 0;
-                self.stage_offset(of(version, 4, 5), who, OFFSET)
-            }
-            Command::Stage(version, who, Some(generation)) => {
-                self.partition = 0;
-                self.stage_offset_in(of(version, 4, 5), who, OFFSET, generation)
-            }
-            Command::FetchOffset => {
-                // The model's group has one partition's offset.
-                self.partition = 0;
-                self.fetch_offset(true)
-            }
-            Command::Marker(version, result, at, epoch) => {
-                self.send_marker(version, result, at, epoch)
-            }
-            Command::Join => self.join().map(|_| ()),
-            Command::Rebalance => self.begin_rebalance(),
-            Command::Switch => {
-                self.switch();
-                Ok(())
-            }
-            Command::DeleteTopic => self.delete_topic(),
-            Command::HoldLog => self.hold_log(),
-            Command::Unanswered => {
-                self.put(Manner::Unanswered);
-                Ok(())
-            }
-            Command::Elsewhere => {
-                self.second_broker()?;
-                self.put(Manner::Elsewhere);
-                Ok(())
-            }
+/// Takes a step.
+pub fn drive(s: &mut TestContext, command: Command) -> Outcome {
+    match command {
+        Command::Init(None) => coordinator::init(s).map(|_| ()),
+        Command::Init(Some(expected)) => coordinator::init_expecting(s, expected).map(|_| ()),
+        Command::InitIdempotent => coordinator::init_idempotent(s).map(|_| ()),
+        Command::InitTooLong => coordinator::init_with_timeout(s, TOO_LONG),
+        Command::Add(at) => at_place(s, at, |s| coordinator::add(s, 3, at.who)),
+        Command::AddOffsets(who) => coordinator::add_offsets(s, 3, who),
+        Command::Verify(at) => at_place(s, at, |s| coordinator::verify(s, 4, at.who)),
+        Command::AddByBroker(at) => at_place(s, at, |s| coordinator::add_by_broker(s, 4, at.who)),
+        Command::End(version, result, who) => coordinator::end(s, of(version, 4, 5), who, result),
+        Command::Produce(version, at, sequence) => at_place(s, at, |s| {
+            partition::produce(s, of(version, 11, 12), at.who, sequence)
+        }),
+        Command::ProducePlain(at, sequence) => {
+            at_place(s, at, |s| partition::produce_plain(s, 11, at.who, sequence))
+        }
+        Command::Stage(version, who, None) => {
+            s.topics.select(0);
+            group::txn_offset_commit(s, of(version, 4, 5), who, OFFSET)
+        }
+        Command::Stage(version, who, Some(generation)) => {
+            s.topics.select(0);
+            group::txn_offset_commit_in(s, of(version, 4, 5), who, OFFSET, generation)
+        }
+        Command::FetchOffset => {
+            // The model's group has one partition's offset.
+            s.topics.select(0);
+            group::fetch_offset(s, true)
+        }
+        Command::Marker(version, result, at, epoch) => send_marker(s, version, result, at, epoch),
+        Command::Join => group::join(s).map(|_| ()),
+        Command::Rebalance => group::begin_rebalance(s),
+        Command::Switch => {
+            s.producers.switch();
+            Ok(())
+        }
+        Command::DeleteTopic => partition::delete_topic(s),
+        Command::HoldLog => broker::hold_log(s),
+        Command::Unanswered => {
+            s.set_mode(SendMode::Blocked);
+            Ok(())
+        }
+        Command::Elsewhere => {
+            setup::second_broker(s)?;
+            s.set_mode(SendMode::WrongBroker);
+            Ok(())
         }
     }
+}
 
-    fn at_place(&mut self, at: Place, step: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
-        self.partition = at.partition;
-        step(self)
-    }
+fn at_place(
+    s: &mut TestContext,
+    at: Place,
+    step: impl FnOnce(&mut TestContext) -> Outcome,
+) -> Outcome {
+    s.topics.select(at.partition);
+    step(s)
+}
 
-    fn send_marker(
-        &mut self,
-        version: TransactionVersion,
-        result: TransactionResult,
-        at: Place,
-        epoch: u8,
-    ) -> Outcome {
-        let form = match version {
-            TransactionVersion::Tv1 => MarkerForm::V1,
-            TransactionVersion::Tv2 => MarkerForm::V2,
-        };
-        self.at_place(at, |s| s.marker(form, at.who, result, epoch))?;
-        if epoch == super::FAR {
-            self.now_held();
-        }
-        Ok(())
+fn send_marker(
+    s: &mut TestContext,
+    version: TransactionVersion,
+    result: TransactionResult,
+    at: Place,
+    epoch: u8,
+) -> Outcome {
+    let form = match version {
+        TransactionVersion::Tv1 => MarkerForm::V1,
+        TransactionVersion::Tv2 => MarkerForm::V2,
+    };
+    at_place(s, at, |s| partition::marker(s, form, at.who, result, epoch))?;
+    if epoch == super::FAR {
+        s.faults.set_markers_blocked(true);
     }
+    Ok(())
 }
 
 /// The version of a request that goes with TV1 or TV2.

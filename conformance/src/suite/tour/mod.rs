@@ -4,6 +4,7 @@
 //! The paths are in `tour/tv1.txt` and `tour/tv2.txt`; `FENCEPOST_RECORD=1 cargo test tour` regenerates them. [`UNDRIVEN`] lists
 //! the cells that no client can reach.
 
+use crate::suite::steps::partition::FAR_EPOCH as FAR;
 mod cell_id;
 mod command;
 mod drive;
@@ -13,10 +14,9 @@ mod undriven;
 mod ways;
 
 pub use command::{Command, Place};
+pub(super) use drive::drive;
 pub use undriven::{UNDRIVEN, Undriven};
 pub use ways::{cases, is_toured};
-
-use super::stage::FAR_EPOCH as FAR;
 
 /// A path's cost: harmless, leaves state until a reload, or pauses a broker.
 fn trouble(way: &[Command]) -> u8 {

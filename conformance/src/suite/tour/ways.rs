@@ -8,10 +8,12 @@ use fencepost_spec::types::TransactionVersion;
 
 use super::cell_id::cell_id;
 use super::command::{Command, UnreadableCommand};
+use super::drive::drive;
 use super::trouble;
 use crate::suite::case::{Body, Case, Level, Need, Requirement, Script};
+use crate::suite::context::{Outcome, SendMode, Stop, TestContext};
 use crate::suite::judge::Configuration;
-use crate::suite::stage::{Manner, Outcome, Stage, Stop};
+use crate::suite::steps::{broker, compare, setup};
 
 const TV1: &str = include_str!("tv1.txt");
 const TV2: &str = include_str!("tv2.txt");
@@ -62,8 +64,8 @@ fn case(tour: &'static Tour) -> Case {
 
 impl Script for Tour {
     /// Runs the path. Its last response must come from the cell.
-    fn play(&self, stage: &mut Stage) -> Outcome {
-        let version = if stage.is_tv2() {
+    fn play(&self, s: &mut TestContext) -> Outcome {
+        let version = if s.features.is_tv2() {
             TransactionVersion::Tv2
         } else {
             TransactionVersion::Tv1
@@ -75,20 +77,20 @@ impl Script for Tour {
             ));
         };
         for command in before {
-            stage.drive(*command)?;
-            stage.settle_if_busy()?;
-            self.one_request_only(stage, *command);
+            drive(s, *command)?;
+            setup::settle_if_busy(s)?;
+            self.one_request_only(s, *command);
         }
-        stage.drive(*last)?;
-        let met = stage.cells().iter().any(|cell| cell_id(cell) == self.id);
+        drive(s, *last)?;
+        let met = s.cells().iter().any(|cell| cell_id(cell) == self.id);
         if *last != Command::FetchOffset && !met {
             return Err(Stop::Unclear("the path does not reach the cell".to_owned()));
         }
-        stage.put(Manner::Insisting);
-        stage.let_go()?;
-        stage.settle_if_busy()?;
+        s.set_mode(SendMode::Retrying);
+        broker::resume(s)?;
+        setup::settle_if_busy(s)?;
         let gone = way.contains(&Command::DeleteTopic);
-        if gone { Ok(()) } else { stage.compare_all() }
+        if gone { Ok(()) } else { compare::all(s) }
     }
 }
 
@@ -107,9 +109,9 @@ impl Tour {
     }
 
     /// `unanswered` holds for the next request alone.
-    fn one_request_only(&self, stage: &mut Stage, command: Command) {
+    fn one_request_only(&self, s: &mut TestContext, command: Command) {
         if !matches!(command, Command::Unanswered | Command::Elsewhere) {
-            stage.put(Manner::Insisting);
+            s.set_mode(SendMode::Retrying);
         }
     }
 }
@@ -224,7 +226,7 @@ fn need(command: &Command) -> Option<Need> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suite::stage::rules_of;
+    use crate::suite::context::rules_of;
     use crate::suite::tour::generate::{Ways, generate, met};
     use std::fmt::Write;
 

@@ -4,7 +4,8 @@ use fencepost_wire::Terms;
 
 use super::party::{PLAIN, STATIC, alone, assigned};
 use super::{Case, ours};
-use crate::suite::stage::Commit;
+use crate::suite::context::Commit;
+use crate::suite::steps::{broker, classic, coordinator, group, multi_member, setup};
 
 pub(super) const CASES: &[Case] = &[
     ours(
@@ -13,25 +14,29 @@ pub(super) const CASES: &[Case] = &[
         "GroupMetadataManager: an initial rebalance waits for no pending member, which stays pending; KIP-394",
         "An initial rebalance completes without pending members; their member IDs stay valid, and the leader is unchanged.",
         |s| {
-            let (mut a, mut b) = (s.seat("a", PLAIN), s.seat("b", PLAIN));
-            s.ask_for_id(&mut a)?;
-            s.ask_for_id(&mut b)?;
-            s.send_join(&mut b)?;
-            s.joined(&mut b, "generation 1 by range, b leads [b (b range)]")?;
-            s.send_join(&mut a)?;
-            s.waiting(1)?;
-            s.send_join(&mut b)?;
-            s.joined(
+            let (mut a, mut b) = (
+                multi_member::new_member(s, "a", PLAIN),
+                multi_member::new_member(s, "b", PLAIN),
+            );
+            multi_member::request_member_id(s, &mut a)?;
+            multi_member::request_member_id(s, &mut b)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::joined(s, &mut b, "generation 1 by range, b leads [b (b range)]")?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::await_pending(s, 1)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::joined(
+                s,
                 &mut b,
                 "generation 2 by range, b leads [a (a range), b (b range)]",
             )?;
-            s.joined(&mut a, "generation 2 by range, b leads []")?;
+            multi_member::joined(s, &mut a, "generation 2 by range, b leads []")?;
             assigned(s, &mut b, &mut a)?;
             // The leader leaves, and a remaining member takes over.
-            s.leave_as(&b.member, "NONE")?;
-            s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-            s.join_at_once(&mut a, "generation 3 by range, a leads [a (a range)]")?;
-            s.leave_as(&a.member, "NONE")
+            classic::leave_as(s, &b.member, "NONE")?;
+            classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+            multi_member::join_at_once(s, &mut a, "generation 3 by range, a leads [a (a range)]")?;
+            classic::leave_as(s, &a.member, "NONE")
         },
     ),
     ours(
@@ -48,22 +53,23 @@ pub(super) const CASES: &[Case] = &[
                 ..terms
             };
             let away = alone(s, patient(STATIC))?;
-            let mut b = s.seat("b", patient(PLAIN));
-            s.ask_for_id(&mut b)?;
-            s.send_join(&mut b)?;
-            s.waiting(1)?;
-            s.let_pass_ms(REBALANCE_MS as u64)?;
-            s.joined(
+            let mut b = multi_member::new_member(s, "b", patient(PLAIN));
+            multi_member::request_member_id(s, &mut b)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::await_pending(s, 1)?;
+            broker::advance_or_sleep_ms(s, REBALANCE_MS as u64)?;
+            multi_member::joined(
+                s,
                 &mut b,
                 "generation 2 by range, b leads [a as one (a range), b (b range)]",
             )?;
-            s.send_sync_of_leader(&mut b, "left", &[])?;
-            s.synced(&mut b, "assigned \"left\"")?;
-            s.beat(&away.member, "ILLEGAL_GENERATION")?;
-            s.let_pass_ms(REBALANCE_MS as u64)?;
-            s.beat(&away.member, "UNKNOWN_MEMBER_ID")?;
-            s.beat(&b.member, "REBALANCE_IN_PROGRESS")?;
-            s.leave_as(&b.member, "NONE")
+            multi_member::send_sync_of_leader(s, &mut b, "left", &[])?;
+            multi_member::synced(s, &mut b, "assigned \"left\"")?;
+            classic::heartbeat(s, &away.member, "ILLEGAL_GENERATION")?;
+            broker::advance_or_sleep_ms(s, REBALANCE_MS as u64)?;
+            classic::heartbeat(s, &away.member, "UNKNOWN_MEMBER_ID")?;
+            classic::heartbeat(s, &b.member, "REBALANCE_IN_PROGRESS")?;
+            classic::leave_as(s, &b.member, "NONE")
         },
     ),
     ours(
@@ -72,26 +78,27 @@ pub(super) const CASES: &[Case] = &[
         "OffsetMetadataManager.replayEndTransactionMarker ignores the group's state",
         "Offsets of a transaction that ends while the group rebalances are committed.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             let mut a = alone(s, PLAIN)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_offset(3, s.me(), 7)?;
-            let mut b = s.seat("b", PLAIN);
-            s.ask_for_id(&mut b)?;
-            s.send_join(&mut b)?;
-            s.waiting(1)?;
-            s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(true)?;
-            s.send_join(&mut a)?;
-            s.joined(
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            let mut b = multi_member::new_member(s, "b", PLAIN);
+            multi_member::request_member_id(s, &mut b)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::await_pending(s, 1)?;
+            classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, true)?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::joined(
+                s,
                 &mut a,
                 "generation 2 by range, a leads [a (a range), b (b range)]",
             )?;
-            s.joined(&mut b, "generation 2 by range, a leads []")?;
-            s.leave_as(&a.member, "NONE")?;
-            s.leave_as(&b.member, "NONE")
+            multi_member::joined(s, &mut b, "generation 2 by range, a leads []")?;
+            classic::leave_as(s, &a.member, "NONE")?;
+            classic::leave_as(s, &b.member, "NONE")
         },
     ),
 ];

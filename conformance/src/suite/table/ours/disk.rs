@@ -4,8 +4,12 @@ use fencepost::error_code::ErrorCode;
 
 use super::{Case, ours};
 use crate::oracle::Elapsed;
+use crate::suite::context::{Abort, Commit};
 use crate::suite::loopback::Order;
-use crate::suite::stage::{Abort, Commit, Refused};
+use crate::suite::steps::{
+    broker, compare, coordinator, group, partition, setup,
+    unmodelled::{self, Api},
+};
 
 const DISK: &str = "a failed append has no effect";
 
@@ -37,14 +41,14 @@ pub(super) const CASES: &[Case] = &[
         DISK,
         "A batch whose append fails is rejected without effect, and its retry succeeds.",
         |s| {
-            s.ongoing(1)?;
-            s.produce_to_a_failing_disk(1)?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.produce(11, s.me(), 1)?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            setup::ongoing(s, 1)?;
+            unmodelled::produce_to_a_failing_disk(s, 1)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            partition::produce(s, 11, s.me(), 1)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -53,15 +57,15 @@ pub(super) const CASES: &[Case] = &[
         DISK,
         "A transaction whose first batch fails is not open at the partition.",
         |s| {
-            s.empty(1)?;
-            s.add(3, s.me())?;
-            s.produce_to_a_failing_disk(0)?;
-            s.read()?;
-            s.describe_producers()?;
-            s.produce(11, s.me(), 0)?;
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.settle()?;
-            s.compare_all()
+            setup::empty(s, 1)?;
+            coordinator::add(s, 3, s.me())?;
+            unmodelled::produce_to_a_failing_disk(s, 0)?;
+            compare::log(s)?;
+            compare::producers(s)?;
+            partition::produce(s, 11, s.me(), 0)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -70,15 +74,15 @@ pub(super) const CASES: &[Case] = &[
         DISK,
         "A transactional offset whose append fails is rejected and is not pending.",
         |s| {
-            s.empty(1)?;
-            s.commit_plainly(3)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_on_a_failing_disk(3, "NOT_COORDINATOR")?;
-            s.fetch_offset(true)?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(true)
+            setup::empty(s, 1)?;
+            group::offset_commit(s, 3)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            unmodelled::txn_offset_commit_to_a_failing_disk(s, 3, "NOT_COORDINATOR")?;
+            group::fetch_offset(s, true)?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -87,19 +91,19 @@ pub(super) const CASES: &[Case] = &[
         DISK,
         "A failed append does not restore expired producer state.",
         |s| {
-            s.complete(1, Commit, 4)?;
-            s.pass(Elapsed::Day)?;
-            s.describe_producers()?;
-            s.switch();
-            s.ongoing(1)?;
-            s.produce_to_a_failing_disk(1)?;
-            s.describe_producers()?;
-            s.produce(11, s.me(), 1)?;
-            s.produce_to_a_failing_disk(2)?;
-            s.produce(11, s.me(), 1)?;
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.settle()?;
-            s.compare_all()
+            setup::complete(s, 1, Commit, 4)?;
+            broker::advance(s, Elapsed::Day)?;
+            compare::producers(s)?;
+            s.producers.switch();
+            setup::ongoing(s, 1)?;
+            unmodelled::produce_to_a_failing_disk(s, 1)?;
+            compare::producers(s)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            unmodelled::produce_to_a_failing_disk(s, 2)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -108,23 +112,23 @@ pub(super) const CASES: &[Case] = &[
         LOG,
         "A failed transaction log append returns an error that clients handle, and changes no state.",
         |s| {
-            s.empty(1)?;
+            setup::empty(s, 1)?;
             for (error, allowed) in REFUSALS {
-                for api in [Refused::Init, Refused::Add, Refused::AddOffsets] {
-                    s.operate(Order::FailLog(0, error))?;
-                    s.answered(api, allowed)?;
-                    s.describe()?;
+                for api in [Api::Init, Api::Add, Api::AddOffsets] {
+                    s.faults.apply(Order::FailLog(0, error))?;
+                    unmodelled::expect_error(s, api, allowed)?;
+                    compare::transaction(s)?;
                 }
             }
-            s.begin()?;
+            setup::begin(s)?;
             for (error, allowed) in REFUSALS {
-                s.operate(Order::FailLog(0, error))?;
-                s.answered(Refused::End, allowed)?;
-                s.describe()?;
+                s.faults.apply(Order::FailLog(0, error))?;
+                unmodelled::expect_error(s, Api::End, allowed)?;
+                compare::transaction(s)?;
             }
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -133,21 +137,21 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-9666: a failed fencing append consumes no further epoch",
         "InitProducerId can be retried after its abort fails to append, and the next one bumps the epoch again.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             for _ in 0..2 {
                 for (error, allowed) in REFUSALS {
-                    s.operate(Order::FailLog(0, error))?;
-                    s.answered(Refused::Init, allowed)?;
+                    s.faults.apply(Order::FailLog(0, error))?;
+                    unmodelled::expect_error(s, Api::Init, allowed)?;
                 }
-                s.init()?;
-                s.describe()?;
-                s.begin()?;
+                coordinator::init(s)?;
+                compare::transaction(s)?;
+                setup::begin(s)?;
                 // Nothing fails: the fence is as any other.
-                s.init()?;
-                s.describe()?;
-                s.begin()?;
+                coordinator::init(s)?;
+                compare::transaction(s)?;
+                setup::begin(s)?;
             }
-            s.compare_all()
+            compare::all(s)
         },
     ),
     ours(
@@ -156,20 +160,21 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-9666, KAFKA-19367: the timeout is retried",
         "A timeout abort that fails to append is retried by the next check, and the next timeout bumps the epoch.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             for _ in 0..2 {
-                s.operate(Order::FailLog(0, ErrorCode::NotEnoughReplicas))?;
-                s.pass_ms(60_001)?;
-                s.await_time_out()?;
-                s.compare_all()?;
-                s.partition = 0;
-                s.init()?;
-                s.begin()?;
-                s.pass(Elapsed::Minute)?;
-                s.compare_all()?;
-                s.partition = 0;
-                s.init()?;
-                s.begin()?;
+                s.faults
+                    .apply(Order::FailLog(0, ErrorCode::NotEnoughReplicas))?;
+                broker::advance_ms(s, 60_001)?;
+                setup::await_time_out(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
+                coordinator::init(s)?;
+                setup::begin(s)?;
+                broker::advance(s, Elapsed::Minute)?;
+                compare::all(s)?;
+                s.topics.select(0);
+                coordinator::init(s)?;
+                setup::begin(s)?;
             }
             Ok(())
         },
@@ -180,21 +185,23 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-10080: completion is retried after a retriable error",
         "A transaction whose completion fails to append completes later, at the latest after failover.",
         |s| {
-            s.ongoing(1)?;
-            s.operate(Order::FailLog(1, ErrorCode::RequestTimedOut))?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.init()?;
-            s.begin()?;
-            s.operate(Order::FailLog(1, ErrorCode::NotLeaderOrFollower))?;
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.operate(Order::Restart { gently: false })?;
-            s.settle()?;
+            setup::ongoing(s, 1)?;
+            s.faults
+                .apply(Order::FailLog(1, ErrorCode::RequestTimedOut))?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            coordinator::init(s)?;
+            setup::begin(s)?;
+            s.faults
+                .apply(Order::FailLog(1, ErrorCode::NotLeaderOrFollower))?;
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            s.faults.apply(Order::Restart { gently: false })?;
+            setup::settle(s)?;
             // Its markers were sent again, which the model's are not.
-            s.describe()?;
-            s.describe_producers()
+            compare::transaction(s)?;
+            compare::producers(s)
         },
     ),
 ];

@@ -1,7 +1,8 @@
 //! Epoch exhaustion, starting from a seeded transaction log.
 
 use super::{Case, ours};
-use crate::suite::stage::{Abort, Commit, Manner};
+use crate::suite::context::{Abort, Commit, SendMode};
+use crate::suite::steps::{broker, compare, coordinator, setup};
 
 const LAST: i16 = i16::MAX - 1;
 const END: &str = "KIP-98, KIP-360: producer IDs rotate before their epochs run out";
@@ -14,17 +15,17 @@ pub(super) const CASES: &[Case] = &[
         "At epoch 32766, a request with the current epoch or none gets a new producer ID; other epochs are rejected.",
         |s| {
             for expected in [None, Some(LAST), Some(LAST - 1), Some(0)] {
-                s.init()?;
-                s.raise_epochs(LAST)?;
+                coordinator::init(s)?;
+                broker::raise_epochs(s, LAST)?;
                 let earlier = s.at(0);
                 match expected {
-                    None => drop(s.init()?),
-                    Some(epoch) => drop(s.init_expecting(s.at(epoch))?),
+                    None => drop(coordinator::init(s)?),
+                    Some(epoch) => drop(coordinator::init_expecting(s, s.at(epoch))?),
                 }
-                s.describe()?;
+                compare::transaction(s)?;
                 // The previous producer ID is valid only at its last epoch, not at the new ID's epoch.
-                s.init_expecting(earlier)?;
-                s.describe()?;
+                coordinator::init_expecting(s, earlier)?;
+                compare::transaction(s)?;
             }
             Ok(())
         },
@@ -35,19 +36,19 @@ pub(super) const CASES: &[Case] = &[
         END,
         "The bump from 32765 to 32766 is ordinary and can be retried.",
         |s| {
-            s.init()?;
-            s.raise_epochs(LAST - 1)?;
+            coordinator::init(s)?;
+            broker::raise_epochs(s, LAST - 1)?;
             let before = s.me();
-            s.init_expecting(before)?;
-            s.init_expecting(before)?;
-            s.describe()?;
-            s.begin()?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
+            coordinator::init_expecting(s, before)?;
+            coordinator::init_expecting(s, before)?;
+            compare::transaction(s)?;
+            setup::begin(s)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
             let last = s.me();
-            s.init_expecting(last)?;
-            s.init_expecting(last)?;
-            s.compare_all()
+            coordinator::init_expecting(s, last)?;
+            coordinator::init_expecting(s, last)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -56,26 +57,26 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-18660, KAFKA-20090: the response carries the new producer ID",
         "EndTxn v5 at epoch 32766 writes markers at 32767 and returns a new producer ID at epoch 0, as does a retry.",
         |s| {
-            if !s.takes_tv2() {
+            if !s.features.accepts_tv2() {
                 return Ok(());
             }
             for (result, other) in [(Commit, Abort), (Abort, Commit)] {
-                s.init()?;
-                s.raise_epochs(LAST)?;
-                s.begin()?;
+                coordinator::init(s)?;
+                broker::raise_epochs(s, LAST)?;
+                setup::begin(s)?;
                 let before = s.me();
-                s.end(5, before, result)?;
-                s.settle()?;
-                s.end(5, before, other)?;
-                s.end(5, before, result)?;
-                s.compare_all()?;
-                s.partition = 0;
-                s.restart_broker(false)?;
-                s.end(5, before, result)?;
-                s.begin()?;
-                s.end(5, s.me(), Abort)?;
-                s.settle()?;
-                s.read()?;
+                coordinator::end(s, 5, before, result)?;
+                setup::settle(s)?;
+                coordinator::end(s, 5, before, other)?;
+                coordinator::end(s, 5, before, result)?;
+                compare::all(s)?;
+                s.topics.select(0);
+                broker::restart(s, false)?;
+                coordinator::end(s, 5, before, result)?;
+                setup::begin(s)?;
+                coordinator::end(s, 5, s.me(), Abort)?;
+                setup::settle(s)?;
+                compare::log(s)?;
             }
             Ok(())
         },
@@ -86,18 +87,18 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-20090: fencing at the last epoch rotates the producer ID, or reserves 32767 for the coordinator",
         "A new instance aborts a transaction that is open at epoch 32766 and gets a new producer ID.",
         |s| {
-            s.init()?;
-            s.raise_epochs(LAST)?;
-            s.begin()?;
-            s.init()?;
-            s.settle()?;
-            s.init()?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.begin()?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            coordinator::init(s)?;
+            broker::raise_epochs(s, LAST)?;
+            setup::begin(s)?;
+            coordinator::init(s)?;
+            setup::settle(s)?;
+            coordinator::init(s)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            setup::begin(s)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -107,18 +108,18 @@ pub(super) const CASES: &[Case] = &[
         "A transaction that was fenced to epoch 32767 can only be aborted, at that epoch.",
         |s| {
             for result in [Commit, Abort] {
-                s.init()?;
-                s.begin()?;
-                s.raise_epochs(i16::MAX)?;
-                s.end(s.end_version(), s.me(), result)?;
-                s.settle()?;
-                s.compare_all()?;
-                s.partition = 0;
-                s.init()?;
-                s.settle()?;
-                s.init()?;
-                s.compare_all()?;
-                s.partition = 0;
+                coordinator::init(s)?;
+                setup::begin(s)?;
+                broker::raise_epochs(s, i16::MAX)?;
+                coordinator::end(s, s.features.end_version(), s.me(), result)?;
+                setup::settle(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
+                coordinator::init(s)?;
+                setup::settle(s)?;
+                coordinator::init(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
             }
             Ok(())
         },
@@ -129,17 +130,17 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-20090: the coordinator's own abort at the last epoch",
         "A transaction at epoch 32766 times out, and the next instance gets a new producer ID.",
         |s| {
-            s.init()?;
-            s.raise_epochs(LAST)?;
-            s.begin()?;
+            coordinator::init(s)?;
+            broker::raise_epochs(s, LAST)?;
+            setup::begin(s)?;
             // The first timeout check after a restart may have no producer ID block.
-            s.pass_ms(60_001)?;
-            s.await_time_out()?;
-            s.init()?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.begin()?;
-            s.compare_all()
+            broker::advance_ms(s, 60_001)?;
+            setup::await_time_out(s)?;
+            coordinator::init(s)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            setup::begin(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -148,17 +149,17 @@ pub(super) const CASES: &[Case] = &[
         "KIP-360: a fenced instance's request is not a retry",
         "After fencing has bumped the epoch, a retry of the earlier request is rejected.",
         |s| {
-            s.init()?;
+            coordinator::init(s)?;
             let first = s.me();
-            s.init_expecting(first)?;
-            s.begin()?;
-            s.put(Manner::Once);
-            s.init()?;
-            s.put(Manner::Insisting);
-            s.settle()?;
-            s.describe()?;
-            s.init_expecting(first)?;
-            s.describe()
+            coordinator::init_expecting(s, first)?;
+            setup::begin(s)?;
+            s.set_mode(SendMode::Once);
+            coordinator::init(s)?;
+            s.set_mode(SendMode::Retrying);
+            setup::settle(s)?;
+            compare::transaction(s)?;
+            coordinator::init_expecting(s, first)?;
+            compare::transaction(s)
         },
     ),
 ];

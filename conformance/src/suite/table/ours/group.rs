@@ -3,8 +3,9 @@
 use fencepost_wire::GroupMember;
 
 use super::{Case, of_generation, ours};
+use crate::suite::context::Commit;
 use crate::suite::loopback::Order;
-use crate::suite::stage::Commit;
+use crate::suite::steps::{broker, classic, coordinator, group, setup};
 
 pub(super) const CASES: &[Case] = &[
     ours(
@@ -14,37 +15,39 @@ pub(super) const CASES: &[Case] = &[
         "JoinGroup validates the session timeout, the protocols and the member ID.",
         |s| {
             const RANGE: (&str, i32) = ("range", 30_000);
-            s.ask_to_join("stranger", None, RANGE, "UNKNOWN_MEMBER_ID")?;
-            s.ask_to_join("", None, ("range", 5_999), "INVALID_SESSION_TIMEOUT")?;
-            s.ask_to_join("", None, ("range", 1_800_001), "INVALID_SESSION_TIMEOUT")?;
-            let promised = s.ask_to_join("", None, RANGE, "MEMBER_ID_REQUIRED")?;
-            let member = s.ask_to_join(&promised.member_id, None, RANGE, "NONE")?;
-            s.commit_as(&member, 3, "REBALANCE_IN_PROGRESS")?;
-            s.beat(&member, "NONE")?;
-            s.sync(&of_generation(&member, 1), "ILLEGAL_GENERATION")?;
-            s.sync(&member, "NONE")?;
-            s.commit_as(&member, 3, "NONE")?;
-            s.ask_to_join("stranger", None, RANGE, "UNKNOWN_MEMBER_ID")?;
-            s.ask_to_join(
+            classic::try_join(s, "stranger", None, RANGE, "UNKNOWN_MEMBER_ID")?;
+            classic::try_join(s, "", None, ("range", 5_999), "INVALID_SESSION_TIMEOUT")?;
+            classic::try_join(s, "", None, ("range", 1_800_001), "INVALID_SESSION_TIMEOUT")?;
+            let promised = classic::try_join(s, "", None, RANGE, "MEMBER_ID_REQUIRED")?;
+            let member = classic::try_join(s, &promised.member_id, None, RANGE, "NONE")?;
+            classic::commit_as(s, &member, 3, "REBALANCE_IN_PROGRESS")?;
+            classic::heartbeat(s, &member, "NONE")?;
+            classic::sync(s, &of_generation(&member, 1), "ILLEGAL_GENERATION")?;
+            classic::sync(s, &member, "NONE")?;
+            classic::commit_as(s, &member, 3, "NONE")?;
+            classic::try_join(s, "stranger", None, RANGE, "UNKNOWN_MEMBER_ID")?;
+            classic::try_join(
+                s,
                 &member.member_id,
                 None,
                 ("other", 30_000),
                 "INCONSISTENT_GROUP_PROTOCOL",
             )?;
-            s.ask_to_join(
+            classic::try_join(
+                s,
                 "",
                 Some("one"),
                 ("other", 30_000),
                 "INCONSISTENT_GROUP_PROTOCOL",
             )?;
-            let again = s.ask_to_join(&member.member_id, None, ("range", 6_000), "NONE")?;
-            s.beat(&member, "ILLEGAL_GENERATION")?;
-            s.sync(&again, "NONE")?;
-            s.beat(&again, "NONE")?;
-            s.leave_as(&again, "NONE")?;
-            s.beat(&again, "UNKNOWN_MEMBER_ID")?;
-            s.leave_as(&again, "UNKNOWN_MEMBER_ID")?;
-            s.fetch_offset(true)
+            let again = classic::try_join(s, &member.member_id, None, ("range", 6_000), "NONE")?;
+            classic::heartbeat(s, &member, "ILLEGAL_GENERATION")?;
+            classic::sync(s, &again, "NONE")?;
+            classic::heartbeat(s, &again, "NONE")?;
+            classic::leave_as(s, &again, "NONE")?;
+            classic::heartbeat(s, &again, "UNKNOWN_MEMBER_ID")?;
+            classic::leave_as(s, &again, "UNKNOWN_MEMBER_ID")?;
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -53,23 +56,23 @@ pub(super) const CASES: &[Case] = &[
         "the classic group protocol",
         "A rebalance waits for existing members, and removes unresponsive ones after the timeout.",
         |s| {
-            s.operate(Order::StopClock)?;
-            let member = s.join_as(None)?;
-            s.begin_rebalance()?;
-            s.beat(&member, "REBALANCE_IN_PROGRESS")?;
-            s.commit_as(&member, 3, "NONE")?;
-            let again = s.ask_to_join(&member.member_id, None, ("range", 30_000), "NONE")?;
-            s.beat(&member, "ILLEGAL_GENERATION")?;
-            s.sync(&again, "NONE")?;
-            s.beat(&again, "NONE")?;
-            s.pass_ms(20_000)?;
-            s.beat(&again, "NONE")?;
-            s.pass_ms(10_000)?;
-            s.beat(&again, "REBALANCE_IN_PROGRESS")?;
-            let alone = s.ask_to_join(&again.member_id, None, ("range", 30_000), "NONE")?;
-            s.sync(&alone, "NONE")?;
-            s.pass_ms(29_999)?;
-            s.beat(&alone, "NONE")
+            s.faults.apply(Order::StopClock)?;
+            let member = classic::join_as(s, None)?;
+            group::begin_rebalance(s)?;
+            classic::heartbeat(s, &member, "REBALANCE_IN_PROGRESS")?;
+            classic::commit_as(s, &member, 3, "NONE")?;
+            let again = classic::try_join(s, &member.member_id, None, ("range", 30_000), "NONE")?;
+            classic::heartbeat(s, &member, "ILLEGAL_GENERATION")?;
+            classic::sync(s, &again, "NONE")?;
+            classic::heartbeat(s, &again, "NONE")?;
+            broker::advance_ms(s, 20_000)?;
+            classic::heartbeat(s, &again, "NONE")?;
+            broker::advance_ms(s, 10_000)?;
+            classic::heartbeat(s, &again, "REBALANCE_IN_PROGRESS")?;
+            let alone = classic::try_join(s, &again.member_id, None, ("range", 30_000), "NONE")?;
+            classic::sync(s, &alone, "NONE")?;
+            broker::advance_ms(s, 29_999)?;
+            classic::heartbeat(s, &alone, "NONE")
         },
     ),
     ours(
@@ -83,27 +86,40 @@ pub(super) const CASES: &[Case] = &[
                 member_id: "somebody".to_owned(),
                 instance_id: None,
             };
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
             // Joining with a member ID does not create a group.
-            s.ask_to_join("somebody", None, ("range", 30_000), "UNKNOWN_MEMBER_ID")?;
-            s.commit_as(&named, 9, "ILLEGAL_GENERATION")?;
-            s.stage_refused(3, named.clone(), &["ILLEGAL_GENERATION"], "KIP-447")?;
-            s.commit_plainly(3)?;
-            s.commit_as(&named, 9, "UNKNOWN_MEMBER_ID")?;
-            s.stage_refused(3, named.clone(), &["UNKNOWN_MEMBER_ID"], "KIP-447")?;
-            let member = s.join_as(None)?;
-            s.stage_refused(3, named, &["UNKNOWN_MEMBER_ID"], "KIP-447")?;
-            s.stage_refused(
+            classic::try_join(s, "somebody", None, ("range", 30_000), "UNKNOWN_MEMBER_ID")?;
+            classic::commit_as(s, &named, 9, "ILLEGAL_GENERATION")?;
+            group::txn_offset_commit_rejected(
+                s,
+                3,
+                named.clone(),
+                &["ILLEGAL_GENERATION"],
+                "KIP-447",
+            )?;
+            group::offset_commit(s, 3)?;
+            classic::commit_as(s, &named, 9, "UNKNOWN_MEMBER_ID")?;
+            group::txn_offset_commit_rejected(
+                s,
+                3,
+                named.clone(),
+                &["UNKNOWN_MEMBER_ID"],
+                "KIP-447",
+            )?;
+            let member = classic::join_as(s, None)?;
+            group::txn_offset_commit_rejected(s, 3, named, &["UNKNOWN_MEMBER_ID"], "KIP-447")?;
+            group::txn_offset_commit_rejected(
+                s,
                 3,
                 of_generation(&member, 1),
                 &["ILLEGAL_GENERATION"],
                 "KIP-447",
             )?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(true)
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, true)
         },
     ),
 ];

@@ -3,8 +3,12 @@
 use fencepost_wire::InitProducerId;
 
 use super::{Case, ours};
+use crate::suite::context::{Abort, Commit};
 use crate::suite::loopback::Order;
-use crate::suite::stage::{Abort, Commit, Refused};
+use crate::suite::steps::{
+    broker, compare, coordinator, group, partition, setup, unclean_election,
+    unmodelled::{self, Api},
+};
 
 pub(super) const CASES: &[Case] = &[
     ours(
@@ -13,29 +17,29 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-9307, KAFKA-15468: an election at the same epoch reloads nothing, and an older one is stale",
         "A coordinator ignores leadership changes at its own or an older epoch, and resigns at a newer one.",
         |s| {
-            s.commit_plainly(3)?;
-            s.ongoing(1)?;
-            s.operate(Order::ElectAgain)?;
-            s.describe()?;
-            s.produce(11, s.me(), 1)?;
-            s.fetch_offset(true)?;
-            s.operate(Order::ResignLate)?;
-            s.describe()?;
-            s.operate(Order::Resign)?;
+            group::offset_commit(s, 3)?;
+            setup::ongoing(s, 1)?;
+            s.faults.apply(Order::ElectAgain)?;
+            compare::transaction(s)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            group::fetch_offset(s, true)?;
+            s.faults.apply(Order::ResignLate)?;
+            compare::transaction(s)?;
+            s.faults.apply(Order::Resign)?;
             for api in [
-                Refused::Init,
-                Refused::Add,
-                Refused::AddOffsets,
-                Refused::End,
-                Refused::Describe,
+                Api::Init,
+                Api::Add,
+                Api::AddOffsets,
+                Api::End,
+                Api::Describe,
             ] {
-                s.answered(api, "NOT_COORDINATOR")?;
+                unmodelled::expect_error(s, api, "NOT_COORDINATOR")?;
             }
-            s.restart_broker(false)?;
-            s.describe()?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            broker::restart(s, false)?;
+            compare::transaction(s)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -44,26 +48,26 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98, KIP-890: errors of a loading coordinator",
         "A loading coordinator rejects all requests, and partition leaders map that to an error that clients handle.",
         |s| {
-            s.empty(1)?;
-            s.operate(Order::Unload)?;
+            setup::empty(s, 1)?;
+            s.faults.apply(Order::Unload)?;
             // A load for the previous epoch is ignored.
-            s.operate(Order::LoadLate)?;
+            s.faults.apply(Order::LoadLate)?;
             for api in [
-                Refused::Init,
-                Refused::Add,
-                Refused::AddOffsets,
-                Refused::End,
-                Refused::Describe,
+                Api::Init,
+                Api::Add,
+                Api::AddOffsets,
+                Api::End,
+                Api::Describe,
             ] {
-                s.answered(api, "COORDINATOR_LOAD_IN_PROGRESS")?;
+                unmodelled::expect_error(s, api, "COORDINATOR_LOAD_IN_PROGRESS")?;
             }
-            s.answered(Refused::Stage(1), "COORDINATOR_NOT_AVAILABLE")?;
-            s.answered(Refused::Stage(2), "COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.answered(Refused::Stage(4), "COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.answered(Refused::Produce, "NOT_ENOUGH_REPLICAS")?;
-            s.operate(Order::LetGo)?;
-            s.describe()?;
-            s.compare_all()
+            unmodelled::expect_error(s, Api::Stage(1), "COORDINATOR_NOT_AVAILABLE")?;
+            unmodelled::expect_error(s, Api::Stage(2), "COORDINATOR_LOAD_IN_PROGRESS")?;
+            unmodelled::expect_error(s, Api::Stage(4), "COORDINATOR_LOAD_IN_PROGRESS")?;
+            unmodelled::expect_error(s, Api::Produce, "NOT_ENOUGH_REPLICAS")?;
+            s.faults.apply(Order::LetGo)?;
+            compare::transaction(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -72,16 +76,17 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: a transactional ID's hash selects its log partition",
         "A broker coordinates only the transactional IDs of the log partitions that it leads.",
         |s| {
-            s.operate(Order::ResignOne(0))?;
+            s.faults.apply(Order::ResignOne(0))?;
             // The hash of the first is -2147483648, whose absolute value counts as 0; that of the second is 97.
             for (id, allowed) in [("polygenelubricants", "NOT_COORDINATOR"), ("a", "NONE")] {
-                s.init_refused(
+                coordinator::init_rejected(
+                    s,
                     InitProducerId::plain(id),
                     &[allowed],
                     "Utils.abs(hashCode) % 2",
                 )?;
             }
-            s.restart_broker(false)
+            broker::restart(s, false)
         },
     ),
     ours(
@@ -90,30 +95,30 @@ pub(super) const CASES: &[Case] = &[
         "Kafka's replication: followers replay the leader's log",
         "A promoted follower has the producer state, open and aborted transactions, and offsets.",
         |s| {
-            s.complete(1, Abort, 4)?;
-            s.init()?;
-            s.begin()?;
-            s.produce(11, s.me(), 1)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.switch();
-            s.ongoing(0)?;
-            s.end(4, s.me(), Abort)?;
-            s.settle()?;
-            s.switch();
+            setup::complete(s, 1, Abort, 4)?;
+            coordinator::init(s)?;
+            setup::begin(s)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            s.producers.switch();
+            setup::ongoing(s, 0)?;
+            coordinator::end(s, 4, s.me(), Abort)?;
+            setup::settle(s)?;
+            s.producers.switch();
             for _ in 0..2 {
-                s.fail_over()?;
-                s.compare_all()?;
-                s.partition = 0;
-                s.produce(11, s.me(), 1)?;
-                s.fetch_offset(true)?;
+                broker::fail_over(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
+                partition::produce(s, 11, s.me(), 1)?;
+                group::fetch_offset(s, true)?;
             }
-            s.produce(11, s.me(), 2)?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.fail_over()?;
-            s.fetch_offset(true)?;
-            s.compare_all()
+            partition::produce(s, 11, s.me(), 2)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            broker::fail_over(s)?;
+            group::fetch_offset(s, true)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -122,21 +127,36 @@ pub(super) const CASES: &[Case] = &[
         "unclean.leader.election.enable",
         "After an unclean election, sequences continue from the new log end, and a transaction that lost its marker is open.",
         |s| {
-            s.ongoing(1)?;
-            s.produce(11, s.me(), 1)?;
-            s.produce(11, s.me(), 2)?;
-            s.operate(Order::Lose(2))?;
-            s.look("[epoch 1 sequence 0 open 0] end 1 stable 0 aborted 0")?;
-            s.produce_again(3, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
-            s.produce_again(1, "NONE at 1")?;
-            s.look("[epoch 1 sequence 1 open 0] end 2 stable 0 aborted 0")?;
-            s.end(4, s.me(), Abort)?;
-            s.settle()?;
-            s.look("[epoch 1 sequence 1 open -1] end 3 stable 3 aborted 1")?;
-            s.operate(Order::Lose(1))?;
-            s.look("[epoch 1 sequence 1 open 0] end 2 stable 0 aborted 0")?;
-            s.operate(Order::Lose(1))?;
-            s.look("[epoch 1 sequence 0 open 0] end 1 stable 0 aborted 0")
+            setup::ongoing(s, 1)?;
+            partition::produce(s, 11, s.me(), 1)?;
+            partition::produce(s, 11, s.me(), 2)?;
+            s.faults.apply(Order::Lose(2))?;
+            unclean_election::expect_state(
+                s,
+                "[epoch 1 sequence 0 open 0] end 1 stable 0 aborted 0",
+            )?;
+            unclean_election::produce_again(s, 3, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
+            unclean_election::produce_again(s, 1, "NONE at 1")?;
+            unclean_election::expect_state(
+                s,
+                "[epoch 1 sequence 1 open 0] end 2 stable 0 aborted 0",
+            )?;
+            coordinator::end(s, 4, s.me(), Abort)?;
+            setup::settle(s)?;
+            unclean_election::expect_state(
+                s,
+                "[epoch 1 sequence 1 open -1] end 3 stable 3 aborted 1",
+            )?;
+            s.faults.apply(Order::Lose(1))?;
+            unclean_election::expect_state(
+                s,
+                "[epoch 1 sequence 1 open 0] end 2 stable 0 aborted 0",
+            )?;
+            s.faults.apply(Order::Lose(1))?;
+            unclean_election::expect_state(
+                s,
+                "[epoch 1 sequence 0 open 0] end 1 stable 0 aborted 0",
+            )
         },
     ),
 ];

@@ -3,8 +3,12 @@
 use fencepost_wire::GroupMember;
 
 use super::{Case, of_generation, ours};
+use crate::suite::context::{Abort, Commit};
 use crate::suite::loopback::Order;
-use crate::suite::stage::{Abort, Commit, Restarted};
+use crate::suite::steps::{
+    broker::{self, RestartKind},
+    classic, compare, coordinator, group, partition, setup,
+};
 
 /// `offsets.retention.minutes`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
@@ -17,16 +21,16 @@ pub(super) const CASES: &[Case] = &[
         RELOAD,
         "A group's members, generation and offsets survive a restart; other generations are rejected.",
         |s| {
-            let member = s.join_as(None)?;
-            s.commit_as(&member, 4, "NONE")?;
-            for how in Restarted::ALL {
-                s.restart_for_members(how)?;
-                s.beat(&member, "NONE")?;
-                s.beat(&of_generation(&member, 1), "ILLEGAL_GENERATION")?;
-                s.commit_as(&of_generation(&member, -1), 9, "ILLEGAL_GENERATION")?;
-                s.commit_as(&GroupMember::unknown(), 9, "UNKNOWN_MEMBER_ID")?;
-                s.commit_as(&member, 5, "NONE")?;
-                s.fetch_every_offset(true, "/0 NONE 5")?;
+            let member = classic::join_as(s, None)?;
+            classic::commit_as(s, &member, 4, "NONE")?;
+            for how in RestartKind::ALL {
+                broker::restart_for_members(s, how)?;
+                classic::heartbeat(s, &member, "NONE")?;
+                classic::heartbeat(s, &of_generation(&member, 1), "ILLEGAL_GENERATION")?;
+                classic::commit_as(s, &of_generation(&member, -1), 9, "ILLEGAL_GENERATION")?;
+                classic::commit_as(s, &GroupMember::unknown(), 9, "UNKNOWN_MEMBER_ID")?;
+                classic::commit_as(s, &member, 5, "NONE")?;
+                classic::fetch_every_offset(s, true, "/0 NONE 5")?;
             }
             Ok(())
         },
@@ -37,21 +41,21 @@ pub(super) const CASES: &[Case] = &[
         "KIP-345: static membership",
         "A static member's previous member ID is fenced, before and after a restart.",
         |s| {
-            let first = s.join_as(Some("one"))?;
-            s.commit_as(&first, 4, "NONE")?;
+            let first = classic::join_as(s, Some("one"))?;
+            classic::commit_as(s, &first, 4, "NONE")?;
             let unknown = GroupMember {
                 instance_id: Some("two".to_owned()),
                 ..first.clone()
             };
-            s.commit_as(&unknown, 9, "UNKNOWN_MEMBER_ID")?;
-            let second = s.join_as(Some("one"))?;
-            for how in Restarted::ALL {
-                s.commit_as(&first, 9, "FENCED_INSTANCE_ID")?;
-                s.beat(&second, "NONE")?;
-                s.commit_as(&second, 5, "NONE")?;
-                s.restart_for_members(how)?;
+            classic::commit_as(s, &unknown, 9, "UNKNOWN_MEMBER_ID")?;
+            let second = classic::join_as(s, Some("one"))?;
+            for how in RestartKind::ALL {
+                classic::commit_as(s, &first, 9, "FENCED_INSTANCE_ID")?;
+                classic::heartbeat(s, &second, "NONE")?;
+                classic::commit_as(s, &second, 5, "NONE")?;
+                broker::restart_for_members(s, how)?;
             }
-            s.fetch_offset(true)
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -60,17 +64,17 @@ pub(super) const CASES: &[Case] = &[
         RELOAD,
         "Pending transactional offsets survive a restart and commit.",
         |s| {
-            s.empty(1)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.restart_broker(false)?;
-            s.fetch_offset(true)?;
-            s.fetch_offset(false)?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.fetch_offset(true)?;
-            s.restart_broker(true)?;
-            s.fetch_offset(true)
+            setup::empty(s, 1)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            broker::restart(s, false)?;
+            group::fetch_offset(s, true)?;
+            group::fetch_offset(s, false)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            group::fetch_offset(s, true)?;
+            broker::restart(s, true)?;
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -79,22 +83,22 @@ pub(super) const CASES: &[Case] = &[
         RELOAD,
         "Aborted transactions are listed after both clean and unclean restarts.",
         |s| {
-            s.complete(1, Abort, 4)?;
-            s.restart_broker(true)?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 1)?;
-            s.switch();
-            s.ongoing(0)?;
-            s.restart_broker(true)?;
-            s.end(4, s.me(), Abort)?;
-            s.settle()?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.switch();
-            s.restart_broker(false)?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            setup::complete(s, 1, Abort, 4)?;
+            broker::restart(s, true)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 1)?;
+            s.producers.switch();
+            setup::ongoing(s, 0)?;
+            broker::restart(s, true)?;
+            coordinator::end(s, 4, s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            s.producers.switch();
+            broker::restart(s, false)?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -103,16 +107,16 @@ pub(super) const CASES: &[Case] = &[
         "TransactionStateManager: a key of an unknown version is left from an upgrade, and is skipped",
         "Records of a later version are skipped, and the others are loaded.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             for _ in 0..2 {
-                s.restart_beside_foreign_records()?;
-                s.compare_all()?;
-                s.partition = 0;
+                broker::restart_beside_foreign_records(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
             }
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.restart_broker(false)?;
-            s.compare_all()
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            broker::restart(s, false)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -121,18 +125,18 @@ pub(super) const CASES: &[Case] = &[
         "ProducerStateManager, TransactionIndex: a corrupt file is discarded",
         "Corruption of a producer snapshot or transaction index is detected.",
         |s| {
-            s.complete(1, Abort, 4)?;
-            s.init()?;
-            s.begin()?;
-            s.switch();
-            s.complete(0, Abort, 4)?;
-            s.switch();
-            s.end(s.end_version(), s.me(), Abort)?;
-            s.settle()?;
-            s.init()?;
-            s.begin()?;
-            s.operate(Order::ReadDamaged)?;
-            s.compare_all()
+            setup::complete(s, 1, Abort, 4)?;
+            coordinator::init(s)?;
+            setup::begin(s)?;
+            s.producers.switch();
+            setup::complete(s, 0, Abort, 4)?;
+            s.producers.switch();
+            coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
+            setup::settle(s)?;
+            coordinator::init(s)?;
+            setup::begin(s)?;
+            s.faults.apply(Order::ReadDamaged)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -141,15 +145,15 @@ pub(super) const CASES: &[Case] = &[
         RELOAD,
         "A reloaded group without members or offsets is deleted permanently.",
         |s| {
-            s.operate(Order::StopClock)?;
-            let member = s.join_as(None)?;
-            s.commit_as(&member, 3, "NONE")?;
-            s.leave_as(&member, "NONE")?;
-            s.restart_for_members(Restarted::Killed)?;
-            s.commit_as(&member, 4, "UNKNOWN_MEMBER_ID")?;
-            s.pass_ms(WEEK_MS)?;
-            s.restart_for_members(Restarted::Killed)?;
-            s.commit_as(&member, 4, "ILLEGAL_GENERATION")
+            s.faults.apply(Order::StopClock)?;
+            let member = classic::join_as(s, None)?;
+            classic::commit_as(s, &member, 3, "NONE")?;
+            classic::leave_as(s, &member, "NONE")?;
+            broker::restart_for_members(s, RestartKind::Killed)?;
+            classic::commit_as(s, &member, 4, "UNKNOWN_MEMBER_ID")?;
+            broker::advance_ms(s, WEEK_MS)?;
+            broker::restart_for_members(s, RestartKind::Killed)?;
+            classic::commit_as(s, &member, 4, "ILLEGAL_GENERATION")
         },
     ),
 ];

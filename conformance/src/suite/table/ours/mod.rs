@@ -16,7 +16,7 @@ mod undone;
 
 use fencepost_wire::GroupMember;
 
-use super::{Case, Level, Need, Outcome, Stage, core};
+use super::{Case, Level, Need, Outcome, TestContext, core};
 use crate::suite::judge::Configuration;
 
 /// Every one of them, in the order of the areas and of the IDs.
@@ -46,7 +46,7 @@ const fn ours(
     name: &'static str,
     source: &'static str,
     title: &'static str,
-    body: fn(&mut Stage) -> Outcome,
+    body: fn(&mut TestContext) -> Outcome,
 ) -> Case {
     core(id, name, OURS, source, title, body).at(Level::Fault)
 }

@@ -3,8 +3,13 @@
 use fencepost_wire::Terms;
 
 use super::{Case, ours};
+use crate::suite::context::{Outcome, TestContext};
 use crate::suite::loopback::Order;
-use crate::suite::stage::{Outcome, Restarted, Seat, Stage};
+use crate::suite::steps::{
+    broker::{self, RestartKind},
+    classic, group,
+    multi_member::{self, ClassicMember},
+};
 
 const CLASSIC: &str = "GroupMetadataManager: the classic group protocol";
 
@@ -42,62 +47,75 @@ pub(super) const STATIC: Terms = Terms {
 };
 
 /// Forms generation 1 with a single member.
-pub(super) fn alone(s: &mut Stage, terms: Terms) -> Result<Seat, crate::suite::stage::Stop> {
-    let mut a = s.seat("a", terms);
+pub(super) fn alone(
+    s: &mut TestContext,
+    terms: Terms,
+) -> Result<ClassicMember, crate::suite::context::Stop> {
+    let mut a = multi_member::new_member(s, "a", terms);
     if a.member.instance_id.is_none() {
-        s.ask_for_id(&mut a)?;
+        multi_member::request_member_id(s, &mut a)?;
     }
-    s.send_join(&mut a)?;
+    multi_member::send_join(s, &mut a)?;
     let as_one = if a.member.instance_id.is_some() {
         " as one"
     } else {
         ""
     };
-    s.joined(
+    multi_member::joined(
+        s,
         &mut a,
         &format!("generation 1 by range, a leads [a{as_one} (a range)]"),
     )?;
-    s.send_sync_of_leader(&mut a, "all", &[])?;
-    s.synced(&mut a, "assigned \"all\"")?;
+    multi_member::send_sync_of_leader(s, &mut a, "all", &[])?;
+    multi_member::synced(s, &mut a, "assigned \"all\"")?;
     Ok(a)
 }
 
 /// Forms generation 2 with a second member, without an assignment.
-fn joined_by(s: &mut Stage, a: &mut Seat, terms: Terms) -> Result<Seat, crate::suite::stage::Stop> {
-    let mut b = s.seat("b", terms);
-    s.ask_for_id(&mut b)?;
-    s.send_join(&mut b)?;
-    s.waiting(1)?;
-    s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-    s.send_join(a)?;
+fn joined_by(
+    s: &mut TestContext,
+    a: &mut ClassicMember,
+    terms: Terms,
+) -> Result<ClassicMember, crate::suite::context::Stop> {
+    let mut b = multi_member::new_member(s, "b", terms);
+    multi_member::request_member_id(s, &mut b)?;
+    multi_member::send_join(s, &mut b)?;
+    multi_member::await_pending(s, 1)?;
+    classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+    multi_member::send_join(s, a)?;
     let as_one = if a.member.instance_id.is_some() {
         " as one"
     } else {
         ""
     };
-    s.joined(
+    multi_member::joined(
+        s,
         a,
         &format!("generation 2 by range, a leads [a{as_one} (a range), b (b range)]"),
     )?;
-    s.joined(&mut b, "generation 2 by range, a leads []")?;
+    multi_member::joined(s, &mut b, "generation 2 by range, a leads []")?;
     Ok(b)
 }
 
 /// The leader assigns to both.
-pub(super) fn assigned(s: &mut Stage, a: &mut Seat, b: &mut Seat) -> Outcome {
-    s.send_sync(b, &[])?;
-    s.waiting(1)?;
-    s.send_sync_of_leader(a, "left", &[(b, "right")])?;
-    s.synced(a, "assigned \"left\"")?;
-    s.synced(b, "assigned \"right\"")
+pub(super) fn assigned(
+    s: &mut TestContext,
+    a: &mut ClassicMember,
+    b: &mut ClassicMember,
+) -> Outcome {
+    multi_member::send_sync(s, b, &[])?;
+    multi_member::await_pending(s, 1)?;
+    multi_member::send_sync_of_leader(s, a, "left", &[(b, "right")])?;
+    multi_member::synced(s, a, "assigned \"left\"")?;
+    multi_member::synced(s, b, "assigned \"right\"")
 }
 
 /// Both are members of a stable group.
 fn pair(
-    s: &mut Stage,
+    s: &mut TestContext,
     first: Terms,
     second: Terms,
-) -> Result<(Seat, Seat), crate::suite::stage::Stop> {
+) -> Result<(ClassicMember, ClassicMember), crate::suite::context::Stop> {
     let mut a = alone(s, first)?;
     let mut b = joined_by(s, &mut a, second)?;
     assigned(s, &mut a, &mut b)?;
@@ -114,32 +132,38 @@ pub(super) const CASES: &[Case] = &[
             let mut a = alone(s, PLAIN)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
             // The generation is not assigned yet.
-            s.beat(&a.member, "NONE")?;
-            s.commit_as(&a.member, 3, "REBALANCE_IN_PROGRESS")?;
-            s.join_at_once(&mut b, "generation 2 by range, a leads []")?;
-            s.join_at_once(
+            classic::heartbeat(s, &a.member, "NONE")?;
+            classic::commit_as(s, &a.member, 3, "REBALANCE_IN_PROGRESS")?;
+            multi_member::join_at_once(s, &mut b, "generation 2 by range, a leads []")?;
+            multi_member::join_at_once(
+                s,
                 &mut a,
                 "generation 2 by range, a leads [a (a range), b (b range)]",
             )?;
             assigned(s, &mut a, &mut b)?;
-            s.commit_as(&b.member, 3, "NONE")?;
+            classic::commit_as(s, &b.member, 3, "NONE")?;
             // A follower gets the same response; a leader triggers a rebalance.
-            s.join_at_once(&mut b, "generation 2 by range, a leads []")?;
-            s.send_sync(&mut b, &[])?;
-            s.synced(&mut b, "assigned \"right\"")?;
-            s.send_join(&mut a)?;
-            s.waiting(1)?;
-            s.beat(&b.member, "REBALANCE_IN_PROGRESS")?;
-            s.commit_as(&b.member, 4, "NONE")?;
-            s.send_join(&mut b)?;
-            s.joined(
+            multi_member::join_at_once(s, &mut b, "generation 2 by range, a leads []")?;
+            multi_member::send_sync(s, &mut b, &[])?;
+            multi_member::synced(s, &mut b, "assigned \"right\"")?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::await_pending(s, 1)?;
+            classic::heartbeat(s, &b.member, "REBALANCE_IN_PROGRESS")?;
+            classic::commit_as(s, &b.member, 4, "NONE")?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::joined(
+                s,
                 &mut a,
                 "generation 3 by range, a leads [a (a range), b (b range)]",
             )?;
-            s.joined(&mut b, "generation 3 by range, a leads []")?;
-            s.beat(&super::of_generation(&b.member, -1), "ILLEGAL_GENERATION")?;
+            multi_member::joined(s, &mut b, "generation 3 by range, a leads []")?;
+            classic::heartbeat(
+                s,
+                &super::of_generation(&b.member, -1),
+                "ILLEGAL_GENERATION",
+            )?;
             assigned(s, &mut a, &mut b)?;
-            s.fetch_offset(true)
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -149,21 +173,21 @@ pub(super) const CASES: &[Case] = &[
         "A remaining member becomes the leader; a pending JoinGroup completes when the other member leaves.",
         |s| {
             let (a, mut b) = pair(s, PLAIN, PLAIN)?;
-            s.leave_as(&a.member, "NONE")?;
-            s.beat(&b.member, "REBALANCE_IN_PROGRESS")?;
-            s.join_at_once(&mut b, "generation 3 by range, b leads [b (b range)]")?;
-            s.send_sync_of_leader(&mut b, "all", &[])?;
-            s.synced(&mut b, "assigned \"all\"")?;
-            s.beat(&a.member, "UNKNOWN_MEMBER_ID")?;
+            classic::leave_as(s, &a.member, "NONE")?;
+            classic::heartbeat(s, &b.member, "REBALANCE_IN_PROGRESS")?;
+            multi_member::join_at_once(s, &mut b, "generation 3 by range, b leads [b (b range)]")?;
+            multi_member::send_sync_of_leader(s, &mut b, "all", &[])?;
+            multi_member::synced(s, &mut b, "assigned \"all\"")?;
+            classic::heartbeat(s, &a.member, "UNKNOWN_MEMBER_ID")?;
             // A third one waits for the second, which leaves.
-            let mut c = s.seat("c", PLAIN);
-            s.ask_for_id(&mut c)?;
-            s.send_join(&mut c)?;
-            s.waiting(1)?;
-            s.leave_as(&b.member, "NONE")?;
-            s.joined(&mut c, "generation 4 by range, c leads [c (c range)]")?;
-            s.leave_as(&c.member, "NONE")?;
-            s.beat(&c.member, "UNKNOWN_MEMBER_ID")
+            let mut c = multi_member::new_member(s, "c", PLAIN);
+            multi_member::request_member_id(s, &mut c)?;
+            multi_member::send_join(s, &mut c)?;
+            multi_member::await_pending(s, 1)?;
+            classic::leave_as(s, &b.member, "NONE")?;
+            multi_member::joined(s, &mut c, "generation 4 by range, c leads [c (c range)]")?;
+            classic::leave_as(s, &c.member, "NONE")?;
+            classic::heartbeat(s, &c.member, "UNKNOWN_MEMBER_ID")
         },
     ),
     ours(
@@ -174,14 +198,14 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             let mut a = alone(s, PLAIN)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
-            s.send_sync(&mut b, &[])?;
-            s.waiting(1)?;
-            s.leave_as(&a.member, "NONE")?;
-            s.synced(&mut b, "REBALANCE_IN_PROGRESS")?;
-            s.join_at_once(&mut b, "generation 3 by range, b leads [b (b range)]")?;
-            s.send_sync_of_leader(&mut b, "all", &[])?;
-            s.synced(&mut b, "assigned \"all\"")?;
-            s.leave_as(&b.member, "NONE")
+            multi_member::send_sync(s, &mut b, &[])?;
+            multi_member::await_pending(s, 1)?;
+            classic::leave_as(s, &a.member, "NONE")?;
+            multi_member::synced(s, &mut b, "REBALANCE_IN_PROGRESS")?;
+            multi_member::join_at_once(s, &mut b, "generation 3 by range, b leads [b (b range)]")?;
+            multi_member::send_sync_of_leader(s, &mut b, "all", &[])?;
+            multi_member::synced(s, &mut b, "assigned \"all\"")?;
+            classic::leave_as(s, &b.member, "NONE")
         },
     ),
     ours(
@@ -190,28 +214,28 @@ pub(super) const CASES: &[Case] = &[
         "KIP-394: a pending member is awaited for one session timeout",
         "A rebalance waits for a pending member for exactly its session timeout.",
         |s| {
-            s.operate(Order::StopClock)?;
+            s.faults.apply(Order::StopClock)?;
             let mut a = alone(s, PATIENT)?;
-            let mut c = s.seat("c", PLAIN);
-            s.ask_for_id(&mut c)?;
-            s.send_join(&mut a)?;
-            s.waiting(1)?;
-            s.pass_ms(9_999)?;
-            s.still_waiting(1)?;
-            s.pass_ms(1)?;
-            s.joined(&mut a, "generation 2 by range, a leads [a (a range)]")?;
-            s.join_at_once(&mut c, "UNKNOWN_MEMBER_ID")?;
+            let mut c = multi_member::new_member(s, "c", PLAIN);
+            multi_member::request_member_id(s, &mut c)?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::await_pending(s, 1)?;
+            broker::advance_ms(s, 9_999)?;
+            multi_member::expect_pending(s, 1)?;
+            broker::advance_ms(s, 1)?;
+            multi_member::joined(s, &mut a, "generation 2 by range, a leads [a (a range)]")?;
+            multi_member::join_at_once(s, &mut c, "UNKNOWN_MEMBER_ID")?;
             // The rebalance does not wait for a member that leaves either.
-            s.ask_for_id_again(&mut c)?;
-            s.send_join(&mut a)?;
-            s.joined(&mut a, "generation 2 by range, a leads [a (a range)]")?;
-            s.send_sync_of_leader(&mut a, "all", &[])?;
-            s.synced(&mut a, "assigned \"all\"")?;
-            s.send_join(&mut a)?;
-            s.waiting(1)?;
-            s.leave_as(&c.member, "NONE")?;
-            s.joined(&mut a, "generation 3 by range, a leads [a (a range)]")?;
-            s.leave_as(&a.member, "NONE")
+            multi_member::request_member_id_again(s, &mut c)?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::joined(s, &mut a, "generation 2 by range, a leads [a (a range)]")?;
+            multi_member::send_sync_of_leader(s, &mut a, "all", &[])?;
+            multi_member::synced(s, &mut a, "assigned \"all\"")?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::await_pending(s, 1)?;
+            classic::leave_as(s, &c.member, "NONE")?;
+            multi_member::joined(s, &mut a, "generation 3 by range, a leads [a (a range)]")?;
+            classic::leave_as(s, &a.member, "NONE")
         },
     ),
     ours(
@@ -220,26 +244,26 @@ pub(super) const CASES: &[Case] = &[
         CLASSIC,
         "A member waiting in JoinGroup does not expire; one that does not rejoin is removed at the rebalance timeout.",
         |s| {
-            s.operate(Order::StopClock)?;
+            s.faults.apply(Order::StopClock)?;
             let a = alone(s, PATIENT)?;
-            let mut b = s.seat("b", PLAIN);
-            s.ask_for_id(&mut b)?;
-            s.send_join(&mut b)?;
-            s.waiting(1)?;
+            let mut b = multi_member::new_member(s, "b", PLAIN);
+            multi_member::request_member_id(s, &mut b)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::await_pending(s, 1)?;
             for ms in [20_000, 20_000, 19_999] {
-                s.pass_ms(ms)?;
-                s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-                s.still_waiting(1)?;
+                broker::advance_ms(s, ms)?;
+                classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+                multi_member::expect_pending(s, 1)?;
             }
-            s.pass_ms(1)?;
-            s.joined(&mut b, "generation 2 by range, b leads [b (b range)]")?;
-            s.beat(&a.member, "UNKNOWN_MEMBER_ID")?;
-            s.send_sync_of_leader(&mut b, "all", &[])?;
-            s.synced(&mut b, "assigned \"all\"")?;
-            s.pass_ms(9_999)?;
-            s.beat(&b.member, "NONE")?;
-            s.pass_ms(10_000)?;
-            s.beat(&b.member, "UNKNOWN_MEMBER_ID")
+            broker::advance_ms(s, 1)?;
+            multi_member::joined(s, &mut b, "generation 2 by range, b leads [b (b range)]")?;
+            classic::heartbeat(s, &a.member, "UNKNOWN_MEMBER_ID")?;
+            multi_member::send_sync_of_leader(s, &mut b, "all", &[])?;
+            multi_member::synced(s, &mut b, "assigned \"all\"")?;
+            broker::advance_ms(s, 9_999)?;
+            classic::heartbeat(s, &b.member, "NONE")?;
+            broker::advance_ms(s, 10_000)?;
+            classic::heartbeat(s, &b.member, "UNKNOWN_MEMBER_ID")
         },
     ),
     ours(
@@ -248,21 +272,21 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-13435: members that do not sync are dropped after the rebalance timeout",
         "A member waiting in SyncGroup does not expire; a leader that sends no assignment is removed at the timeout.",
         |s| {
-            s.operate(Order::StopClock)?;
+            s.faults.apply(Order::StopClock)?;
             let mut a = alone(s, PATIENT)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
-            s.send_sync(&mut b, &[])?;
-            s.waiting(1)?;
+            multi_member::send_sync(s, &mut b, &[])?;
+            multi_member::await_pending(s, 1)?;
             for ms in [20_000, 20_000, 19_999] {
-                s.pass_ms(ms)?;
-                s.beat(&a.member, "NONE")?;
-                s.still_waiting(1)?;
+                broker::advance_ms(s, ms)?;
+                classic::heartbeat(s, &a.member, "NONE")?;
+                multi_member::expect_pending(s, 1)?;
             }
-            s.pass_ms(1)?;
-            s.synced(&mut b, "REBALANCE_IN_PROGRESS")?;
-            s.beat(&a.member, "UNKNOWN_MEMBER_ID")?;
-            s.join_at_once(&mut b, "generation 3 by range, b leads [b (b range)]")?;
-            s.leave_as(&b.member, "NONE")
+            broker::advance_ms(s, 1)?;
+            multi_member::synced(s, &mut b, "REBALANCE_IN_PROGRESS")?;
+            classic::heartbeat(s, &a.member, "UNKNOWN_MEMBER_ID")?;
+            multi_member::join_at_once(s, &mut b, "generation 3 by range, b leads [b (b range)]")?;
+            classic::leave_as(s, &b.member, "NONE")
         },
     ),
     ours(
@@ -271,17 +295,17 @@ pub(super) const CASES: &[Case] = &[
         CLASSIC,
         "A member's session timeout triggers a rebalance.",
         |s| {
-            s.operate(Order::StopClock)?;
+            s.faults.apply(Order::StopClock)?;
             let (mut a, b) = pair(s, PATIENT, PLAIN)?;
-            s.pass_ms(9_999)?;
-            s.beat(&a.member, "NONE")?;
-            s.pass_ms(1)?;
-            s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-            s.beat(&b.member, "UNKNOWN_MEMBER_ID")?;
-            s.join_at_once(&mut a, "generation 3 by range, a leads [a (a range)]")?;
+            broker::advance_ms(s, 9_999)?;
+            classic::heartbeat(s, &a.member, "NONE")?;
+            broker::advance_ms(s, 1)?;
+            classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+            classic::heartbeat(s, &b.member, "UNKNOWN_MEMBER_ID")?;
+            multi_member::join_at_once(s, &mut a, "generation 3 by range, a leads [a (a range)]")?;
             // Members that never send SyncGroup expire.
-            s.pass_ms(30_000)?;
-            s.beat(&a.member, "UNKNOWN_MEMBER_ID")
+            broker::advance_ms(s, 30_000)?;
+            classic::heartbeat(s, &a.member, "UNKNOWN_MEMBER_ID")
         },
     ),
     ours(
@@ -291,31 +315,32 @@ pub(super) const CASES: &[Case] = &[
         "A static member that restarts in a stable group keeps its generation, assignment and leadership.",
         |s| {
             let (old, mut b) = pair(s, STATIC, PLAIN)?;
-            let mut a = s.seat("a", STATIC);
-            s.send_join(&mut a)?;
-            s.joined_after(&mut a, &old, "generation 2 by range, a leads []")?;
-            s.beat(&old.member, "FENCED_INSTANCE_ID")?;
-            s.send_sync(&mut a, &[])?;
-            s.synced(&mut a, "assigned \"left\"")?;
-            s.beat(&b.member, "NONE")?;
-            for how in Restarted::ALL {
-                s.restart_for_members(how)?;
-                s.beat(&old.member, "FENCED_INSTANCE_ID")?;
-                s.join_at_once(&mut b, "generation 2 by range, a leads []")?;
-                s.send_sync(&mut b, &[])?;
-                s.synced(&mut b, "assigned \"right\"")?;
-                s.send_sync(&mut a, &[])?;
-                s.synced(&mut a, "assigned \"left\"")?;
+            let mut a = multi_member::new_member(s, "a", STATIC);
+            multi_member::send_join(s, &mut a)?;
+            multi_member::joined_after(s, &mut a, &old, "generation 2 by range, a leads []")?;
+            classic::heartbeat(s, &old.member, "FENCED_INSTANCE_ID")?;
+            multi_member::send_sync(s, &mut a, &[])?;
+            multi_member::synced(s, &mut a, "assigned \"left\"")?;
+            classic::heartbeat(s, &b.member, "NONE")?;
+            for how in RestartKind::ALL {
+                broker::restart_for_members(s, how)?;
+                classic::heartbeat(s, &old.member, "FENCED_INSTANCE_ID")?;
+                multi_member::join_at_once(s, &mut b, "generation 2 by range, a leads []")?;
+                multi_member::send_sync(s, &mut b, &[])?;
+                multi_member::synced(s, &mut b, "assigned \"right\"")?;
+                multi_member::send_sync(s, &mut a, &[])?;
+                multi_member::synced(s, &mut a, "assigned \"left\"")?;
             }
-            s.send_join(&mut a)?;
-            s.waiting(1)?;
-            s.beat(&b.member, "REBALANCE_IN_PROGRESS")?;
-            s.send_join(&mut b)?;
-            s.joined(
+            multi_member::send_join(s, &mut a)?;
+            multi_member::await_pending(s, 1)?;
+            classic::heartbeat(s, &b.member, "REBALANCE_IN_PROGRESS")?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::joined(
+                s,
                 &mut a,
                 "generation 3 by range, a leads [a as one (a range), b (b range)]",
             )?;
-            s.joined(&mut b, "generation 3 by range, a leads []")?;
+            multi_member::joined(s, &mut b, "generation 3 by range, a leads []")?;
             assigned(s, &mut a, &mut b)
         },
     ),
@@ -326,35 +351,37 @@ pub(super) const CASES: &[Case] = &[
         "A static member that restarts during a rebalance, or with other protocols, takes part in the rebalance.",
         |s| {
             let mut a = alone(s, PLAIN)?;
-            let mut old = s.seat("b", STATIC);
-            s.send_join(&mut old)?;
-            s.waiting(1)?;
-            let mut b = s.seat("b", STATIC);
-            s.send_join(&mut b)?;
-            s.joined(&mut old, "FENCED_INSTANCE_ID")?;
-            s.waiting(1)?;
-            s.send_join(&mut a)?;
-            s.joined(&mut b, "generation 2 by range, a leads []")?;
-            s.joined(
+            let mut old = multi_member::new_member(s, "b", STATIC);
+            multi_member::send_join(s, &mut old)?;
+            multi_member::await_pending(s, 1)?;
+            let mut b = multi_member::new_member(s, "b", STATIC);
+            multi_member::send_join(s, &mut b)?;
+            multi_member::joined(s, &mut old, "FENCED_INSTANCE_ID")?;
+            multi_member::await_pending(s, 1)?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::joined(s, &mut b, "generation 2 by range, a leads []")?;
+            multi_member::joined(
+                s,
                 &mut a,
                 "generation 2 by range, a leads [a (a range), b as one (b range)]",
             )?;
             assigned(s, &mut a, &mut b)?;
             // The same protocol would be chosen: nothing changes.
-            let mut again = s.seat(
+            let mut again = multi_member::new_member(
+                s,
                 "b",
                 Terms {
                     protocols: OTHER.protocols,
                     ..STATIC
                 },
             );
-            s.join_at_once(&mut again, "generation 2 by range, a leads []")?;
-            s.beat(&a.member, "NONE")?;
-            s.beat(&b.member, "FENCED_INSTANCE_ID")?;
-            s.leave_as(&again.member, "NONE")?;
-            s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-            s.join_at_once(&mut a, "generation 3 by range, a leads [a (a range)]")?;
-            s.leave_as(&a.member, "NONE")
+            multi_member::join_at_once(s, &mut again, "generation 2 by range, a leads []")?;
+            classic::heartbeat(s, &a.member, "NONE")?;
+            classic::heartbeat(s, &b.member, "FENCED_INSTANCE_ID")?;
+            classic::leave_as(s, &again.member, "NONE")?;
+            classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+            multi_member::join_at_once(s, &mut a, "generation 3 by range, a leads [a (a range)]")?;
+            classic::leave_as(s, &a.member, "NONE")
         },
     ),
     ours(
@@ -363,33 +390,38 @@ pub(super) const CASES: &[Case] = &[
         CLASSIC,
         "Among the protocols that all members support, the one with the most votes is selected.",
         |s| {
-            let mut nobody = s.seat("nobody", NOTHING);
-            s.join_at_once(&mut nobody, "INCONSISTENT_GROUP_PROTOCOL")?;
+            let mut nobody = multi_member::new_member(s, "nobody", NOTHING);
+            multi_member::join_at_once(s, &mut nobody, "INCONSISTENT_GROUP_PROTOCOL")?;
             let mut a = alone(s, PLAIN)?;
             a.change(OTHER);
-            s.join_at_once(&mut a, "generation 2 by sticky, a leads [a (a sticky)]")?;
-            s.send_sync_of_leader(&mut a, "all", &[])?;
-            s.synced(&mut a, "assigned \"all\"")?;
-            let mut b = s.seat("b", PLAIN);
-            s.ask_for_id(&mut b)?;
-            s.send_join(&mut b)?;
-            s.waiting(1)?;
-            s.send_join(&mut a)?;
-            s.joined(
+            multi_member::join_at_once(
+                s,
+                &mut a,
+                "generation 2 by sticky, a leads [a (a sticky)]",
+            )?;
+            multi_member::send_sync_of_leader(s, &mut a, "all", &[])?;
+            multi_member::synced(s, &mut a, "assigned \"all\"")?;
+            let mut b = multi_member::new_member(s, "b", PLAIN);
+            multi_member::request_member_id(s, &mut b)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::await_pending(s, 1)?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::joined(
+                s,
                 &mut a,
                 "generation 3 by range, a leads [a (a range), b (b range)]",
             )?;
-            s.joined(&mut b, "generation 3 by range, a leads []")?;
+            multi_member::joined(s, &mut b, "generation 3 by range, a leads []")?;
             assigned(s, &mut a, &mut b)?;
             // A third member shares no protocol with both.
-            let mut c = s.seat("c", STICKY);
-            s.join_at_once(&mut c, "INCONSISTENT_GROUP_PROTOCOL")?;
+            let mut c = multi_member::new_member(s, "c", STICKY);
+            multi_member::join_at_once(s, &mut c, "INCONSISTENT_GROUP_PROTOCOL")?;
             c.change(NOTHING);
-            s.join_at_once(&mut c, "INCONSISTENT_GROUP_PROTOCOL")?;
+            multi_member::join_at_once(s, &mut c, "INCONSISTENT_GROUP_PROTOCOL")?;
             // An existing member cannot drop the common protocol either.
             a.change(STICKY);
-            s.join_at_once(&mut a, "INCONSISTENT_GROUP_PROTOCOL")?;
-            s.beat(&a.member, "NONE")
+            multi_member::join_at_once(s, &mut a, "INCONSISTENT_GROUP_PROTOCOL")?;
+            classic::heartbeat(s, &a.member, "NONE")
         },
     ),
     ours(
@@ -399,23 +431,23 @@ pub(super) const CASES: &[Case] = &[
         "Members, leader, protocol and assignments survive clean and unclean restarts.",
         |s| {
             let (mut a, mut b) = pair(s, PLAIN, PATIENT)?;
-            for how in Restarted::ALL {
-                s.operate(Order::StopClock)?;
-                s.restart_for_members(how)?;
-                s.join_at_once(&mut b, "generation 2 by range, a leads []")?;
-                s.send_sync(&mut b, &[])?;
-                s.synced(&mut b, "assigned \"right\"")?;
-                s.send_sync(&mut a, &[])?;
-                s.synced(&mut a, "assigned \"left\"")?;
-                s.pass_ms(9_999)?;
-                s.beat(&a.member, "NONE")?;
+            for how in RestartKind::ALL {
+                s.faults.apply(Order::StopClock)?;
+                broker::restart_for_members(s, how)?;
+                multi_member::join_at_once(s, &mut b, "generation 2 by range, a leads []")?;
+                multi_member::send_sync(s, &mut b, &[])?;
+                multi_member::synced(s, &mut b, "assigned \"right\"")?;
+                multi_member::send_sync(s, &mut a, &[])?;
+                multi_member::synced(s, &mut a, "assigned \"left\"")?;
+                broker::advance_ms(s, 9_999)?;
+                classic::heartbeat(s, &a.member, "NONE")?;
             }
             // Sessions count from the restart.
-            s.restart_for_members(Restarted::Killed)?;
-            s.pass_ms(10_000)?;
-            s.beat(&a.member, "UNKNOWN_MEMBER_ID")?;
-            s.join_at_once(&mut b, "generation 3 by range, b leads [b (b range)]")?;
-            s.leave_as(&b.member, "NONE")
+            broker::restart_for_members(s, RestartKind::Killed)?;
+            broker::advance_ms(s, 10_000)?;
+            classic::heartbeat(s, &a.member, "UNKNOWN_MEMBER_ID")?;
+            multi_member::join_at_once(s, &mut b, "generation 3 by range, b leads [b (b range)]")?;
+            classic::leave_as(s, &b.member, "NONE")
         },
     ),
     ours(
@@ -426,24 +458,25 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             let mut a = alone(s, PLAIN)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
-            s.send_sync(&mut b, &[])?;
-            s.waiting(1)?;
-            s.operate(Order::FailWrite)?;
-            s.send_sync_of_leader(&mut a, "left", &[(&b, "right")])?;
-            s.synced(&mut a, "NOT_COORDINATOR")?;
-            s.synced(&mut b, "NOT_COORDINATOR")?;
-            s.beat(&a.member, "REBALANCE_IN_PROGRESS")?;
-            s.send_join(&mut a)?;
-            s.waiting(1)?;
-            s.send_join(&mut b)?;
-            s.joined(
+            multi_member::send_sync(s, &mut b, &[])?;
+            multi_member::await_pending(s, 1)?;
+            s.faults.apply(Order::FailWrite)?;
+            multi_member::send_sync_of_leader(s, &mut a, "left", &[(&b, "right")])?;
+            multi_member::synced(s, &mut a, "NOT_COORDINATOR")?;
+            multi_member::synced(s, &mut b, "NOT_COORDINATOR")?;
+            classic::heartbeat(s, &a.member, "REBALANCE_IN_PROGRESS")?;
+            multi_member::send_join(s, &mut a)?;
+            multi_member::await_pending(s, 1)?;
+            multi_member::send_join(s, &mut b)?;
+            multi_member::joined(
+                s,
                 &mut a,
                 "generation 3 by range, a leads [a (a range), b (b range)]",
             )?;
-            s.joined(&mut b, "generation 3 by range, a leads []")?;
+            multi_member::joined(s, &mut b, "generation 3 by range, a leads []")?;
             assigned(s, &mut a, &mut b)?;
-            s.commit_as(&b.member, 5, "NONE")?;
-            s.fetch_offset(true)
+            classic::commit_as(s, &b.member, 5, "NONE")?;
+            group::fetch_offset(s, true)
         },
     ),
 ];

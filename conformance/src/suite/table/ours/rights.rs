@@ -1,8 +1,12 @@
 //! Authorization.
 
 use super::{Case, ours};
+use crate::suite::context::Commit;
 use crate::suite::loopback::{Order, Rights};
-use crate::suite::stage::{Commit, Refused};
+use crate::suite::steps::{
+    compare, coordinator, setup,
+    unmodelled::{self, Api},
+};
 use fencepost::coordinator::Authorization;
 
 const NOTHING: Rights = Rights {
@@ -21,26 +25,26 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98, KIP-939: authorization comes first",
         "Unauthorized requests are rejected; two-phase commit needs its own permission and setting.",
         |s| {
-            s.empty(1)?;
-            s.operate(Order::Grant(NOTHING))?;
+            setup::empty(s, 1)?;
+            s.faults.apply(Order::Grant(NOTHING))?;
             for api in [
-                Refused::Init,
-                Refused::Add,
-                Refused::AddOffsets,
-                Refused::End,
-                Refused::Describe,
+                Api::Init,
+                Api::Add,
+                Api::AddOffsets,
+                Api::End,
+                Api::Describe,
             ] {
-                s.answered(api, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
+                unmodelled::expect_error(s, api, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
             }
-            s.operate(Order::Grant(NO_TWO_PHASE))?;
-            s.init_two_phase_refused("TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
-            s.init()?;
-            s.operate(Order::Grant(Rights::ALL))?;
-            s.operate(Order::TwoPhase(false))?;
-            s.init_two_phase_refused("TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
-            s.operate(Order::TwoPhase(true))?;
-            s.init_two_phase(false)?;
-            s.describe()
+            s.faults.apply(Order::Grant(NO_TWO_PHASE))?;
+            unmodelled::init_two_phase_rejected(s, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
+            coordinator::init(s)?;
+            s.faults.apply(Order::Grant(Rights::ALL))?;
+            s.faults.apply(Order::TwoPhase(false))?;
+            unmodelled::init_two_phase_rejected(s, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
+            s.faults.apply(Order::TwoPhase(true))?;
+            coordinator::init_two_phase(s, false)?;
+            compare::transaction(s)
         },
     ),
     ours(
@@ -49,20 +53,20 @@ pub(super) const CASES: &[Case] = &[
         "observed on Kafka 4.4.0 (FINDINGS-kafka-4.4, D6)",
         "At transaction.version 0, TV2 requests that need an append are rejected; TV1 requests succeed.",
         |s| {
-            if s.takes_tv2() {
+            if s.features.accepts_tv2() {
                 return Ok(());
             }
-            s.empty(1)?;
-            for api in [Refused::AddByBroker, Refused::ProduceTv2, Refused::Stage(5)] {
-                s.answered(api, "UNSUPPORTED_VERSION")?;
+            setup::empty(s, 1)?;
+            for api in [Api::AddByBroker, Api::ProduceTv2, Api::Stage(5)] {
+                unmodelled::expect_error(s, api, "UNSUPPORTED_VERSION")?;
             }
-            s.describe()?;
-            s.begin()?;
-            s.answered(Refused::EndTv2, "UNSUPPORTED_VERSION")?;
-            s.verify(4, s.me())?;
-            s.end(4, s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()
+            compare::transaction(s)?;
+            setup::begin(s)?;
+            unmodelled::expect_error(s, Api::EndTv2, "UNSUPPORTED_VERSION")?;
+            coordinator::verify(s, 4, s.me())?;
+            coordinator::end(s, 4, s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -71,12 +75,12 @@ pub(super) const CASES: &[Case] = &[
         "KIP-939: keepPreparedTxn requires transaction.version 2",
         "Below transaction.version 2, a new instance cannot resume a prepared transaction.",
         |s| {
-            if s.is_tv2() {
+            if s.features.is_tv2() {
                 return Ok(());
             }
-            s.ongoing(1)?;
-            s.init_keeping_refused("UNSUPPORTED_VERSION")?;
-            s.describe()
+            setup::ongoing(s, 1)?;
+            unmodelled::init_keep_prepared_rejected(s, "UNSUPPORTED_VERSION")?;
+            compare::transaction(s)
         },
     ),
 ];

@@ -4,7 +4,10 @@ use fencepost_wire::InitProducerId;
 
 use super::{Case, ours};
 use crate::suite::loopback::{Blocks, Order};
-use crate::suite::stage::Damage;
+use crate::suite::steps::{
+    broker, classic, compare, coordinator, group, partition, setup, unclean_election,
+    unmodelled::{self, Corruption},
+};
 
 /// `transactional.id.expiration.ms`.
 const WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
@@ -17,9 +20,9 @@ pub(super) const CASES: &[Case] = &[
         LIMITS,
         "Fetch returns as many whole batches as fit, and at least one.",
         |s| {
-            s.ongoing(1)?;
+            setup::ongoing(s, 1)?;
             for sequence in 1..=4 {
-                s.produce(11, s.me(), sequence)?;
+                partition::produce(s, 11, s.me(), sequence)?;
             }
             for (from, batches, expected) in [
                 (0, 1, 1),
@@ -29,7 +32,7 @@ pub(super) const CASES: &[Case] = &[
                 (3, 2, 2),
                 (5, 1, 0),
             ] {
-                s.read_limited(from, batches, expected)?;
+                unmodelled::read_limited(s, from, batches, expected)?;
             }
             Ok(())
         },
@@ -40,27 +43,27 @@ pub(super) const CASES: &[Case] = &[
         LIMITS,
         "A malformed batch is rejected without effect.",
         |s| {
-            s.empty(1)?;
-            s.add(3, s.me())?;
+            setup::empty(s, 1)?;
+            coordinator::add(s, 3, s.me())?;
             for (damage, allowed) in [
-                (Damage::Nothing, "INVALID_RECORD"),
-                (Damage::Checksum, "CORRUPT_MESSAGE"),
-                (Damage::Gap, "INVALID_RECORD"),
-                (Damage::Count, "INVALID_RECORD"),
-                (Damage::Overflow, "INVALID_RECORD"),
-                (Damage::Control, "INVALID_RECORD"),
-                (Damage::NoId, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
+                (Corruption::Nothing, "INVALID_RECORD"),
+                (Corruption::Checksum, "CORRUPT_MESSAGE"),
+                (Corruption::Gap, "INVALID_RECORD"),
+                (Corruption::Count, "INVALID_RECORD"),
+                (Corruption::Overflow, "INVALID_RECORD"),
+                (Corruption::Control, "INVALID_RECORD"),
+                (Corruption::NoId, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
             ] {
-                s.produce_damaged(damage, allowed)?;
+                unmodelled::produce_corrupt(s, damage, allowed)?;
             }
-            s.compare_all()?;
-            s.partition = 0;
-            s.produce(11, s.me(), 0)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            partition::produce(s, 11, s.me(), 0)?;
             // This must come late: Kafka 4.4 verifies the batch first, and then rejects every sequence above its missing one.
-            s.produce_damaged(Damage::NoSequence, "INVALID_RECORD")?;
-            s.produce(11, s.me(), 1)?;
+            unmodelled::produce_corrupt(s, Corruption::NoSequence, "INVALID_RECORD")?;
+            partition::produce(s, 11, s.me(), 1)?;
             // A batch without a producer ID is non-transactional.
-            s.produce_damaged(Damage::NoProducer, "NONE")
+            unmodelled::produce_corrupt(s, Corruption::NoProducer, "NONE")
         },
     ),
     ours(
@@ -69,19 +72,19 @@ pub(super) const CASES: &[Case] = &[
         LIMITS,
         "OffsetFetch for all partitions covers those with a committed offset, stable or not, and omits those with only a pending one.",
         |s| {
-            s.empty(1)?;
-            s.fetch_every_offset(false, "")?;
-            s.commit_plainly(3)?;
-            s.fetch_every_offset(false, "/0 NONE 3")?;
-            s.partition = 1;
-            s.add_offsets(3, s.me())?;
-            s.stage_offset(3, s.me(), 7)?;
-            s.fetch_every_offset(false, "/0 NONE 3")?;
-            s.fetch_every_offset(true, "/0 NONE 3")?;
-            s.partition = 0;
-            s.stage_offset(3, s.me(), 8)?;
-            s.fetch_every_offset(false, "/0 NONE 3")?;
-            s.fetch_every_offset(true, "/0 UNSTABLE_OFFSET_COMMIT -1")
+            setup::empty(s, 1)?;
+            classic::fetch_every_offset(s, false, "")?;
+            group::offset_commit(s, 3)?;
+            classic::fetch_every_offset(s, false, "/0 NONE 3")?;
+            s.topics.select(1);
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 7)?;
+            classic::fetch_every_offset(s, false, "/0 NONE 3")?;
+            classic::fetch_every_offset(s, true, "/0 NONE 3")?;
+            s.topics.select(0);
+            group::txn_offset_commit(s, 3, s.me(), 8)?;
+            classic::fetch_every_offset(s, false, "/0 NONE 3")?;
+            classic::fetch_every_offset(s, true, "/0 UNSTABLE_OFFSET_COMMIT -1")
         },
     ),
     ours(
@@ -90,9 +93,9 @@ pub(super) const CASES: &[Case] = &[
         LIMITS,
         "An offset may carry 4,096 bytes of metadata, and no more.",
         |s| {
-            s.commit_beside(4096, 3, "NONE")?;
-            s.commit_beside(4097, 4, "OFFSET_METADATA_TOO_LARGE")?;
-            s.fetch_offset(true)
+            classic::commit_with_metadata(s, 4096, 3, "NONE")?;
+            classic::commit_with_metadata(s, 4097, 4, "OFFSET_METADATA_TOO_LARGE")?;
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -111,7 +114,7 @@ pub(super) const CASES: &[Case] = &[
                     timeout_ms,
                     ..InitProducerId::plain("timeouts")
                 };
-                s.init_refused(request, &[allowed], LIMITS)?;
+                coordinator::init_rejected(s, request, &[allowed], LIMITS)?;
             }
             Ok(())
         },
@@ -122,9 +125,12 @@ pub(super) const CASES: &[Case] = &[
         LIMITS,
         "If one partition is unknown, none is added.",
         |s| {
-            s.empty(1)?;
-            s.add_with_unknown("0 OPERATION_NOT_ATTEMPTED; 7 UNKNOWN_TOPIC_OR_PARTITION")?;
-            s.describe()
+            setup::empty(s, 1)?;
+            unmodelled::add_with_unknown(
+                s,
+                "0 OPERATION_NOT_ATTEMPTED; 7 UNKNOWN_TOPIC_OR_PARTITION",
+            )?;
+            compare::transaction(s)
         },
     ),
     ours(
@@ -133,12 +139,12 @@ pub(super) const CASES: &[Case] = &[
         LIMITS,
         "Each producer ID block is exhausted before the next is used, and no ID is assigned without a block.",
         |s| {
-            s.take_producer_ids(None, 65)?;
-            s.operate(Order::ProducerIds(Blocks::Refused))?;
-            let last = s.use_up_producer_ids("COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.operate(Order::LetGo)?;
-            s.pass_ms(2_000)?;
-            s.take_producer_ids(last, 45)
+            unmodelled::take_producer_ids(s, None, 65)?;
+            s.faults.apply(Order::ProducerIds(Blocks::Refused))?;
+            let last = unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
+            s.faults.apply(Order::LetGo)?;
+            broker::advance_ms(s, 2_000)?;
+            unmodelled::take_producer_ids(s, last, 45)
         },
     ),
     ours(
@@ -147,11 +153,11 @@ pub(super) const CASES: &[Case] = &[
         "KIP-730: AllocateProducerIds, one request in flight",
         "Only one block request is in flight, so no block is lost.",
         |s| {
-            s.operate(Order::ProducerIds(Blocks::Late))?;
-            let last = s.use_up_producer_ids("COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.use_up_producer_ids("COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.operate(Order::LetGo)?;
-            s.take_producer_ids(last, 45)
+            s.faults.apply(Order::ProducerIds(Blocks::Late))?;
+            let last = unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
+            unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
+            s.faults.apply(Order::LetGo)?;
+            unmodelled::take_producer_ids(s, last, 45)
         },
     ),
     ours(
@@ -161,13 +167,13 @@ pub(super) const CASES: &[Case] = &[
         "A repeated, empty or overflowing block is rejected, and another is requested.",
         |s| {
             for blocks in [Blocks::GivenBefore, Blocks::Empty, Blocks::PastTheEnd] {
-                s.operate(Order::StopClock)?;
-                s.operate(Order::ProducerIds(blocks))?;
-                let last = s.use_up_producer_ids("COORDINATOR_LOAD_IN_PROGRESS")?;
-                s.pass_ms(49)?;
-                s.use_up_producer_ids("COORDINATOR_LOAD_IN_PROGRESS")?;
-                s.pass_ms(1)?;
-                s.take_producer_ids(last, 25)?;
+                s.faults.apply(Order::StopClock)?;
+                s.faults.apply(Order::ProducerIds(blocks))?;
+                let last = unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
+                broker::advance_ms(s, 49)?;
+                unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
+                broker::advance_ms(s, 1)?;
+                unmodelled::take_producer_ids(s, last, 25)?;
             }
             Ok(())
         },
@@ -182,20 +188,21 @@ pub(super) const CASES: &[Case] = &[
             const IDS: usize = 40;
             const TIMES: &str = "transactional.id.expiration.ms";
             // Expire the existing IDs first.
-            s.operate(Order::StopClock)?;
-            s.pass_ms(WEEK_MS)?;
+            s.faults.apply(Order::StopClock)?;
+            broker::advance_ms(s, WEEK_MS)?;
             let ids: Vec<String> = (10..10 + IDS).map(|n| format!("{ID}{n}")).collect();
             for id in &ids {
-                s.init_refused(InitProducerId::plain(id), &["NONE"], TIMES)?;
+                coordinator::init_rejected(s, InitProducerId::plain(id), &["NONE"], TIMES)?;
             }
             // Six of them fit into 300 bytes and two into 100, as Kafka counts a record.
-            let most = if s.is_tv2() { 6 } else { 2 };
-            s.operate(Order::FillLog((IDS * 2).div_ceil(most) as u32))?;
-            s.pass_ms(WEEK_MS)?;
+            let most = if s.features.is_tv2() { 6 } else { 2 };
+            s.faults
+                .apply(Order::FillLog((IDS * 2).div_ceil(most) as u32))?;
+            broker::advance_ms(s, WEEK_MS)?;
             for id in &ids {
-                s.described(id, "TRANSACTIONAL_ID_NOT_FOUND")?;
+                unmodelled::described(s, id, "TRANSACTIONAL_ID_NOT_FOUND")?;
             }
-            s.operate(Order::LetGo)
+            s.faults.apply(Order::LetGo)
         },
     ),
     ours(
@@ -203,7 +210,7 @@ pub(super) const CASES: &[Case] = &[
         "transactional-id-length-limit",
         LIMITS,
         "A transactional ID may have 32,767 bytes, the limit of its record key.",
-        |s| s.init_long(32_767, "NONE"),
+        |s| unmodelled::init_long(s, 32_767, "NONE"),
     ),
     ours(
         "size/12",
@@ -211,18 +218,21 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: a batch is identified by its first and last sequence",
         "A duplicate batch returns its original offset; a partial duplicate is out of order.",
         |s| {
-            s.empty(1)?;
-            s.add(3, s.me())?;
-            s.produce_several(0, 3, "NONE at 0")?;
-            s.produce_several(0, 3, "NONE at 0")?;
-            s.produce_several(1, 2, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
-            s.produce_several(0, 2, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
-            s.produce_several(3, 4, "NONE at 3")?;
-            s.produce_several(0, 3, "NONE at 0")?;
-            s.operate(Order::Restart { gently: true })?;
-            s.produce_several(3, 4, "NONE at 3")?;
-            s.produce_several(7, 2, "NONE at 7")?;
-            s.look("[epoch 1 sequence 8 open 0] end 9 stable 0 aborted 0")
+            setup::empty(s, 1)?;
+            coordinator::add(s, 3, s.me())?;
+            unclean_election::produce_several(s, 0, 3, "NONE at 0")?;
+            unclean_election::produce_several(s, 0, 3, "NONE at 0")?;
+            unclean_election::produce_several(s, 1, 2, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
+            unclean_election::produce_several(s, 0, 2, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
+            unclean_election::produce_several(s, 3, 4, "NONE at 3")?;
+            unclean_election::produce_several(s, 0, 3, "NONE at 0")?;
+            s.faults.apply(Order::Restart { gently: true })?;
+            unclean_election::produce_several(s, 3, 4, "NONE at 3")?;
+            unclean_election::produce_several(s, 7, 2, "NONE at 7")?;
+            unclean_election::expect_state(
+                s,
+                "[epoch 1 sequence 8 open 0] end 9 stable 0 aborted 0",
+            )
         },
     ),
 ];

@@ -2,8 +2,12 @@
 
 use super::{Case, ours};
 use crate::oracle::Elapsed;
+use crate::suite::context::{Abort, Commit};
 use crate::suite::loopback::Order;
-use crate::suite::stage::{Abort, Commit, Refused};
+use crate::suite::steps::{
+    broker, classic, compare, coordinator, group, partition, setup,
+    unmodelled::{self, Api},
+};
 
 const TIME: &str = "the default timeouts of transactions, producers, transactional IDs and offsets";
 /// `transactional.id.expiration.ms` and `offsets.retention.minutes`.
@@ -16,15 +20,15 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A transaction that is open for longer than its timeout is aborted, and not before.",
         |s| {
-            s.ongoing(1)?;
-            s.pass_half_a_minute()?;
-            s.describe()?;
-            s.pass(Elapsed::Minute)?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.end(4, s.me(), Commit)?;
-            s.init()?;
-            s.begin()
+            setup::ongoing(s, 1)?;
+            broker::advance_half_a_minute(s)?;
+            compare::transaction(s)?;
+            broker::advance(s, Elapsed::Minute)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            coordinator::end(s, 4, s.me(), Commit)?;
+            coordinator::init(s)?;
+            setup::begin(s)
         },
     ),
     ours(
@@ -33,20 +37,20 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "Transactional IDs that are idle for a week expire permanently.",
         |s| {
-            s.empty(1)?;
-            s.switch();
-            s.complete(1, Commit, 4)?;
-            s.pass(Elapsed::Day)?;
-            s.describe()?;
-            s.pass(Elapsed::Week)?;
+            setup::empty(s, 1)?;
+            s.producers.switch();
+            setup::complete(s, 1, Commit, 4)?;
+            broker::advance(s, Elapsed::Day)?;
+            compare::transaction(s)?;
+            broker::advance(s, Elapsed::Week)?;
             for _ in 0..2 {
-                s.describe()?;
-                s.switch();
-                s.describe()?;
-                s.restart_broker(false)?;
+                compare::transaction(s)?;
+                s.producers.switch();
+                compare::transaction(s)?;
+                broker::restart(s, false)?;
             }
-            s.init()?;
-            s.describe()
+            coordinator::init(s)?;
+            compare::transaction(s)
         },
     ),
     ours(
@@ -55,17 +59,17 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A two-phase transaction neither times out nor expires.",
         |s| {
-            s.init_two_phase(false)?;
-            s.begin()?;
-            s.pass(Elapsed::Minute)?;
-            s.pass(Elapsed::Week)?;
-            s.describe()?;
-            s.restart_broker(false)?;
-            s.pass(Elapsed::Week)?;
-            s.describe()?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.read()
+            coordinator::init_two_phase(s, false)?;
+            setup::begin(s)?;
+            broker::advance(s, Elapsed::Minute)?;
+            broker::advance(s, Elapsed::Week)?;
+            compare::transaction(s)?;
+            broker::restart(s, false)?;
+            broker::advance(s, Elapsed::Week)?;
+            compare::transaction(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::log(s)
         },
     ),
     ours(
@@ -74,16 +78,16 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A producer that was idle for a day may start at any sequence, unless it has an open transaction.",
         |s| {
-            s.complete(1, Commit, 4)?;
-            s.pass(Elapsed::Day)?;
-            s.describe_producers()?;
-            s.add(3, s.me())?;
-            s.produce(11, s.me(), 3)?;
-            s.produce(11, s.me(), 3)?;
-            s.produce(11, s.me(), 5)?;
-            s.end(4, s.me(), Abort)?;
-            s.settle()?;
-            s.compare_all()
+            setup::complete(s, 1, Commit, 4)?;
+            broker::advance(s, Elapsed::Day)?;
+            compare::producers(s)?;
+            coordinator::add(s, 3, s.me())?;
+            partition::produce(s, 11, s.me(), 3)?;
+            partition::produce(s, 11, s.me(), 3)?;
+            partition::produce(s, 11, s.me(), 5)?;
+            coordinator::end(s, 4, s.me(), Abort)?;
+            setup::settle(s)?;
+            compare::all(s)
         },
     ),
     ours(
@@ -92,14 +96,14 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A group without members keeps its offsets for a week.",
         |s| {
-            s.empty(1)?;
-            s.commit_plainly(3)?;
-            s.pass(Elapsed::Day)?;
-            s.fetch_offset(true)?;
-            s.pass(Elapsed::Week)?;
-            s.fetch_offset(true)?;
-            s.restart_broker(false)?;
-            s.fetch_offset(false)
+            setup::empty(s, 1)?;
+            group::offset_commit(s, 3)?;
+            broker::advance(s, Elapsed::Day)?;
+            group::fetch_offset(s, true)?;
+            broker::advance(s, Elapsed::Week)?;
+            group::fetch_offset(s, true)?;
+            broker::restart(s, false)?;
+            group::fetch_offset(s, false)
         },
     ),
     ours(
@@ -108,13 +112,13 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A member is removed after its session timeout, leaving the group empty.",
         |s| {
-            let member = s.join_as(None)?;
-            s.commit_as(&member, 4, "NONE")?;
-            s.pass_half_a_minute()?;
-            s.beat(&member, "UNKNOWN_MEMBER_ID")?;
-            s.commit_as(&member, 5, "UNKNOWN_MEMBER_ID")?;
-            s.commit_plainly(6)?;
-            s.fetch_offset(true)
+            let member = classic::join_as(s, None)?;
+            classic::commit_as(s, &member, 4, "NONE")?;
+            broker::advance_half_a_minute(s)?;
+            classic::heartbeat(s, &member, "UNKNOWN_MEMBER_ID")?;
+            classic::commit_as(s, &member, 5, "UNKNOWN_MEMBER_ID")?;
+            group::offset_commit(s, 6)?;
+            group::fetch_offset(s, true)
         },
     ),
     ours(
@@ -123,26 +127,26 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A transaction is aborted only once its timeout is exceeded; the duration filter is also strict.",
         |s| {
-            s.operate(Order::StopClock)?;
-            s.ongoing(1)?;
-            s.pass_ms(59_999)?;
-            s.list(&[], true, 59_998, "NONE [Ongoing]")?;
-            s.list(&[], true, 59_999, "NONE []")?;
-            s.list(&[], true, -1, "NONE [Ongoing]")?;
-            s.list(&[], false, -1, "NONE []")?;
-            s.list(&["Empty"], true, -1, "NONE []")?;
+            s.faults.apply(Order::StopClock)?;
+            setup::ongoing(s, 1)?;
+            broker::advance_ms(s, 59_999)?;
+            compare::transactions(s, &[], true, 59_998, "NONE [Ongoing]")?;
+            compare::transactions(s, &[], true, 59_999, "NONE []")?;
+            compare::transactions(s, &[], true, -1, "NONE [Ongoing]")?;
+            compare::transactions(s, &[], false, -1, "NONE []")?;
+            compare::transactions(s, &["Empty"], true, -1, "NONE []")?;
             // An ID without a transaction has start time -1.
-            let began = s.began()?;
-            s.switch();
-            s.empty(1)?;
-            s.list(&["Empty"], true, began + 59_999, "NONE [Empty]")?;
-            s.list(&["Empty"], true, began + 60_000, "NONE []")?;
-            s.switch();
-            s.pass_ms(1)?;
-            s.describe()?;
-            s.pass_ms(1)?;
-            s.after_the_time_out()?;
-            s.describe()
+            let began = unmodelled::start_time_ms(s)?;
+            s.producers.switch();
+            setup::empty(s, 1)?;
+            compare::transactions(s, &["Empty"], true, began + 59_999, "NONE [Empty]")?;
+            compare::transactions(s, &["Empty"], true, began + 60_000, "NONE []")?;
+            s.producers.switch();
+            broker::advance_ms(s, 1)?;
+            compare::transaction(s)?;
+            broker::advance_ms(s, 1)?;
+            unmodelled::assume_timed_out(s)?;
+            compare::transaction(s)
         },
     ),
     ours(
@@ -151,12 +155,12 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "An idle transactional ID is retained for exactly a week.",
         |s| {
-            s.operate(Order::StopClock)?;
-            s.empty(1)?;
-            s.pass_ms(WEEK_MS - 1)?;
-            s.describe()?;
-            s.pass_ms(1)?;
-            s.answered(Refused::Describe, "TRANSACTIONAL_ID_NOT_FOUND")
+            s.faults.apply(Order::StopClock)?;
+            setup::empty(s, 1)?;
+            broker::advance_ms(s, WEEK_MS - 1)?;
+            compare::transaction(s)?;
+            broker::advance_ms(s, 1)?;
+            unmodelled::expect_error(s, Api::Describe, "TRANSACTIONAL_ID_NOT_FOUND")
         },
     ),
     ours(
@@ -165,16 +169,16 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A heartbeat restarts the session timeout, after which the member is removed.",
         |s| {
-            s.operate(Order::StopClock)?;
-            let member = s.join_as(None)?;
-            s.pass_ms(29_999)?;
-            s.beat(&member, "NONE")?;
-            s.pass_ms(29_999)?;
-            s.commit_as(&member, 3, "NONE")?;
-            s.pass_ms(29_999)?;
-            s.beat(&member, "NONE")?;
-            s.pass_ms(30_000)?;
-            s.beat(&member, "UNKNOWN_MEMBER_ID")
+            s.faults.apply(Order::StopClock)?;
+            let member = classic::join_as(s, None)?;
+            broker::advance_ms(s, 29_999)?;
+            classic::heartbeat(s, &member, "NONE")?;
+            broker::advance_ms(s, 29_999)?;
+            classic::commit_as(s, &member, 3, "NONE")?;
+            broker::advance_ms(s, 29_999)?;
+            classic::heartbeat(s, &member, "NONE")?;
+            broker::advance_ms(s, 30_000)?;
+            classic::heartbeat(s, &member, "UNKNOWN_MEMBER_ID")
         },
     ),
     ours(
@@ -183,12 +187,12 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "An offset is kept for a week after its commit, or after its group became empty.",
         |s| {
-            s.operate(Order::StopClock)?;
-            s.commit_plainly(3)?;
-            s.pass_ms(WEEK_MS - 1)?;
-            s.fetch_offset(true)?;
-            s.pass_ms(1)?;
-            s.fetch_every_offset(true, "")
+            s.faults.apply(Order::StopClock)?;
+            group::offset_commit(s, 3)?;
+            broker::advance_ms(s, WEEK_MS - 1)?;
+            group::fetch_offset(s, true)?;
+            broker::advance_ms(s, 1)?;
+            classic::fetch_every_offset(s, true, "")
         },
     ),
     ours(
@@ -197,16 +201,16 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "Offset retention starts when the group becomes empty.",
         |s| {
-            s.operate(Order::StopClock)?;
-            let member = s.join_as(None)?;
-            s.commit_as(&member, 3, "NONE")?;
-            s.pass_ms(20_000)?;
-            s.leave_as(&member, "NONE")?;
-            s.pass_ms(WEEK_MS - 1)?;
-            s.fetch_offset(true)?;
-            s.pass_ms(1)?;
-            s.fetch_every_offset(true, "")?;
-            s.beat(&member, "UNKNOWN_MEMBER_ID")
+            s.faults.apply(Order::StopClock)?;
+            let member = classic::join_as(s, None)?;
+            classic::commit_as(s, &member, 3, "NONE")?;
+            broker::advance_ms(s, 20_000)?;
+            classic::leave_as(s, &member, "NONE")?;
+            broker::advance_ms(s, WEEK_MS - 1)?;
+            group::fetch_offset(s, true)?;
+            broker::advance_ms(s, 1)?;
+            classic::fetch_every_offset(s, true, "")?;
+            classic::heartbeat(s, &member, "UNKNOWN_MEMBER_ID")
         },
     ),
     ours(
@@ -216,19 +220,19 @@ pub(super) const CASES: &[Case] = &[
         "The time at which a group became empty survives a restart, and offset retention counts from it.",
         |s| {
             const FIVE_DAYS_MS: u64 = 5 * 24 * 3600 * 1000;
-            s.empty(1)?;
-            s.join_as(None)?;
-            s.add_offsets(3, s.me())?;
-            s.stage_offset(3, s.me(), 4)?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
+            setup::empty(s, 1)?;
+            classic::join_as(s, None)?;
+            coordinator::add_offsets(s, 3, s.me())?;
+            group::txn_offset_commit(s, 3, s.me(), 4)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
             // The only member's session expires.
-            s.pass_ms(FIVE_DAYS_MS)?;
-            s.restart_broker(false)?;
-            s.pass_ms(FIVE_DAYS_MS)?;
-            s.fetch_offset(true)?;
-            s.pass(Elapsed::Week)?;
-            s.fetch_offset(true)
+            broker::advance_ms(s, FIVE_DAYS_MS)?;
+            broker::restart(s, false)?;
+            broker::advance_ms(s, FIVE_DAYS_MS)?;
+            group::fetch_offset(s, true)?;
+            broker::advance(s, Elapsed::Week)?;
+            group::fetch_offset(s, true)
         },
     ),
 ];

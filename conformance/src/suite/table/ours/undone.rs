@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::{Case, ours};
+use crate::suite::context::{Abort, Commit};
 use crate::suite::loopback::Order;
-use crate::suite::stage::{Abort, Commit};
+use crate::suite::steps::{compare, coordinator, partition, pending_markers, setup};
 
 /// Longer than any step of these cases.
 const AN_HOUR: Duration = Duration::from_secs(3600);
@@ -17,14 +18,14 @@ pub(super) const CASES: &[Case] = &[
         "A prepared transaction is completed by the next coordinator after a crash.",
         |s| {
             for result in [Commit, Abort] {
-                s.ongoing(1)?;
-                s.send_no_markers()?;
-                s.end(s.end_version(), s.me(), result)?;
-                s.describe()?;
-                s.restart_undone()?;
-                s.completes()?;
-                s.compare_all()?;
-                s.partition = 0;
+                setup::ongoing(s, 1)?;
+                pending_markers::block(s)?;
+                coordinator::end(s, s.features.end_version(), s.me(), result)?;
+                compare::transaction(s)?;
+                pending_markers::restart(s)?;
+                pending_markers::completes(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
             }
             Ok(())
         },
@@ -36,12 +37,12 @@ pub(super) const CASES: &[Case] = &[
         "A marker that a partition cannot write is sent again, and the transaction completes.",
         |s| {
             for result in [Commit, Abort] {
-                s.ongoing(1)?;
-                s.operate(Order::FailWrite)?;
-                s.end(s.end_version(), s.me(), result)?;
-                s.completes()?;
-                s.compare_all()?;
-                s.partition = 0;
+                setup::ongoing(s, 1)?;
+                s.faults.apply(Order::FailWrite)?;
+                coordinator::end(s, s.features.end_version(), s.me(), result)?;
+                pending_markers::completes(s)?;
+                compare::all(s)?;
+                s.topics.select(0);
             }
             Ok(())
         },
@@ -52,13 +53,13 @@ pub(super) const CASES: &[Case] = &[
         "TransactionMarkerChannelManager: an unknown partition is treated as deleted, and skipped",
         "A prepared transaction completes even if its topic is deleted before the marker is written.",
         |s| {
-            s.ongoing(1)?;
-            s.send_no_markers()?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.delete_topic()?;
-            s.send_markers()?;
-            s.completes()?;
-            s.describe()
+            setup::ongoing(s, 1)?;
+            pending_markers::block(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            partition::delete_topic(s)?;
+            pending_markers::release(s)?;
+            pending_markers::completes(s)?;
+            compare::transaction(s)
         },
     ),
     ours(
@@ -67,17 +68,17 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-5415, KAFKA-8803: timestamps need not be monotonic",
         "A transaction completes, and the next begins, after the broker's clock steps back.",
         |s| {
-            s.empty(1)?;
-            s.operate(Order::Pass(AN_HOUR))?;
-            s.begin()?;
-            s.operate(Order::SetBack(AN_HOUR))?;
-            s.describe()?;
-            s.end(s.end_version(), s.me(), Commit)?;
-            s.settle()?;
-            s.compare_all()?;
-            s.partition = 0;
-            s.init()?;
-            s.begin()
+            setup::empty(s, 1)?;
+            s.faults.apply(Order::Pass(AN_HOUR))?;
+            setup::begin(s)?;
+            s.faults.apply(Order::SetBack(AN_HOUR))?;
+            compare::transaction(s)?;
+            coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
+            setup::settle(s)?;
+            compare::all(s)?;
+            s.topics.select(0);
+            coordinator::init(s)?;
+            setup::begin(s)
         },
     ),
 ];

@@ -9,8 +9,9 @@ mod offsets;
 mod returns;
 mod topics;
 
-use super::{Case, Level, Need, Outcome, Stage, core};
-use crate::suite::stage::{Consumer, JOIN, Stop};
+use super::{Case, Level, Need, Outcome, TestContext, core};
+use crate::suite::context::Stop;
+use crate::suite::steps::consumer::{self, Consumer, JOIN};
 
 pub(super) fn cases() -> Vec<Case> {
     [
@@ -30,24 +31,24 @@ const SPOKEN: &[Need] = &[Need::Api {
     version: 1,
 }];
 
-const fn consumer(
+const fn consumer_case(
     id: &'static str,
     name: &'static str,
     source: &'static str,
     title: &'static str,
-    body: fn(&mut Stage) -> Outcome,
+    body: fn(&mut TestContext) -> Outcome,
 ) -> Case {
     core(id, name, SPOKEN, source, title, body).at(Level::Fault)
 }
 
 /// Two members of the third epoch: the first one has had partition 0 since the second, the other one has partition 1.
-fn pair(s: &mut Stage) -> Result<(Consumer, Consumer), Stop> {
-    let (mut a, mut b) = (s.consumer("a"), s.consumer("b"));
-    s.pulse(&mut a, JOIN, &["epoch 2, assigned 0 1"])?;
+fn pair(s: &mut TestContext) -> Result<(Consumer, Consumer), Stop> {
+    let (mut a, mut b) = (consumer::new_member(s, "a"), consumer::new_member(s, "b"));
+    consumer::heartbeat(s, &mut a, JOIN, &["epoch 2, assigned 0 1"])?;
     let early = ["epoch 2, assigned nothing", "epoch 3, assigned nothing"];
-    s.pulse(&mut b, JOIN, &early)?;
-    s.comes_to(&mut b, "epoch 3 with nothing")?;
-    s.comes_to(&mut a, "epoch 3 with 0")?;
-    s.comes_to(&mut b, "epoch 3 with 1")?;
+    consumer::heartbeat(s, &mut b, JOIN, &early)?;
+    consumer::converges_to(s, &mut b, "epoch 3 with nothing")?;
+    consumer::converges_to(s, &mut a, "epoch 3 with 0")?;
+    consumer::converges_to(s, &mut b, "epoch 3 with 1")?;
     Ok((a, b))
 }

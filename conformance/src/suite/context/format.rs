@@ -2,31 +2,16 @@
 
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::types::{Identity, ProducerId};
-use fencepost_wire::{ErrorCode, Producer};
+use fencepost_wire::Producer;
 
-use super::{Exchange, Real, Stage};
-use crate::oracle::{Allowed, ModelAnswer};
+use super::transcript::Exchange;
+use crate::oracle::{Allowed, ModelAnswer, Oracle};
 
-impl Stage {
-    /// A response of the broker, with producer IDs by their letters.
-    pub(super) fn shown(&self, real: &Real) -> String {
-        let mut text = real.error.to_string();
-        if real.error == ErrorCode::NONE && real.producer != Producer::NONE {
-            text.push(' ');
-            text.push_str(&self.producer_text(real.producer));
-        }
-        if real.error == ErrorCode::NONE && real.offset >= 0 {
-            text.push_str(&format!(" at {}", real.offset));
-        }
-        text
-    }
-
-    /// A pair on the wire: (P,1), or the number where no letter stands for it yet.
-    pub(super) fn producer_text(&self, producer: Producer) -> String {
-        match self.oracle.named(producer.id) {
-            Some(id) => format!("({},{})", letter(id), producer.epoch),
-            None => format!("({},{})", producer.id, producer.epoch),
-        }
+/// A pair on the wire: (P,1), or the number where no letter stands for it yet.
+pub fn producer_text(oracle: &Oracle, producer: Producer) -> String {
+    match oracle.named(producer.id) {
+        Some(id) => format!("({},{})", letter(id), producer.epoch),
+        None => format!("({},{})", producer.id, producer.epoch),
     }
 }
 
@@ -58,7 +43,7 @@ pub(super) fn exchange(
 }
 
 /// P, Q, R for producer IDs in the order in which they are given.
-pub(super) fn letter(id: ProducerId) -> String {
+pub fn letter(id: ProducerId) -> String {
     const LETTERS: [&str; 6] = ["P", "Q", "R", "S", "T", "U"];
     match LETTERS.get(usize::from(id.0).wrapping_sub(1)) {
         Some(letter) => (*letter).to_owned(),
@@ -67,7 +52,7 @@ pub(super) fn letter(id: ProducerId) -> String {
 }
 
 /// A producer ID and epoch: (P,1).
-pub(super) fn pair(identity: Identity) -> String {
+pub fn pair(identity: Identity) -> String {
     format!(
         "({},{})",
         letter(identity.producer_id),

@@ -1,0 +1,47 @@
+//! What the runner fixes for every case.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencepost_spec::rules::Rules;
+use fencepost_spec::types::TransactionVersion;
+use fencepost_wire::{Endpoint, VersionRange};
+
+use crate::suite::judge::Judge;
+
+/// What every case of a run has in common.
+#[derive(Clone, Debug)]
+pub struct RunConfig {
+    /// The bootstrap broker.
+    pub bootstrap: Endpoint,
+    /// For each read and write.
+    pub timeout: Duration,
+    /// For a whole case.
+    pub case_limit: Duration,
+    /// The prefix of resource names.
+    pub prefix: String,
+    /// The supported API versions.
+    pub apis: BTreeMap<i16, VersionRange>,
+    /// The cluster's finalized level.
+    pub transaction_version: i16,
+    /// The model's rules.
+    pub rules: Rules,
+    /// Process control, if the suite started the broker.
+    pub judge: Option<Judge>,
+}
+
+impl RunConfig {
+    /// The prefix of resource names.
+    pub fn name(&self, case: &str) -> String {
+        format!("{}-{}", self.prefix, case.replace('/', "-"))
+    }
+}
+
+/// Kafka's rules at a finalized `transaction.version`.
+pub fn rules_of(transaction_version: i16) -> Rules {
+    Rules::kafka(if transaction_version >= 2 {
+        TransactionVersion::Tv2
+    } else {
+        TransactionVersion::Tv1
+    })
+}

@@ -1,0 +1,313 @@
+//! The context of a running case: the broker, the oracle and the exchanges so far.
+//!
+//! A case uses the model's producer IDs, epochs and partitions. Each request goes to both the broker and the oracle, and the case
+//! stops at the first response that is not allowed.
+
+mod config;
+mod faults;
+mod features;
+pub mod format;
+mod group;
+mod observed;
+mod outcome;
+mod producers;
+mod topics;
+mod transcript;
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use fencepost_spec::coverage::Cell;
+use fencepost_spec::error_code::ErrorCode as ModelError;
+use fencepost_spec::message::Message;
+use fencepost_spec::types::{Identity, ProducerEpoch};
+use fencepost_spec::world::State;
+use fencepost_wire::{ErrorCode, Producer, Router, WireError, timed_out};
+
+use crate::oracle::{Allowed, Oracle};
+use faults::Faults;
+use features::Features;
+use format::exchange;
+use group::Group;
+use producers::{Producers, UNASSIGNED};
+use topics::Topics;
+use transcript::Transcript;
+
+pub use config::{RunConfig, rules_of};
+pub use fencepost_spec::types::TransactionResult::{Abort, Commit};
+pub use observed::Observed;
+pub use outcome::{Outcome, Stop};
+pub use transcript::Exchange;
+
+/// The wire value of [`UNASSIGNED`], far above any block of producer IDs.
+const UNASSIGNED_ON_THE_WIRE: i64 = i64::MAX / 2;
+/// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER: a correct broker may return
+/// these at any time, and the client retries.
+pub const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
+/// The delay before a request is repeated.
+pub const RETRY_DELAY: Duration = Duration::from_millis(5);
+/// The time allowed for a blocked request to reach the broker.
+const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The context of one case. The functions of `steps` act on it.
+#[derive(Debug)]
+pub struct TestContext {
+    pub router: Router,
+    pub oracle: Oracle,
+    pub features: Features,
+    pub producers: Producers,
+    pub topics: Topics,
+    pub group: Group,
+    pub faults: Faults,
+    pub transcript: Transcript,
+    mode: SendMode,
+    cells: BTreeSet<Cell>,
+}
+
+/// How requests are sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SendMode {
+    /// To the right broker, retrying retriable errors while another response is possible.
+    Retrying,
+    /// Once, accepting any allowed response.
+    Once,
+    /// To a broker that does not coordinate the ID, or no longer.
+    WrongBroker,
+    /// On a separate connection, without awaiting the blocked response.
+    Blocked,
+}
+
+impl TestContext {
+    /// A context with unique names. Nothing is created yet.
+    pub fn new(config: &RunConfig, case: &str) -> Self {
+        let name = config.name(case);
+        let deadline = Instant::now() + config.case_limit;
+        let mut oracle = Oracle::new(config.rules.clone());
+        oracle.name(UNASSIGNED, UNASSIGNED_ON_THE_WIRE);
+        Self {
+            router: Router::new(config.bootstrap.clone(), config.timeout, deadline),
+            oracle,
+            features: Features::new(config.apis.clone(), config.transaction_version),
+            producers: Producers::new(&name),
+            topics: Topics::new(&name),
+            group: Group::new(&name),
+            faults: Faults::new(config.judge.clone()),
+            transcript: Transcript::default(),
+            mode: SendMode::Retrying,
+            cells: BTreeSet::new(),
+        }
+    }
+
+    /// Sets how later requests are sent.
+    pub fn set_mode(&mut self, mode: SendMode) {
+        self.mode = mode;
+        let has_coordinator = !self.faults.is_coordinator_unloaded();
+        self.router
+            .avoid_coordinator(mode == SendMode::WrongBroker && has_coordinator);
+    }
+
+    /// The cells that the last request of the model may have taken.
+    #[must_use]
+    pub const fn cells(&self) -> &BTreeSet<Cell> {
+        &self.cells
+    }
+
+    /// The producer ID and epoch that the active ID's client holds.
+    #[must_use]
+    pub fn me(&self) -> Identity {
+        self.producers.identity()
+    }
+
+    /// The producer ID and epoch that the active ID's coordinator holds, as far as the model knows.
+    #[must_use]
+    pub fn stored(&self) -> Identity {
+        let stored = self.oracle.any_state().and_then(|state| {
+            state.coordinators[0].slots[usize::from(self.producers.model_id().0)].metadata
+        });
+        stored.map_or_else(|| self.me(), |metadata| metadata.identity())
+    }
+
+    /// The client's producer ID at another epoch.
+    #[must_use]
+    pub fn at(&self, epoch: i16) -> Identity {
+        Identity::new(self.me().producer_id, ProducerEpoch(epoch))
+    }
+
+    /// An unassigned producer ID, at the client's epoch.
+    #[must_use]
+    pub fn unassigned(&self) -> Identity {
+        Identity::new(UNASSIGNED, self.me().producer_epoch)
+    }
+
+    /// The wire values of a model producer ID and epoch.
+    pub fn wire(&self, identity: Identity) -> Producer {
+        Producer {
+            id: self
+                .oracle
+                .real(identity.producer_id)
+                .unwrap_or(UNASSIGNED_ON_THE_WIRE),
+            epoch: identity.producer_epoch.0,
+        }
+    }
+
+    /// Sends `message` to the oracle and, through `send`, to the broker, retrying retriable errors. `to_wire` maps the model's errors
+    /// to this version's codes.
+    pub fn check(
+        &mut self,
+        request: &str,
+        message: &Message,
+        to_wire: impl Fn(ModelError) -> ModelError,
+        mut send: impl FnMut(&mut Router) -> Result<Observed, WireError>,
+    ) -> Result<Observed, Stop> {
+        if self.mode == SendMode::Blocked {
+            return self.send_blocked(request, message, send);
+        }
+        loop {
+            let allowed = match self.mode {
+                SendMode::WrongBroker => self.oracle.ask_elsewhere(message),
+                SendMode::Retrying | SendMode::Once | SendMode::Blocked => self.oracle.ask(message),
+            };
+            if allowed.is_empty() {
+                return Err(Stop::Unclear(format!(
+                    "the model has no response to {request}"
+                )));
+            }
+            let observed = match send(&mut self.router) {
+                Ok(observed) => observed,
+                Err(error) => return Err(self.record_failure(request, error, &allowed, &to_wire)),
+            };
+            let matching: Vec<&Allowed> = allowed
+                .iter()
+                .filter(|it| observed.matches(&self.oracle, &it.answer, &to_wire))
+                .collect();
+            let other = allowed
+                .iter()
+                .any(|it| to_wire(it.answer.error).number() != observed.error.0);
+            let again = if matching.is_empty() {
+                TRANSIENT.contains(&observed.error.0)
+            } else {
+                let retries = self.mode == SendMode::Retrying;
+                retries && other && matching.iter().any(|it| it.answer.error.is_retriable())
+            };
+            let first = matching.first().map(|it| it.answer);
+            let cells = matching.iter().filter_map(|it| it.cell);
+            self.cells = cells.collect();
+            if let Some(identity) = first.and_then(|answer| answer.identity) {
+                self.oracle.name(identity.producer_id, observed.producer.id);
+            }
+            if first.is_some() {
+                self.oracle.observe(matching.into_iter());
+            }
+            if again {
+                if TRANSIENT.contains(&observed.error.0) {
+                    self.router.reset();
+                }
+                if !self.router.pause(RETRY_DELAY) {
+                    if TRANSIENT.contains(&observed.error.0) {
+                        let error = timed_out(&format!("a response other than {}", observed.error));
+                        return Err(self.record_failure(request, error, &allowed, &to_wire));
+                    }
+                    let answer = observed.text(&self.oracle);
+                    let why = format!("{request}: {answer} until the case timed out");
+                    self.transcript
+                        .push(exchange(request, answer, &allowed, &to_wire));
+                    return Err(Stop::Unclear(why));
+                }
+                continue;
+            }
+            let exchange = exchange(request, observed.text(&self.oracle), &allowed, &to_wire);
+            self.transcript.push(exchange);
+            return match first {
+                Some(_) => Ok(observed),
+                None => Err(Stop::Wrong(format!(
+                    "{request}: {}",
+                    observed.text(&self.oracle)
+                ))),
+            };
+        }
+    }
+
+    /// Sends a request that will block, on a separate connection.
+    fn send_blocked(
+        &mut self,
+        request: &str,
+        message: &Message,
+        mut send: impl FnMut(&mut Router) -> Result<Observed, WireError>,
+    ) -> Result<Observed, Stop> {
+        use std::io::ErrorKind::{TimedOut, WouldBlock};
+        let mut router = self.router.fork(ARRIVAL_TIMEOUT);
+        match send(&mut router) {
+            Err(WireError::Io(error)) if matches!(error.kind(), TimedOut | WouldBlock) => {}
+            Err(error) => return Err(self.record_failure(request, error, &[], &|it| it)),
+            Ok(observed) => {
+                let answer = observed.text(&self.oracle);
+                return Err(Stop::Unclear(format!("{request} returned {answer}")));
+            }
+        }
+        self.faults.add_blocked(router);
+        self.oracle.leave_unanswered(message);
+        self.transcript.push(Exchange {
+            request: request.to_owned(),
+            answer: "none yet".to_owned(),
+            allowed: vec!["none yet".to_owned()],
+            rule: "replication of the log is paused".to_owned(),
+        });
+        Ok(Observed::error(ErrorCode::NONE))
+    }
+
+    /// Keeps the request and its allowed responses for the report.
+    fn record_failure(
+        &mut self,
+        request: &str,
+        error: WireError,
+        allowed: &[Allowed],
+        to_wire: &impl Fn(ModelError) -> ModelError,
+    ) -> Stop {
+        self.transcript
+            .set_failed(exchange(request, String::new(), allowed, to_wire));
+        error.into()
+    }
+
+    /// Compares a response with what each state of the oracle would show.
+    pub fn compare(
+        &mut self,
+        request: &str,
+        answer: &str,
+        shows: impl Fn(&State) -> String,
+        rule: &str,
+    ) -> Outcome {
+        let allowed: BTreeSet<String> = self.oracle.reachable().iter().map(&shows).collect();
+        self.transcript.push(Exchange {
+            request: request.to_owned(),
+            answer: answer.to_owned(),
+            allowed: allowed.into_iter().collect(),
+            rule: rule.to_owned(),
+        });
+        if self.oracle.keep(|state| shows(state) == answer) {
+            Ok(())
+        } else {
+            Err(Stop::Wrong(format!("{request}: {answer}")))
+        }
+    }
+
+    /// A step that the model has no cell for: the response is one of those written in the case.
+    pub fn expect(
+        &mut self,
+        request: &str,
+        answer: &str,
+        allowed: &[&str],
+        source: &'static str,
+    ) -> Outcome {
+        self.transcript.push(Exchange {
+            request: request.to_owned(),
+            answer: answer.to_owned(),
+            allowed: allowed.iter().map(|it| (*it).to_owned()).collect(),
+            rule: source.to_owned(),
+        });
+        if allowed.contains(&answer) {
+            Ok(())
+        } else {
+            Err(Stop::Wrong(format!("{request}: {answer}")))
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! How a case ends.
+
+use std::fmt;
+use std::io::ErrorKind::{ConnectionRefused, PermissionDenied, TimedOut, WouldBlock};
+use std::time::Duration;
+
+use fencepost_wire::WireError;
+
+/// How a case ends before its last step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// A response that the oracle does not allow.
+    Wrong(String),
+    /// The broker lacks what the case needs.
+    Skip(String),
+    /// Inconclusive: a timeout, or the model has no response.
+    Unclear(String),
+    /// The response is missing or malformed.
+    ResponseFailure(ResponseFailure),
+}
+
+/// The result of a step.
+pub type Outcome = Result<(), Stop>;
+
+impl Stop {
+    /// A broker that the suite started could not be controlled.
+    pub fn broker_control(error: impl fmt::Display) -> Self {
+        Self::Unclear(format!("broker control: {error}"))
+    }
+}
+
+/// A missing or malformed response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ResponseFailure {
+    kind: Kind,
+    /// The failure, with its request once that is known.
+    text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    /// A read timed out.
+    Timeout,
+    /// Retries timed out, or no broker accepted a connection.
+    Unreachable,
+    /// Malformed bytes, or a closed connection.
+    Malformed,
+    /// The request could not be written.
+    Unencodable,
+}
+
+impl ResponseFailure {
+    /// Whether the broker was unresponsive, so that the next case may time out too.
+    pub fn is_unresponsive(&self) -> bool {
+        matches!(self.kind, Kind::Timeout | Kind::Unreachable)
+    }
+
+    /// States the timeout, if that is what expired.
+    pub(super) fn set_timeout(&mut self, timeout: Duration) {
+        if self.kind == Kind::Timeout {
+            self.text = format!("no response within {} s", timeout.as_secs_f64());
+        }
+    }
+
+    /// Names the request in front of the failure.
+    pub(super) fn set_request(&mut self, request: &str) {
+        self.text = format!("{request}: {}", self.text);
+    }
+
+    /// Converts the failure to a verdict.
+    pub fn into_verdict(self) -> Stop {
+        match self.kind {
+            Kind::Malformed => Stop::Wrong(self.text),
+            Kind::Timeout | Kind::Unreachable | Kind::Unencodable => Stop::Unclear(self.text),
+        }
+    }
+}
+
+impl fmt::Display for ResponseFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl From<WireError> for ResponseFailure {
+    fn from(error: WireError) -> Self {
+        let (kind, text) = match error {
+            // The operating system's message for a read timeout is unhelpful.
+            WireError::Io(error)
+                if error.kind() == WouldBlock
+                    || error.kind() == TimedOut && error.raw_os_error().is_some() =>
+            {
+                (Kind::Timeout, "no response in time".to_owned())
+            }
+            WireError::Io(error)
+                if matches!(
+                    error.kind(),
+                    TimedOut | ConnectionRefused | PermissionDenied
+                ) =>
+            {
+                (Kind::Unreachable, format!("no response: {error}"))
+            }
+            WireError::Io(error) => (
+                Kind::Malformed,
+                format!("the connection was closed: {error}"),
+            ),
+            WireError::Malformed(what) => (Kind::Malformed, format!("malformed response: {what}")),
+            WireError::Unencodable(what) => (Kind::Unencodable, format!("cannot be sent: {what}")),
+        };
+        Self { kind, text }
+    }
+}
+
+impl From<WireError> for Stop {
+    fn from(error: WireError) -> Self {
+        Self::ResponseFailure(error.into())
+    }
+}

@@ -1,0 +1,93 @@
+//! The case's topics.
+
+use std::collections::BTreeMap;
+
+use fencepost_wire::{HeldTopics, Router, TopicPartition};
+use uuid::Uuid;
+
+use super::outcome::Stop;
+
+/// The case's own topic of two partitions, and any others that it creates.
+#[derive(Debug)]
+pub struct Topics {
+    name: String,
+    /// The partition that requests name, 0 or 1.
+    partition: u8,
+    others: Vec<String>,
+    /// Topics that the group coordinator may not know yet.
+    unpropagated: Vec<String>,
+    names: BTreeMap<Uuid, String>,
+}
+
+impl Topics {
+    pub(super) fn new(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            partition: 0,
+            others: Vec::new(),
+            unpropagated: vec![name.to_owned()],
+            names: BTreeMap::new(),
+        }
+    }
+
+    /// The case's own topic. The names of the others begin with it.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Selects the partition that later requests name.
+    pub const fn select(&mut self, partition: u8) {
+        self.partition = partition;
+    }
+
+    /// The index of the selected partition.
+    pub const fn index(&self) -> u8 {
+        self.partition
+    }
+
+    /// The selected partition.
+    pub fn partition(&self) -> TopicPartition {
+        TopicPartition::new(&self.name, i32::from(self.partition))
+    }
+
+    /// Records a created topic, and whether the next heartbeat must wait until the group coordinator knows it.
+    pub fn add(&mut self, name: String, must_propagate: bool) {
+        self.unpropagated
+            .extend(must_propagate.then(|| name.clone()));
+        self.others.push(name);
+    }
+
+    /// The topics that the group coordinator may not know yet. The caller waits for them.
+    pub fn take_unpropagated(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.unpropagated)
+    }
+
+    /// Every topic, the case's own last.
+    pub fn all(&self) -> impl Iterator<Item = &String> {
+        self.others.iter().chain([&self.name])
+    }
+
+    /// Formats partitions, with a topic suffix unless they are of the case's topic.
+    pub fn format_assignment(
+        &mut self,
+        router: &mut Router,
+        held: &HeldTopics,
+    ) -> Result<String, Stop> {
+        let mut words = Vec::new();
+        for (id, partitions) in held {
+            if !self.names.contains_key(id) {
+                let found = router.any()?.topic_ids()?;
+                self.names.extend(found);
+            }
+            let name = self.names.get(id).map_or("gone", String::as_str);
+            let name = name.strip_prefix(&self.name).unwrap_or(name);
+            let slash = if name.is_empty() { "" } else { "/" };
+            words.extend(partitions.iter().map(|at| format!("{name}{slash}{at}")));
+        }
+        words.sort();
+        if words.is_empty() {
+            return Ok("nothing".to_owned());
+        }
+        Ok(words.join(" "))
+    }
+}

@@ -1,0 +1,77 @@
+//! The requests and responses of a case, for its report.
+
+use fencepost_wire::Router;
+use serde::Serialize;
+
+use super::outcome::{Outcome, Stop};
+
+/// A request, its response, and what was allowed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Exchange {
+    /// The request, decoded.
+    pub request: String,
+    /// The broker's response, decoded.
+    pub answer: String,
+    /// Every response that was allowed.
+    pub allowed: Vec<String>,
+    /// The decision-table cells of the model behind them, or the observation.
+    pub rule: String,
+}
+
+/// The exchanges of one case, in order.
+#[derive(Debug, Default)]
+pub struct Transcript {
+    exchanges: Vec<Exchange>,
+    /// The exchange whose response was missing or malformed.
+    failed: Option<Exchange>,
+}
+
+impl Transcript {
+    pub(super) fn push(&mut self, exchange: Exchange) {
+        self.exchanges.push(exchange);
+    }
+
+    /// Keeps an exchange without a response for [`Self::finish`].
+    pub(super) fn set_failed(&mut self, exchange: Exchange) {
+        self.failed = Some(exchange);
+    }
+
+    /// The case's outcome. A request without a readable response becomes its last exchange.
+    pub fn finish(&mut self, outcome: Outcome, router: &Router) -> Option<Stop> {
+        let mut failure = match outcome {
+            Ok(()) => return None,
+            Err(Stop::ResponseFailure(failure)) => failure,
+            Err(stop) => return Some(stop),
+        };
+        failure.set_timeout(router.timeout());
+        let exchange = match (self.failed.take(), router.last_request()) {
+            // A routing request may have failed before the intended one was sent.
+            (Some(intended), Some(sent)) if !intended.request.starts_with(api_name(&sent)) => {
+                Exchange {
+                    request: format!("{sent}, for {}", intended.request),
+                    ..Exchange::default()
+                }
+            }
+            (Some(intended), _) => intended,
+            (None, Some(request)) => Exchange {
+                request,
+                ..Exchange::default()
+            },
+            (None, None) => return Some(Stop::ResponseFailure(failure)),
+        };
+        let answer = failure.to_string();
+        failure.set_request(&exchange.request);
+        self.exchanges.push(Exchange { answer, ..exchange });
+        Some(Stop::ResponseFailure(failure))
+    }
+
+    /// The exchanges so far.
+    pub fn into_exchanges(self) -> Vec<Exchange> {
+        self.exchanges
+    }
+}
+
+/// A request's name without its version.
+fn api_name(request: &str) -> &str {
+    request.split(' ').next().unwrap_or(request)
+}

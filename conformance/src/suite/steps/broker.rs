@@ -1,0 +1,154 @@
+//! Pauses, resumes, kills and restarts a broker that the suite started.
+
+use std::time::Duration;
+
+use fencepost_wire::{CoordinatorKey, timed_out};
+
+use super::setup;
+use crate::oracle::{Elapsed, Held};
+use crate::suite::context::{Outcome, Stop, TRANSIENT, TestContext};
+use crate::suite::judge::Configuration;
+use crate::suite::loopback::Order;
+
+/// Why the broker reloaded its state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestartKind {
+    /// It was killed.
+    Killed,
+    /// It shut down cleanly.
+    Stopped,
+    /// Another replica has taken over.
+    FailedOver,
+}
+
+impl RestartKind {
+    /// Each of them.
+    pub const ALL: [Self; 3] = [Self::Killed, Self::Stopped, Self::FailedOver];
+}
+
+/// Blocks replication of the transaction log, so every transition stays pending.
+pub fn hold_log(s: &mut TestContext) -> Outcome {
+    s.faults.pause_second_broker(Configuration::ReplicatedLog)?;
+    s.oracle.hold(Held::Log);
+    Ok(())
+}
+
+/// Pauses the partition leader, so that a transaction stays in Prepare*.
+pub fn hold_leader(s: &mut TestContext) -> Outcome {
+    s.faults.pause_second_broker(Configuration::TwoBrokers)?;
+    s.oracle.hold(Held::Markers);
+    s.faults.set_markers_blocked(true);
+    Ok(())
+}
+
+/// Resumes what was paused.
+pub fn resume(s: &mut TestContext) -> Outcome {
+    s.faults.heal(&mut s.oracle)
+}
+
+/// Restarts the broker, cleanly or not. The coordinator reloads its log, and partitions rebuild their producer state.
+pub fn restart(s: &mut TestContext, gently: bool) -> Outcome {
+    let broker = s.faults.require(Configuration::OneNode)?;
+    setup::settle(s)?;
+    broker.restart(gently).map_err(Stop::broker_control)?;
+    s.router.reset();
+    s.oracle.restart();
+    await_coordinator(s)
+}
+
+/// Advances the clock and runs all periodic tasks.
+pub fn advance(s: &mut TestContext, elapsed: Elapsed) -> Outcome {
+    const SECOND: u64 = 1000;
+    let limit = match elapsed {
+        Elapsed::Minute => 60 * SECOND,
+        Elapsed::Day => 24 * 3600 * SECOND,
+        Elapsed::Week => 7 * 24 * 3600 * SECOND,
+    };
+    setup::settle(s)?;
+    s.faults
+        .apply(Order::Pass(Duration::from_millis(limit + 10 * SECOND)))?;
+    s.oracle.pass(elapsed);
+    setup::settle(s)
+}
+
+/// The same in milliseconds, leaving the expected effects to the case.
+pub fn advance_ms(s: &mut TestContext, millis: u64) -> Outcome {
+    s.faults.apply(Order::Pass(Duration::from_millis(millis)))
+}
+
+/// Advances our broker's clock, or sleeps for any other broker.
+pub fn advance_or_sleep_ms(s: &mut TestContext, millis: u64) -> Outcome {
+    match advance_ms(s, millis) {
+        Err(Stop::Skip(_)) => {
+            s.router.pause(Duration::from_millis(millis));
+            Ok(())
+        }
+        done => done,
+    }
+}
+
+/// Advances the clock by less than any timeout.
+pub fn advance_half_a_minute(s: &mut TestContext) -> Outcome {
+    s.faults.apply(Order::Pass(Duration::from_secs(30)))
+}
+
+/// Fails over every partition to a follower.
+pub fn fail_over(s: &mut TestContext) -> Outcome {
+    setup::settle(s)?;
+    s.faults.apply(Order::FailOver)?;
+    s.router.reset();
+    s.oracle.restart();
+    await_coordinator(s)
+}
+
+/// The broker restarts on a transaction log to which a later version has written.
+pub fn restart_beside_foreign_records(s: &mut TestContext) -> Outcome {
+    setup::settle(s)?;
+    s.faults.apply(Order::ForeignRecords)?;
+    s.router.reset();
+    s.oracle.restart();
+    await_coordinator(s)
+}
+
+/// Restarts the coordinator with all IDs and clients at this epoch.
+pub fn raise_epochs(s: &mut TestContext, epoch: i16) -> Outcome {
+    setup::settle(s)?;
+    s.faults.apply(Order::RaiseEpochs(epoch))?;
+    s.router.reset();
+    s.oracle.raise_epochs(epoch);
+    s.producers.set_epochs(epoch);
+    await_coordinator(s)
+}
+
+/// Whether restarts are immediate.
+pub fn restarts_at_once(s: &TestContext) -> bool {
+    s.faults.is_in_process() && s.faults.configuration() == Some(Configuration::OneNode)
+}
+
+/// Restarts without changing the model's group, for cases without transactions.
+pub fn restart_for_members(s: &mut TestContext, how: RestartKind) -> Outcome {
+    s.faults.apply(match how {
+        RestartKind::Killed => Order::Restart { gently: false },
+        RestartKind::Stopped => Order::Restart { gently: true },
+        RestartKind::FailedOver => Order::FailOver,
+    })
+}
+
+/// Waits until the active ID's coordinator has loaded.
+fn await_coordinator(s: &mut TestContext) -> Outcome {
+    let id = s.producers.id();
+    loop {
+        let key = CoordinatorKey::Transaction(&id);
+        let found = match s.router.coordinator(key) {
+            Ok(coordinator) => coordinator.describe_transaction(&id).map(|it| it.error),
+            Err(error) => Err(error),
+        };
+        match found {
+            Ok(error) if !TRANSIENT.contains(&error.0) => return Ok(()),
+            Ok(_) | Err(_) => s.router.reset(),
+        }
+        if !s.router.pause(Duration::from_millis(20)) {
+            return Err(timed_out("the coordinator after a restart").into());
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! Compares Fetch and describe responses with the model's state.
+
+use std::collections::BTreeSet;
+
+use fencepost_spec::partition::{RecordKind, read_committed_view};
+use fencepost_spec::types::{Offset, TransactionResult};
+use fencepost_spec::world::State;
+use fencepost_wire::{
+    BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition, WireError,
+};
+
+use crate::suite::context::format::{letter, producer_text};
+use crate::suite::context::{Outcome, TestContext};
+
+/// Bounds a Fetch loop, far above what a case needs.
+const MAX_FETCHES: usize = 200;
+
+/// Fetches the active partition at both levels and compares the log, its bounds, the aborted
+/// list and what a read_committed consumer delivers.
+pub fn log(s: &mut TestContext) -> Outcome {
+    let partition = s.topics.partition();
+    let leader = s.router.leader(&partition)?;
+    let (_, stable) = leader.latest_offset(&partition, IsolationLevel::ReadCommitted)?;
+    let all = fetch_all(leader, &partition, IsolationLevel::ReadUncommitted)?;
+    let committed = fetch_all(leader, &partition, IsolationLevel::ReadCommitted)?;
+    let answer = format!(
+        "{} hw {} lso {stable} {} aborted [{}] delivered [{}]",
+        log_text(&all.batches, |id| name_of(s, id)),
+        all.high_watermark,
+        if committed.last_stable_offset == stable {
+            "agreed"
+        } else {
+            "Fetch and ListOffsets differ"
+        },
+        aborted_text(&committed.aborted, stable, |id| name_of(s, id)),
+        delivered(&committed).join(" ")
+    );
+    let at = usize::from(s.topics.index());
+    let request = format!("Fetch and ListOffsets, both levels, partition {at}");
+    let rule = "KIP-98: last stable offset, aborted list, read_committed";
+    s.compare(&request, &answer, |state| partition_text(state, at), rule)
+}
+
+/// DescribeTransactions of the active ID. It is skipped if unsupported, because most cases do not depend on it.
+pub fn transaction(s: &mut TestContext) -> Outcome {
+    if s.features.require(65, "DescribeTransactions", 0).is_err() {
+        return Ok(());
+    }
+    let id = s.producers.id();
+    let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
+    let found = coordinator.describe_transaction(&id)?;
+    let answer = if found.error == fencepost_wire::ErrorCode::NONE {
+        let pair = producer_text(&s.oracle, found.producer);
+        format!(
+            "{} {pair} {} partitions",
+            found.state,
+            found.partitions.len()
+        )
+    } else {
+        found.error.to_string()
+    };
+    let slot = usize::from(s.producers.model_id().0);
+    let shows = |state: &State| match state.coordinators[0].slots[slot].metadata {
+        None => "TRANSACTIONAL_ID_NOT_FOUND".to_owned(),
+        Some(m) => format!(
+            "{:?} ({},{}) {} partitions",
+            m.state,
+            letter(m.producer_id),
+            m.producer_epoch.0,
+            m.partitions.iter().count()
+        ),
+    };
+    s.compare("DescribeTransactions v0", &answer, shows, "KIP-664")
+}
+
+/// DescribeProducers of the active partition, without the coordinator epoch; nothing where the
+/// broker does not have it.
+pub fn producers(s: &mut TestContext) -> Outcome {
+    if s.features.require(61, "DescribeProducers", 0).is_err() {
+        return Ok(());
+    }
+    let partition = s.topics.partition();
+    let leader = s.router.leader(&partition)?;
+    let (_, producers) = leader.describe_producers(&partition)?;
+    let answer: Vec<String> = producers
+        .iter()
+        .map(|it| {
+            let pair = producer_text(&s.oracle, it.producer);
+            format!(
+                "{pair} sequence {} open {}",
+                it.last_sequence, it.current_txn_start_offset
+            )
+        })
+        .collect();
+    let at = usize::from(s.topics.index());
+    let shows = |state: &State| {
+        let entries = state.partitions[at].producers.iter().map(|entry| {
+            format!(
+                "({},{}) sequence {} open {}",
+                letter(entry.producer_id),
+                entry.epoch.0,
+                entry.batches.last().map_or(-1, |batch| batch.sequence.0),
+                entry.open.map_or(-1, |offset| i64::from(offset.0))
+            )
+        });
+        entries.collect::<Vec<_>>().join("; ")
+    };
+    s.compare("DescribeProducers v0", &answer.join("; "), shows, "KIP-664")
+}
+
+/// ListTransactions with filters, narrowed to the active ID: its state, or nothing.
+pub fn transactions(
+    s: &mut TestContext,
+    states: &[&str],
+    own_producer_id: bool,
+    min_duration_ms: i64,
+    allowed: &str,
+) -> Outcome {
+    s.features.require(66, "ListTransactions", 1)?;
+    let id = s.producers.id();
+    let producer_id = if own_producer_id {
+        s.wire(s.me()).id
+    } else {
+        i64::MAX
+    };
+    let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
+    let (error, found) = coordinator.list_transactions(states, &[producer_id], min_duration_ms)?;
+    let mine: Vec<&str> = found
+        .iter()
+        .filter(|it| it.transactional_id == id)
+        .map(|it| it.state.as_str())
+        .collect();
+    let words = format!(
+        "ListTransactions v1 states {states:?}, {} producer ID, open for {min_duration_ms} ms",
+        if own_producer_id { "own" } else { "another" }
+    );
+    let answer = format!("{error} [{}]", mine.join(" "));
+    s.expect(&words, &answer, &[allowed], "KIP-664, KIP-994")
+}
+
+fn name_of(s: &TestContext, observed: i64) -> String {
+    s.oracle
+        .named(observed)
+        .map_or_else(|| observed.to_string(), letter)
+}
+
+/// Compares everything that can be read: the coordinator's view, both partitions.
+pub fn all(s: &mut TestContext) -> Outcome {
+    transaction(s)?;
+    for partition in 0..2 {
+        s.topics.select(partition);
+        producers(s)?;
+        log(s)?;
+    }
+    Ok(())
+}
+
+struct Fetched {
+    high_watermark: i64,
+    last_stable_offset: i64,
+    aborted: Vec<(i64, i64)>,
+    batches: Vec<BatchView>,
+}
+
+/// Fetches to the end: a broker may stop a response at any batch.
+fn fetch_all(
+    leader: &mut Connection,
+    partition: &TopicPartition,
+    level: IsolationLevel,
+) -> Result<Fetched, WireError> {
+    let mut batches: Vec<BatchView> = Vec::new();
+    let mut aborted = BTreeSet::new();
+    for _ in 0..MAX_FETCHES {
+        let from = batches.last().map_or(0, |batch| batch.last_offset + 1);
+        let answer = leader.fetch(partition, from, level)?;
+        if answer.error != fencepost_wire::ErrorCode::NONE {
+            return Err(WireError::Malformed(format!("Fetch: {}", answer.error)));
+        }
+        aborted.extend(answer.aborted.unwrap_or_default());
+        let end = batches.len();
+        batches.extend(
+            answer
+                .batches
+                .into_iter()
+                .filter(|batch| batch.last_offset >= from),
+        );
+        if batches.len() == end {
+            return Ok(Fetched {
+                high_watermark: answer.high_watermark,
+                last_stable_offset: answer.last_stable_offset,
+                aborted: aborted.into_iter().collect(),
+                batches,
+            });
+        }
+    }
+    Err(WireError::Malformed(
+        "Fetch never reaches the log end".to_owned(),
+    ))
+}
+
+fn log_text(batches: &[BatchView], name: impl Fn(i64) -> String) -> String {
+    let words: Vec<String> = batches
+        .iter()
+        .map(|batch| {
+            let kind = match batch.control {
+                Some(marker) if marker.committed => 'C',
+                Some(_) => 'A',
+                None if batch.transactional => 'd',
+                None => 'n',
+            };
+            format!("{kind}{}{}", name(batch.producer.id), batch.producer.epoch)
+        })
+        .collect();
+    format!("[{}]", words.join(" "))
+}
+
+/// The aborted list below the last stable offset. Brokers may list later entries, which consumers never reach.
+fn aborted_text(aborted: &[(i64, i64)], stable: i64, name: impl Fn(i64) -> String) -> String {
+    let mut words: Vec<String> = aborted
+        .iter()
+        .filter(|(_, first)| *first < stable)
+        .map(|(producer, first)| format!("{first} {}", name(*producer)))
+        .collect();
+    words.sort();
+    words.join(", ")
+}
+
+/// What a read_committed consumer hands to the application: it drops the records of a listed
+/// producer from its first offset on, until that producer's abort marker.
+fn delivered(fetched: &Fetched) -> Vec<String> {
+    let mut waiting = fetched.aborted.clone();
+    waiting.sort_by_key(|(_, first)| *first);
+    let mut dropping: Vec<i64> = Vec::new();
+    let mut values = Vec::new();
+    for batch in &fetched.batches {
+        while waiting
+            .first()
+            .is_some_and(|(_, first)| *first <= batch.last_offset)
+        {
+            dropping.push(waiting.remove(0).0);
+        }
+        match batch.control {
+            Some(marker) if !marker.committed => {
+                if let Some(at) = dropping.iter().position(|id| *id == batch.producer.id) {
+                    dropping.remove(at);
+                }
+            }
+            Some(_) => {}
+            None if batch.transactional && dropping.contains(&batch.producer.id) => {}
+            None => values.extend(batch.records.iter().map(|record| {
+                let value = record.value.as_deref().unwrap_or_default();
+                String::from_utf8_lossy(value).into_owned()
+            })),
+        }
+    }
+    values
+}
+
+/// The model's partition in the same format.
+fn partition_text(state: &State, at: usize) -> String {
+    let partition = &state.partitions[at];
+    let stable = partition.last_stable_offset();
+    let log: Vec<String> = partition
+        .log
+        .iter()
+        .map(|record| {
+            let kind = match record.kind {
+                RecordKind::Marker(TransactionResult::Commit) => 'C',
+                RecordKind::Marker(TransactionResult::Abort) => 'A',
+                RecordKind::Data | RecordKind::Emptied if record.transactional => 'd',
+                RecordKind::Data | RecordKind::Emptied => 'n',
+            };
+            let identity = record.identity;
+            format!(
+                "{kind}{}{}",
+                letter(identity.producer_id),
+                identity.producer_epoch.0
+            )
+        })
+        .collect();
+    let listed = partition.aborted_in(Offset(0), stable);
+    let mut aborted: Vec<String> = listed
+        .iter()
+        .map(|it| format!("{} {}", it.first.0, letter(it.producer_id)))
+        .collect();
+    aborted.sort();
+    let below = partition.log.iter().filter(|record| record.offset < stable);
+    let values: Vec<String> = read_committed_view(below, &listed)
+        .iter()
+        .map(|record| record.payload.0.to_string())
+        .collect();
+    format!(
+        "[{}] hw {} lso {} agreed aborted [{}] delivered [{}]",
+        log.join(" "),
+        partition.high_watermark.0,
+        stable.0,
+        aborted.join(", "),
+        values.join(" ")
+    )
+}

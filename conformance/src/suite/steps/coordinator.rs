@@ -1,0 +1,363 @@
+//! Requests to the transaction coordinator.
+
+use fencepost_spec::error_code::ErrorCode as ModelError;
+use fencepost_spec::message::{self, Message};
+use fencepost_spec::types::*;
+use fencepost_wire as wire;
+use fencepost_wire::{CoordinatorKey, ErrorCode, Producer, TransactionToAdd};
+
+use crate::oracle::OFFSETS;
+use crate::suite::context::format::pair;
+use crate::suite::context::{Observed, Outcome, Stop, TestContext};
+
+/// InitProducerId without an expected epoch, in the highest plain version.
+pub fn init(s: &mut TestContext) -> Result<Option<Identity>, Stop> {
+    init_version(s, 4, None)
+}
+
+/// InitProducerId with an expected epoch (KIP-360).
+pub fn init_expecting(s: &mut TestContext, expected: Identity) -> Result<Option<Identity>, Stop> {
+    init_version(s, 4, Some(expected))
+}
+
+/// InitProducerId. On success, adopts and returns the producer ID and epoch.
+pub fn init_version(
+    s: &mut TestContext,
+    version: i16,
+    expected: Option<Identity>,
+) -> Result<Option<Identity>, Stop> {
+    s.features.require(22, "InitProducerId", version)?;
+    let message = Message::InitProducerId(message::InitProducerId {
+        expected,
+        ..plain_init(s)
+    });
+    let sent = expected.map_or(Producer::NONE, |it| s.wire(it));
+    let id = s.producers.id();
+    let expecting = expected.map_or(String::new(), |it| format!(" expecting {}", pair(it)));
+    let request = format!("InitProducerId v{version}{expecting}");
+    let observed = s.check(&request, &message, fenced_below(version, 4), |router| {
+        let answer = router
+            .coordinator(CoordinatorKey::Transaction(&id))?
+            .init_producer_id(version, wire::InitProducerId::plain(&id).expecting(sent))?;
+        Ok(Observed {
+            producer: answer.producer,
+            ..Observed::error(answer.error)
+        })
+    })?;
+    Ok(adopted(s, &observed))
+}
+
+/// The default request for the active ID.
+fn plain_init(s: &mut TestContext) -> message::InitProducerId {
+    message::InitProducerId {
+        correlation: s.oracle.correlation(),
+        transactional_id: Some(s.producers.model_id()),
+        expected: None,
+        enable_2pc: false,
+        keep_prepared_txn: false,
+        timeout_in_range: true,
+        authorized: true,
+    }
+}
+
+/// InitProducerId v2 of an idempotent producer.
+pub fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
+    s.features.require(22, "InitProducerId", 2)?;
+    let message = Message::InitProducerId(message::InitProducerId {
+        transactional_id: None,
+        ..plain_init(s)
+    });
+    let plain = wire::InitProducerId {
+        transactional_id: None,
+        ..wire::InitProducerId::plain("")
+    };
+    let request = "InitProducerId v2 without transactional ID";
+    let observed = s.check(
+        request,
+        &message,
+        |error| error,
+        |router| {
+            let answer = router.any()?.init_producer_id(2, plain)?;
+            Ok(Observed {
+                producer: answer.producer,
+                ..Observed::error(answer.error)
+            })
+        },
+    )?;
+    match s.oracle.named(observed.producer.id) {
+        Some(id) => Ok(Identity::new(id, ProducerEpoch(observed.producer.epoch))),
+        None => Err(Stop::Unclear(format!("{request}: {}", observed.error))),
+    }
+}
+
+/// InitProducerId v6 with enable2Pc, keeping a prepared transaction or not (KIP-939). The case is skipped where the broker
+/// does not have the flag, or an external broker does not allow it.
+pub fn init_two_phase(
+    s: &mut TestContext,
+    keep_prepared_txn: bool,
+) -> Result<Option<Identity>, Stop> {
+    s.features.require(22, "InitProducerId", 6)?;
+    let message = Message::InitProducerId(message::InitProducerId {
+        enable_2pc: true,
+        keep_prepared_txn,
+        ..plain_init(s)
+    });
+    let id = s.producers.id();
+    let flags = wire::InitProducerId {
+        enable_2pc: true,
+        keep_prepared: keep_prepared_txn,
+        ..wire::InitProducerId::plain(&id)
+    };
+    let request = format!("InitProducerId v6 enable2Pc keepPreparedTxn {keep_prepared_txn}");
+    let is_managed = s.faults.configuration().is_some();
+    let mut lacking = None;
+    let outcome = s.check(
+        &request,
+        &message,
+        |error| error,
+        |router| {
+            let answer = router
+                .coordinator(CoordinatorKey::Transaction(&id))?
+                .init_producer_id(6, flags)?;
+            lacking = lacks_two_phase(answer.error, is_managed);
+            Ok(Observed {
+                producer: answer.producer,
+                ..Observed::error(answer.error)
+            })
+        },
+    );
+    if let Some(reason) = lacking {
+        return Err(Stop::Skip(reason.to_owned()));
+    }
+    Ok(adopted(s, &outcome?))
+}
+
+/// InitProducerId that asks for a transaction timeout: in range from 1 ms to
+/// `transaction.max.timeout.ms`, which no broker sets to `i32::MAX`.
+pub fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome {
+    let message = Message::InitProducerId(message::InitProducerId {
+        timeout_in_range: (1..i32::MAX).contains(&timeout_ms),
+        ..plain_init(s)
+    });
+    let id = s.producers.id();
+    let plain = wire::InitProducerId {
+        timeout_ms,
+        ..wire::InitProducerId::plain(&id)
+    };
+    let request = format!("InitProducerId v4, timeout {timeout_ms} ms");
+    let observed = s.check(
+        &request,
+        &message,
+        |error| error,
+        |router| {
+            let answer = router
+                .coordinator(CoordinatorKey::Transaction(&id))?
+                .init_producer_id(4, plain)?;
+            Ok(Observed {
+                producer: answer.producer,
+                ..Observed::error(answer.error)
+            })
+        },
+    )?;
+    adopted(s, &observed);
+    Ok(())
+}
+
+/// An InitProducerId whose error the model does not cover.
+pub fn init_rejected(
+    s: &mut TestContext,
+    request: wire::InitProducerId<'_>,
+    allowed: &[&str],
+    source: &'static str,
+) -> Outcome {
+    s.features.require(22, "InitProducerId", 4)?;
+    let answer = s.router.any()?.init_producer_id(4, request)?;
+    let id = request.transactional_id.unwrap_or("(none)");
+    let words = format!(
+        "InitProducerId v4 of id {id:?}, timeout {} ms, expecting ({},{})",
+        request.timeout_ms, request.expected.id, request.expected.epoch
+    );
+    s.expect(&words, &answer.error.to_string(), allowed, source)
+}
+
+/// AddPartitionsToTxn as clients send it, v0 to v3.
+pub fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+    let version = s.features.require(24, "AddPartitionsToTxn", version)?;
+    let message = Message::AddPartitionsToTxn(addition(s, who, PartitionIndex(s.topics.index())));
+    let (id, sent, partition) = (s.producers.id(), s.wire(who), s.topics.partition());
+    let request = format!(
+        "AddPartitionsToTxn v{version} {} partition {}",
+        pair(who),
+        s.topics.index()
+    );
+    s.check(&request, &message, fenced_below(version, 2), |router| {
+        let errors = router
+            .coordinator(CoordinatorKey::Transaction(&id))?
+            .add_partitions_to_txn(version, &id, sent, std::slice::from_ref(&partition))?;
+        first_error(&errors).map(Observed::error)
+    })?;
+    Ok(())
+}
+
+/// AddOffsetsToTxn for the case's group.
+pub fn add_offsets(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+    let version = s.features.require(25, "AddOffsetsToTxn", version)?;
+    let message = Message::AddOffsetsToTxn(addition(s, who, OFFSETS));
+    let (id, sent, group) = (s.producers.id(), s.wire(who), s.group.id());
+    let request = format!("AddOffsetsToTxn v{version} {}", pair(who));
+    s.check(&request, &message, fenced_below(version, 2), |router| {
+        let coordinator = router.coordinator(CoordinatorKey::Transaction(&id))?;
+        let error = coordinator.add_offsets_to_txn(version, &id, sent, &group)?;
+        Ok(Observed::error(error))
+    })?;
+    Ok(())
+}
+
+fn addition(
+    s: &mut TestContext,
+    who: Identity,
+    partition: PartitionIndex,
+) -> message::AddPartitionsToTxn {
+    message::AddPartitionsToTxn {
+        correlation: s.oracle.correlation(),
+        transactional_id: s.producers.model_id(),
+        identity: who,
+        partition,
+        ghost: Ghost::NONE,
+    }
+}
+
+/// AddPartitionsToTxn as brokers send it, v4 and later: verify only.
+pub fn verify(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+    by_broker(s, version, who, true)
+}
+
+/// AddPartitionsToTxn as brokers send it, v4 and later: add.
+pub fn add_by_broker(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+    by_broker(s, version, who, false)
+}
+
+fn by_broker(s: &mut TestContext, version: i16, who: Identity, verify_only: bool) -> Outcome {
+    let version = s.features.require(24, "AddPartitionsToTxn", version)?;
+    let message = Message::VerifyPartition(message::VerifyPartition {
+        partition: PartitionIndex(s.topics.index()),
+        transactional_id: s.producers.model_id(),
+        identity: who,
+        sequence: Sequence(-1),
+        verify_only,
+        ghost: Ghost::NONE,
+    });
+    let (id, sent, partition) = (s.producers.id(), s.wire(who), s.topics.partition());
+    let verb = if verify_only { "verifyOnly" } else { "adding" };
+    let request = format!(
+        "AddPartitionsToTxn v{version} (broker, {verb}) {} partition {}",
+        pair(who),
+        s.topics.index()
+    );
+    s.check(
+        &request,
+        &message,
+        |error| error,
+        |router| {
+            let transaction = TransactionToAdd {
+                transactional_id: &id,
+                producer: sent,
+                verify_only,
+                partitions: vec![partition.clone()],
+            };
+            let (error, results) = router
+                .coordinator(CoordinatorKey::Transaction(&id))?
+                .add_partitions_to_txn_batched(version, &[transaction])?;
+            if error != ErrorCode::NONE {
+                return Ok(Observed::error(error));
+            }
+            let errors = results.first().map(|(_, errors)| errors.as_slice());
+            first_error(errors.unwrap_or_default()).map(Observed::error)
+        },
+    )?;
+    Ok(())
+}
+
+/// EndTxn. Adopts the producer ID and epoch of a v5 response.
+pub fn end(s: &mut TestContext, version: i16, who: Identity, result: TransactionResult) -> Outcome {
+    let version = s.features.require(26, "EndTxn", version)?;
+    if version >= 5 && !s.features.accepts_tv2() {
+        return Err(Stop::Skip(
+            "EndTxn v5 is rejected at transaction.version 0".to_owned(),
+        ));
+    }
+    let table = if version >= 5 {
+        TransactionVersion::Tv2
+    } else {
+        TransactionVersion::Tv1
+    };
+    let message = Message::EndTxn(message::EndTxn {
+        correlation: s.oracle.correlation(),
+        transactional_id: s.producers.model_id(),
+        identity: who,
+        result,
+        version: table,
+        ghost: Ghost::NONE,
+    });
+    let (id, sent) = (s.producers.id(), s.wire(who));
+    let on_wire = on_wire(result);
+    let request = format!("EndTxn v{version} {result} {}", pair(who));
+    let observed = s.check(&request, &message, fenced_below(version, 2), |router| {
+        let answer = router
+            .coordinator(CoordinatorKey::Transaction(&id))?
+            .end_txn(version, &id, sent, on_wire)?;
+        Ok(Observed {
+            producer: answer.producer,
+            ..Observed::error(answer.error)
+        })
+    })?;
+    adopted(s, &observed);
+    Ok(())
+}
+
+/// Adopts the producer ID and epoch of a response.
+fn adopted(s: &mut TestContext, observed: &Observed) -> Option<Identity> {
+    if observed.error != ErrorCode::NONE {
+        return None;
+    }
+    let id = s.oracle.named(observed.producer.id)?;
+    s.producers
+        .adopt(Identity::new(id, ProducerEpoch(observed.producer.epoch)));
+    Some(s.me())
+}
+
+/// The skip reason for this response to enable2Pc. A broker that the suite started must support it.
+pub fn lacks_two_phase(error: ErrorCode, is_managed: bool) -> Option<&'static str> {
+    const UNSUPPORTED_VERSION: ErrorCode = ErrorCode(35);
+    const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ErrorCode = ErrorCode(53);
+    const NOT_ALLOWED: &str =
+        "transaction.two.phase.commit.enable is off, or this client may not use two-phase commit";
+    match error {
+        UNSUPPORTED_VERSION => Some("the broker lacks two-phase commit"),
+        TRANSACTIONAL_ID_AUTHORIZATION_FAILED if !is_managed => Some(NOT_ALLOWED),
+        _ => None,
+    }
+}
+
+/// Converts to the wire value.
+pub(super) fn on_wire(result: TransactionResult) -> wire::TransactionResult {
+    match result {
+        TransactionResult::Commit => wire::TransactionResult::Commit,
+        TransactionResult::Abort => wire::TransactionResult::Abort,
+    }
+}
+
+/// Versions below `first` know no PRODUCER_FENCED and get INVALID_PRODUCER_EPOCH.
+fn fenced_below(version: i16, first: i16) -> impl Fn(ModelError) -> ModelError {
+    move |error| match error {
+        ModelError::ProducerFenced if version < first => ModelError::InvalidProducerEpoch,
+        error => error,
+    }
+}
+
+fn first_error(errors: &[(wire::TopicPartition, ErrorCode)]) -> Result<ErrorCode, wire::WireError> {
+    errors
+        .first()
+        .map(|(_, error)| *error)
+        .ok_or_else(|| wire::WireError::Malformed("no partition in the response".to_owned()))
+}

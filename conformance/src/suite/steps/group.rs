@@ -1,0 +1,239 @@
+//! Requests to the group coordinator.
+
+use fencepost_spec::message::{self, Message};
+use fencepost_spec::types::*;
+use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
+
+use super::partition::abortable_since;
+use crate::suite::context::format::pair;
+use crate::suite::context::{Observed, Outcome, Stop, TRANSIENT, TestContext};
+
+/// The time allowed for the second member's JoinGroup to reach the broker.
+const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300);
+const MEMBER_ID_REQUIRED: ErrorCode = ErrorCode(79);
+
+/// The case's client joins the group as its only member; the generation it is given.
+pub fn join(s: &mut TestContext) -> Result<u8, Stop> {
+    let group = s.group.id();
+    let mut member_id = String::new();
+    let member = loop {
+        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
+        let answer = coordinator.join_group(&group, &member_id, None)?;
+        if answer.error == ErrorCode::NONE {
+            break answer.member;
+        }
+        if answer.error == MEMBER_ID_REQUIRED {
+            member_id = answer.member.member_id;
+        }
+        if !s.router.pause(std::time::Duration::from_millis(10)) {
+            return Err(timed_out(&format!("the group: {}", answer.error)).into());
+        }
+    };
+    let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
+    let error = coordinator.sync_group(&group, &member)?;
+    s.expect(
+        "SyncGroup v3",
+        &error.to_string(),
+        &["NONE"],
+        "classic group protocol",
+    )?;
+    let generation = u8::try_from(member.generation_id)
+        .map_err(|_| Stop::Unclear(format!("generation {}", member.generation_id)))?;
+    s.oracle.set_generation(generation);
+    s.group.replace_member(Some(member));
+    Ok(generation)
+}
+
+/// A second member joins, and the rebalance waits for the first.
+pub fn begin_rebalance(s: &mut TestContext) -> Outcome {
+    let group = s.group.id();
+    let key = CoordinatorKey::Group(&group);
+    // This request does not block, so it uses the normal timeout.
+    let joining = s.router.coordinator(key)?.join_group(&group, "", None)?;
+    s.group.set_joining(joining.member.clone());
+    let mut router = s.router.fork(SECOND_MEMBER);
+    if joining.error == MEMBER_ID_REQUIRED {
+        let coordinator = router.coordinator(key)?;
+        let joined = coordinator.join_group(&group, &joining.member.member_id, None);
+        if let Ok(answer) = joined {
+            return Err(Stop::Unclear(format!("JoinGroup: {}", answer.error)));
+        }
+    }
+    s.group.keep_open(router);
+    s.oracle.begin_rebalance();
+    Ok(())
+}
+
+/// The member leaves, so that the group is empty.
+pub fn leave(s: &mut TestContext) -> Outcome {
+    let (Some(member), group) = (s.group.replace_member(None), s.group.id()) else {
+        return Ok(());
+    };
+    let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
+    coordinator.leave_group(&group, &member)?;
+    Ok(())
+}
+
+/// TxnOffsetCommit without group metadata.
+pub fn txn_offset_commit(s: &mut TestContext, version: i16, who: Identity, offset: u8) -> Outcome {
+    txn_offset_commit_as(s, version, who, offset, None)
+}
+
+/// TxnOffsetCommit of the member, in a generation.
+pub fn txn_offset_commit_in(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    offset: u8,
+    generation: u8,
+) -> Outcome {
+    txn_offset_commit_as(s, version, who, offset, Some(generation))
+}
+
+fn txn_offset_commit_as(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    offset: u8,
+    generation: Option<u8>,
+) -> Outcome {
+    s.features.require(28, "TxnOffsetCommit", version)?;
+    if version >= 5 && !s.features.accepts_tv2() {
+        return Err(Stop::Skip(
+            "TxnOffsetCommit v5 cannot add its partition at transaction.version 0".to_owned(),
+        ));
+    }
+    let message = Message::TxnOffsetCommit(message::TxnOffsetCommit {
+        correlation: s.oracle.correlation(),
+        transactional_id: s.producers.model_id(),
+        identity: who,
+        member: generation.map(|generation| message::GroupMember {
+            id: ProducerIndex(0),
+            generation: Generation(generation),
+        }),
+        offset: Payload(offset),
+        version: if version >= 5 {
+            TransactionVersion::Tv2
+        } else {
+            TransactionVersion::Tv1
+        },
+        ghost: Ghost::NONE,
+    });
+    let member = GroupMember {
+        generation_id: generation.map_or(-1, i32::from),
+        member_id: match (s.group.member(), generation) {
+            (Some(member), Some(_)) => member.member_id.clone(),
+            (Some(_) | None, _) => String::new(),
+        },
+        instance_id: None,
+    };
+    let in_generation = generation.map_or(String::new(), |it| format!(" generation {it}"));
+    let request = format!(
+        "TxnOffsetCommit v{version} {} offset {offset}{in_generation}",
+        pair(who)
+    );
+    let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(who));
+    let partition = s.topics.partition();
+    s.check(&request, &message, abortable_since(version, 4), |router| {
+        let commit = TxnOffsetCommit {
+            transactional_id: &id,
+            producer,
+            group_id: &group,
+            member: member.clone(),
+            partition: partition.clone(),
+            offset: i64::from(offset),
+        };
+        let coordinator = router.coordinator(CoordinatorKey::Group(&group))?;
+        coordinator
+            .txn_offset_commit(version, &commit)
+            .map(Observed::error)
+    })?;
+    Ok(())
+}
+
+/// A TxnOffsetCommit whose group validation the model does not cover. It must store no offset.
+pub fn txn_offset_commit_rejected(
+    s: &mut TestContext,
+    version: i16,
+    member: GroupMember,
+    allowed: &[&str],
+    source: &'static str,
+) -> Outcome {
+    s.features.require(28, "TxnOffsetCommit", version)?;
+    let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(s.me()));
+    let words = format!(
+        "TxnOffsetCommit v{version} {} generation {} member {:?} instance {:?}",
+        pair(s.me()),
+        member.generation_id,
+        member.member_id,
+        member.instance_id
+    );
+    let commit = TxnOffsetCommit {
+        transactional_id: &id,
+        producer,
+        group_id: &group,
+        member,
+        partition: s.topics.partition(),
+        offset: 99,
+    };
+    let error = loop {
+        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
+        let error = coordinator.txn_offset_commit(version, &commit)?;
+        let transient = TRANSIENT.contains(&error.0);
+        if !transient || !s.router.pause(std::time::Duration::from_millis(10)) {
+            break error;
+        }
+    };
+    s.expect(&words, &error.to_string(), allowed, source)
+}
+
+/// OffsetCommit outside any transaction, without group metadata.
+pub fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
+    let group = s.group.id();
+    let partition = s.topics.partition();
+    let error = loop {
+        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
+        let nobody = GroupMember::unknown();
+        let error = coordinator.offset_commit(&group, &nobody, &partition, i64::from(offset))?;
+        let transient = TRANSIENT.contains(&error.0);
+        if !transient || !s.router.pause(std::time::Duration::from_millis(10)) {
+            break error;
+        }
+    };
+    let words = format!("OffsetCommit v7 offset {offset}");
+    s.expect(
+        &words,
+        &error.to_string(),
+        &["NONE"],
+        "Kafka's consumer protocol",
+    )?;
+    s.oracle.commit_plainly(offset);
+    Ok(())
+}
+
+/// OffsetFetch v7, checked against the model's group.
+pub fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome {
+    s.features.require(9, "OffsetFetch", 7)?;
+    let (group, partition) = (s.group.id(), s.topics.partition());
+    let found = loop {
+        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
+        let found = coordinator.offset_fetch(&group, &partition, require_stable)?;
+        let transient = TRANSIENT.contains(&found.error.0);
+        if !transient || !s.router.pause(std::time::Duration::from_millis(10)) {
+            break found;
+        }
+    };
+    let answer = format!("{} {}", found.error, found.offset);
+    let seen = |state: &fencepost_spec::world::State| {
+        let group = state.group.as_deref().cloned().unwrap_or_default();
+        if require_stable && !group.staged.is_empty() {
+            "UNSTABLE_OFFSET_COMMIT -1".to_owned()
+        } else if group.committed == Payload(0) {
+            "NONE -1".to_owned()
+        } else {
+            format!("NONE {}", group.committed.0)
+        }
+    };
+    let stable = if require_stable { " requireStable" } else { "" };
+    s.compare(&format!("OffsetFetch v7{stable}"), &answer, seen, "KIP-447")
+}

@@ -1,0 +1,195 @@
+//! Requests to a partition's leader: Produce and WriteTxnMarkers.
+
+use fencepost_spec::error_code::ErrorCode as ModelError;
+use fencepost_spec::message::{self, Message};
+use fencepost_spec::types::*;
+use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, timed_out};
+
+use super::coordinator::on_wire;
+use crate::oracle::OUR_ROUND;
+use crate::suite::context::format::pair;
+use crate::suite::context::{Observed, Outcome, Stop, TestContext};
+
+/// A coordinator epoch that no real coordinator reaches, and its name.
+const FAR: (i32, u8) = (1_000_000, FAR_EPOCH);
+/// The name in the model of a coordinator epoch that no real coordinator reaches.
+pub const FAR_EPOCH: u8 = 200;
+
+/// How a marker is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MarkerForm {
+    /// v1.
+    V1,
+    /// v2 (KIP-1228) that names transaction version 2.
+    V2,
+}
+
+/// Produce of one transactional record.
+pub fn produce(s: &mut TestContext, version: i16, who: Identity, sequence: i32) -> Outcome {
+    produce_batch(s, version, who, sequence, true)
+}
+
+/// Produce of one record without the transactional flag.
+pub fn produce_plain(s: &mut TestContext, version: i16, who: Identity, sequence: i32) -> Outcome {
+    produce_batch(s, version, who, sequence, false)
+}
+
+fn produce_batch(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    sequence: i32,
+    transactional: bool,
+) -> Outcome {
+    let version = s.features.require(0, "Produce", version)?;
+    if version >= 12 && !s.features.accepts_tv2() {
+        return Err(Stop::Skip(
+            "Produce v12 cannot add its partition at transaction.version 0".to_owned(),
+        ));
+    }
+    let payload = s.producers.next_payload();
+    let message = Message::Produce(message::Produce {
+        correlation: s.oracle.correlation(),
+        transactional_id: transactional.then_some(s.producers.model_id()),
+        identity: who,
+        partition: PartitionIndex(s.topics.index()),
+        sequence: Sequence(sequence),
+        transactional,
+        version: if version >= 12 {
+            TransactionVersion::Tv2
+        } else {
+            TransactionVersion::Tv1
+        },
+        payload: Payload(payload),
+        ghost: Ghost::NONE,
+    });
+    let batch = Batch {
+        transactional,
+        ..Batch::transactional(s.wire(who), sequence, &payload.to_string())
+    };
+    let (id, partition) = (s.producers.id(), s.topics.partition());
+    let plain = if transactional {
+        ""
+    } else {
+        " not transactional"
+    };
+    let request = format!(
+        "Produce v{version} {} sequence {sequence}{plain} partition {}",
+        pair(who),
+        s.topics.index()
+    );
+    s.check(&request, &message, abortable_since(version, 11), |router| {
+        let id = transactional.then_some(id.as_str());
+        let answer = router
+            .leader(&partition)?
+            .produce(version, id, &partition, &batch)?;
+        Ok(Observed {
+            offset: answer.base_offset,
+            ..Observed::error(answer.error)
+        })
+    })?;
+    Ok(())
+}
+
+/// WriteTxnMarkers, as a coordinator of `coordinator_epoch` (below 200) sends it.
+pub fn marker(
+    s: &mut TestContext,
+    form: MarkerForm,
+    who: Identity,
+    result: TransactionResult,
+    coordinator_epoch: u8,
+) -> Outcome {
+    let on_the_wire = if coordinator_epoch == FAR.1 {
+        FAR.0
+    } else {
+        i32::from(coordinator_epoch)
+    };
+    let version = match form {
+        MarkerForm::V1 => 1,
+        MarkerForm::V2 => 2,
+    };
+    s.features.require(27, "WriteTxnMarkers", version)?;
+    if coordinator_epoch > 0 || who.producer_epoch.0 == i16::MAX {
+        s.faults.set_coordinator_fenced();
+    }
+    let message = Message::WriteTxnMarkers(message::WriteTxnMarkers {
+        broker: BrokerId(0),
+        coordinator_epoch: CoordinatorEpoch(coordinator_epoch),
+        transactional_id: s.producers.model_id(),
+        round: OUR_ROUND,
+        partition: PartitionIndex(s.topics.index()),
+        identity: who,
+        result,
+        version: match form {
+            MarkerForm::V1 => TransactionVersion::Tv1,
+            MarkerForm::V2 => TransactionVersion::Tv2,
+        },
+        ghost: Ghost::NONE,
+    });
+    let marker = Marker {
+        producer: s.wire(who),
+        result: on_wire(result),
+        coordinator_epoch: on_the_wire,
+        transaction_version: 2,
+        partition: s.topics.partition(),
+    };
+    let request = format!(
+        "WriteTxnMarkers v{version} {result} {} coordinator epoch {on_the_wire}",
+        pair(who)
+    );
+    s.check(
+        &request,
+        &message,
+        |error| error,
+        |router| {
+            let leader = router.leader(&marker.partition)?;
+            leader
+                .write_txn_markers(version, &marker)
+                .map(Observed::error)
+        },
+    )?;
+    Ok(())
+}
+
+/// Fences every real coordinator at the active partition: from here on a decided transaction
+/// of the client stays in Prepare*.
+pub fn hold_markers(s: &mut TestContext) -> Outcome {
+    marker(s, MarkerForm::V1, s.me(), TransactionResult::Abort, FAR.1)?;
+    s.faults.set_markers_blocked(true);
+    Ok(())
+}
+
+/// Deletes the case's topic and waits until no broker knows it any more.
+pub fn delete_topic(s: &mut TestContext) -> Outcome {
+    const UNKNOWN: ErrorCode = ErrorCode(3);
+    let partition = s.topics.partition();
+    // Cache the leader, for later requests about the deleted topic.
+    s.router.leader(&partition)?;
+    let error = s.router.any()?.delete_topic(&partition.topic)?;
+    s.expect(
+        "DeleteTopics",
+        &error.to_string(),
+        &["NONE"],
+        "Kafka's admin protocol",
+    )?;
+    loop {
+        let leader = s.router.leader(&partition)?;
+        let (found, _) = leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)?;
+        if found == UNKNOWN {
+            break;
+        }
+        if !s.router.pause(std::time::Duration::from_millis(5)) {
+            return Err(timed_out(&format!("topic deletion: {found}")).into());
+        }
+    }
+    s.oracle.delete_topic();
+    Ok(())
+}
+
+/// Versions below `first` know no TRANSACTION_ABORTABLE and get INVALID_TXN_STATE.
+pub(super) fn abortable_since(version: i16, first: i16) -> impl Fn(ModelError) -> ModelError {
+    move |error| match error {
+        ModelError::TransactionAbortable if version < first => ModelError::InvalidTxnState,
+        error => error,
+    }
+}

@@ -1,0 +1,202 @@
+//! Sets up a case's topic and transaction state.
+
+use std::time::Duration;
+
+use fencepost_spec::types::TransactionResult;
+use fencepost_wire::{
+    CoordinatorKey, ErrorCode, IsolationLevel, Router, TopicPartition, TopicSpec, timed_out,
+};
+
+use super::{coordinator, partition};
+use crate::suite::context::{Outcome, Stop, TestContext};
+use crate::suite::judge::Configuration;
+
+/// API key.
+pub(super) const DESCRIBE_TRANSACTIONS: i16 = 65;
+const CREATE_TOPICS: i16 = 19;
+const CREATE_TOPICS_VERSION: i16 = 5;
+
+/// Creates the case's topic, with two partitions, and waits until they are led.
+pub fn create_topic(s: &mut TestContext) -> Outcome {
+    let brokers = s.router.any()?.brokers()?;
+    // To block markers, the broker that will be paused must lead the partitions.
+    let configuration = s.faults.configuration();
+    let chosen = match configuration {
+        Some(Configuration::TwoBrokers) => brokers.iter().max_by_key(|broker| broker.id),
+        Some(Configuration::OneNode | Configuration::ReplicatedLog) | None => {
+            brokers.iter().min_by_key(|broker| broker.id)
+        }
+    };
+    let Some(first) = chosen else {
+        return Err(Stop::Wrong("Metadata lists no broker".to_owned()));
+    };
+    if brokers.len() > 1 && configuration.is_some() {
+        s.producers
+            .rename(|stem| id_on_first_broker(&mut s.router, stem))?;
+    }
+    if s.features
+        .require(CREATE_TOPICS, "", CREATE_TOPICS_VERSION)
+        .is_ok()
+    {
+        let spec = TopicSpec {
+            replicas: vec![first.id; 2],
+            // The records have timestamp 0, so retention would delete them.
+            configs: vec![("retention.ms".to_owned(), "-1".to_owned())],
+            ..TopicSpec::one_partition(s.topics.name())
+        };
+        let error = s.router.any()?.create_topic(&spec)?;
+        if error != ErrorCode::NONE {
+            return Err(Stop::Unclear(format!("CreateTopics: {error}")));
+        }
+    } else {
+        // Auto-creation uses the broker's default partition count. With only one partition, the wait below ends the case.
+        s.router.any()?.ask_for_topic(s.topics.name())?;
+    }
+    for partition in 0..2 {
+        let partition = TopicPartition::new(s.topics.name(), partition);
+        loop {
+            let leader = s.router.leader(&partition)?;
+            let (error, _) = leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)?;
+            if error == ErrorCode::NONE {
+                break;
+            }
+            if !s.router.pause(Duration::from_millis(5)) {
+                return Err(timed_out(&format!("a leader: {error}")).into());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The ID is Empty, its client at `epoch`.
+pub fn empty(s: &mut TestContext, epoch: i16) -> Outcome {
+    while coordinator::init(s)?.is_none_or(|it| it.producer_epoch.0 < epoch) {}
+    Ok(())
+}
+
+/// The ID is Ongoing at `epoch`, with one record in the active partition.
+pub fn ongoing(s: &mut TestContext, epoch: i16) -> Outcome {
+    empty(s, epoch)?;
+    begin(s)
+}
+
+/// Adds the active partition and writes sequence 0 to it.
+pub fn begin(s: &mut TestContext) -> Outcome {
+    coordinator::add(s, 3, s.me())?;
+    partition::produce(s, 11, s.me(), 0)
+}
+
+/// A transaction begun at `epoch` is ended by EndTxn of `version`, and complete.
+pub fn complete(
+    s: &mut TestContext,
+    epoch: i16,
+    result: TransactionResult,
+    version: i16,
+) -> Outcome {
+    ongoing(s, epoch)?;
+    coordinator::end(s, version, s.me(), result)?;
+    settle(s)
+}
+
+/// Waits until the broker has nothing left to do for either ID.
+pub fn settle(s: &mut TestContext) -> Outcome {
+    if s.features.require(DESCRIBE_TRANSACTIONS, "", 0).is_err() {
+        // Unobservable steps may still be pending; the oracle allows for that.
+        s.router.pause(Duration::from_millis(200));
+        return Ok(());
+    }
+    for id in s.producers.initialized() {
+        settle_id(s, &id)?;
+    }
+    s.oracle.settle();
+    Ok(())
+}
+
+/// Waits where the broker may still have something to do.
+pub fn settle_if_busy(s: &mut TestContext) -> Outcome {
+    if s.oracle.is_settled() {
+        return Ok(());
+    }
+    settle(s)
+}
+
+/// Finds a broker that does not coordinate the active ID, or unloads the only broker's coordinator. Skips the case if neither
+/// is possible.
+pub fn second_broker(s: &mut TestContext) -> Outcome {
+    if s.router.any()?.brokers()?.len() > 1 {
+        return Ok(());
+    }
+    let id = s.producers.id();
+    // FindCoordinator fails once it is unloaded.
+    s.router.coordinator(CoordinatorKey::Transaction(&id))?;
+    match s.faults.unload_coordinator()? {
+        true => Ok(()),
+        false => Err(Stop::Skip("the cluster has one broker".to_owned())),
+    }
+}
+
+fn settle_id(s: &mut TestContext, id: &str) -> Outcome {
+    loop {
+        let coordinator = s.router.coordinator(CoordinatorKey::Transaction(id))?;
+        let state = coordinator.describe_transaction(id)?.state;
+        if s.faults.are_markers_blocked() || !state.starts_with("Prepare") {
+            return Ok(());
+        }
+        if !s.router.pause(Duration::from_millis(2)) {
+            return Err(Stop::Unclear(format!("{id} stays {state}")));
+        }
+    }
+}
+
+/// Sleeps, ending the case at its deadline.
+pub fn sleep(s: &mut TestContext, time: Duration) -> Outcome {
+    if s.router.pause(time) {
+        Ok(())
+    } else {
+        Err(timed_out("the case's next step").into())
+    }
+}
+
+/// Waits until the active ID's transaction times out.
+pub fn await_time_out(s: &mut TestContext) -> Outcome {
+    let id = s.producers.id();
+    loop {
+        let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
+        if coordinator.describe_transaction(&id)?.state == "CompleteAbort" {
+            break;
+        }
+        if !s.router.pause(Duration::from_millis(50)) {
+            return Err(timed_out("the transaction timeout check").into());
+        }
+    }
+    s.oracle.time_out(s.producers.model_id());
+    s.oracle.settle();
+    Ok(())
+}
+
+/// Appends a number to `stem` so that the first broker, which is never paused, coordinates the ID.
+fn id_on_first_broker(router: &mut Router, stem: &str) -> Result<String, Stop> {
+    const CANDIDATES: usize = 64;
+    for number in 0..CANDIDATES {
+        let id = format!("{stem}{number}");
+        if first_coordinates(router, &id)? {
+            return Ok(id);
+        }
+    }
+    Err(timed_out("a transactional ID that broker 1 coordinates").into())
+}
+
+/// Whether the first broker coordinates `id`; waits until there is a coordinator.
+fn first_coordinates(router: &mut Router, id: &str) -> Result<bool, Stop> {
+    loop {
+        let found = router
+            .any()?
+            .find_coordinator(CoordinatorKey::Transaction(id))?;
+        if found.error == ErrorCode::NONE {
+            return Ok(found.node_id == 1);
+        }
+        if !router.pause(Duration::from_millis(20)) {
+            return Err(timed_out(&format!("a coordinator: {}", found.error)).into());
+        }
+    }
+}
