@@ -1,16 +1,16 @@
 //! Runs `conform --profile mutation` up to the first divergence, for each mutant of the state machines (docs/results/mutation-testing.md). The
 //! random walks come first, because they kill most mutants within a second.
 
-use fencepost_conformance::suite::{self, judge_our_own};
-use fencepost_lockstep::{MUTATION, Options, run_case, walk_crowds};
+use fencepost_conformance::suite::{self, run_all_in_process};
+use fencepost_lockstep::{MUTATION, Options, run_case, walk_large_scenarios};
 use fencepost_spec::scenario::find;
 
 #[test]
 fn the_mutation_profile_agrees() {
-    if let Err(differs) = walk_crowds(2, 890, false) {
+    if let Err(differs) = walk_large_scenarios(2, 890, false) {
         panic!("{}", differs.differences.join("; "));
     }
-    let outside = judge_our_own(&suite::MUTATION).expect("a free port of 127.0.0.1");
+    let outside = run_all_in_process(&suite::MUTATION).expect("a free port of 127.0.0.1");
     let bad: Vec<String> = outside.bad.iter().map(|case| case.story()).collect();
     assert!(bad.is_empty(), "{}", bad.join("\n"));
     for case in MUTATION {

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use fencepost::types::IsolationLevel;
-use fencepost_conformance::recording::Place;
+use fencepost_conformance::recording::PartitionId;
 use itertools::Itertools;
 use tempfile::TempDir;
 
@@ -39,7 +39,7 @@ pub(crate) struct Baseline {
     pub(crate) gap: Duration,
     /// Whether output may still arrive after the offsets of its input.
     pub(crate) output_may_trail: bool,
-    lag: BTreeMap<Place, usize>,
+    lag: BTreeMap<PartitionId, usize>,
     output_before_restart: Vec<String>,
     directory: TempDir,
 }

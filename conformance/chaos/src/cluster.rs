@@ -10,7 +10,7 @@ use fencepost::types::{IsolationLevel, Offset};
 use fencepost_broker::node::timestamp;
 use fencepost_broker::testing::{self, Control};
 use fencepost_broker::{Broker, Settings};
-use fencepost_conformance::recording::Place;
+use fencepost_conformance::recording::PartitionId;
 use fencepost_wire::{Connection, ErrorCode, TopicPartition};
 use itertools::Itertools;
 use tempfile::TempDir;
@@ -47,7 +47,7 @@ pub(crate) struct Position {
     /// The sum of its committed offsets.
     pub(crate) committed: i64,
     /// The number of records after the committed offset, for each partition that has any.
-    pub(crate) lag: BTreeMap<Place, usize>,
+    pub(crate) lag: BTreeMap<PartitionId, usize>,
 }
 
 pub(crate) struct Cluster<'a> {
@@ -164,7 +164,7 @@ impl<'a> Cluster<'a> {
     pub(crate) fn position(
         &mut self,
         group: &str,
-        partitions: &BTreeSet<Place>,
+        partitions: &BTreeSet<PartitionId>,
     ) -> Result<Position> {
         let offsets = self.connection.offset_fetch_all(group, false)?;
         let mut position = Position::default();

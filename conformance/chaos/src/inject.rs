@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use fencepost::client::Api;
 use fencepost::error_code::ErrorCode;
 use fencepost_broker::testing::Refusal;
-use fencepost_conformance::recording::Asked;
+use fencepost_conformance::recording::RecordedRequest;
 use kafka_protocol::messages::ApiKey;
 
 use crate::error::Result;
@@ -137,7 +137,7 @@ fn reject(
     let (api, code) = error.expect("the plan has only steps with such an error");
     let mut refusal = Refusal::next(api, code);
     // Our own writes to the input topic must not use it up.
-    if let Body::Request(Asked::Produce { batches, .. }) = &request.body
+    if let Body::Request(RecordedRequest::Produce { batches, .. }) = &request.body
         && let Some(batch) = batches.first()
     {
         refusal = refusal.at(&batch.at.0, batch.at.1);

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use fencepost::types::IsolationLevel;
-use fencepost_conformance::recording::{Asked, Place};
+use fencepost_conformance::recording::{PartitionId, RecordedRequest};
 
 use crate::cluster::Cluster;
 use crate::compare::Output;
@@ -45,7 +45,7 @@ impl Timeouts {
 pub(crate) struct Progress {
     /// The highest sum of offsets so far.
     pub(crate) committed: i64,
-    pub(crate) lag: BTreeMap<Place, usize>,
+    pub(crate) lag: BTreeMap<PartitionId, usize>,
     /// The last commit, new input or end of a fault.
     pub(crate) since: Instant,
     last_commit: Instant,
@@ -251,7 +251,10 @@ impl<'a> Session<'a> {
         }
         // A successor with the same transactional ID aborts the orphan itself. Any other would wait for its timeout.
         let would_wait = completed == Some(Step::InitProducerId)
-            || matches!(message.body, Body::Request(Asked::OffsetFetch { .. }));
+            || matches!(
+                message.body,
+                Body::Request(RecordedRequest::OffsetFetch { .. })
+            );
         if would_wait && std::mem::take(&mut self.has_orphans) {
             self.cluster.control.expire_transactions()?;
         }

@@ -5,7 +5,7 @@ use std::process::ExitStatus;
 use std::time::Instant;
 
 use fencepost_broker::protocol::ErrorCode;
-use fencepost_conformance::recording::{Asked, Place};
+use fencepost_conformance::recording::{PartitionId, RecordedRequest};
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use serde::Serialize;
@@ -39,8 +39,8 @@ pub(crate) struct Trace {
     pub(crate) has_aborted: bool,
     pub(crate) has_plain_output: bool,
     /// The partitions whose offsets each group is expected to commit, including intermediate topics.
-    pub(crate) consumed: BTreeMap<String, BTreeSet<Place>>,
-    pub(crate) fetched: BTreeSet<Place>,
+    pub(crate) consumed: BTreeMap<String, BTreeSet<PartitionId>>,
+    pub(crate) fetched: BTreeSet<PartitionId>,
     pub(crate) produced: BTreeSet<String>,
     pub(crate) last_output: Option<Instant>,
     pub(crate) exit_status: Option<ExitStatus>,
@@ -104,9 +104,9 @@ impl Trace {
         }
     }
 
-    fn learn(&mut self, instance: usize, request: &Asked, config: &Config) {
+    fn learn(&mut self, instance: usize, request: &RecordedRequest, config: &Config) {
         match request {
-            Asked::Produce { batches, .. } => {
+            RecordedRequest::Produce { batches, .. } => {
                 for batch in batches {
                     self.produced.insert(batch.at.0.clone());
                     if config.outputs.contains(&batch.at.0) {
@@ -115,19 +115,19 @@ impl Trace {
                     }
                 }
             }
-            Asked::Fetch { partitions, .. } => {
+            RecordedRequest::Fetch { partitions, .. } => {
                 self.first_fetch
                     .entry(instance)
                     .or_insert_with(Instant::now);
                 self.fetched
                     .extend(partitions.iter().map(|it| it.0.clone()));
             }
-            Asked::TxnOffsetCommit { group, offsets, .. }
-            | Asked::OffsetCommit { group, offsets } => {
+            RecordedRequest::TxnOffsetCommit { group, offsets, .. }
+            | RecordedRequest::OffsetCommit { group, offsets } => {
                 let consumed = self.consumed.entry(group.clone()).or_default();
                 consumed.extend(offsets.iter().map(|it| it.0.clone()));
             }
-            Asked::OffsetFetch { groups, .. } => {
+            RecordedRequest::OffsetFetch { groups, .. } => {
                 for (group, partitions) in groups.iter().filter(|it| it.0 == config.group) {
                     let consumed = self.consumed.entry(group.clone()).or_default();
                     consumed.extend(partitions.iter().flatten().cloned());
@@ -138,15 +138,16 @@ impl Trace {
     }
 }
 
-fn fields(request: &Asked) -> String {
+fn fields(request: &RecordedRequest) -> String {
     match request {
-        Asked::EndTxn { commit: true, .. } => " commit".to_owned(),
-        Asked::EndTxn { commit: false, .. } => " abort".to_owned(),
-        Asked::Produce { batches, .. } => batches
+        RecordedRequest::EndTxn { commit: true, .. } => " commit".to_owned(),
+        RecordedRequest::EndTxn { commit: false, .. } => " abort".to_owned(),
+        RecordedRequest::Produce { batches, .. } => batches
             .iter()
             .map(|it| format!(" {} to {}-{}", it.count, it.at.0.escape_debug(), it.at.1))
             .join(","),
-        Asked::TxnOffsetCommit { offsets, .. } | Asked::OffsetCommit { offsets, .. } => offsets
+        RecordedRequest::TxnOffsetCommit { offsets, .. }
+        | RecordedRequest::OffsetCommit { offsets, .. } => offsets
             .iter()
             .sorted()
             .map(|((topic, partition), offset)| {

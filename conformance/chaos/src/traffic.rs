@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::{self, Sender};
 
-use fencepost_conformance::recording::{Answered, Asked, Interceptor};
+use fencepost_conformance::recording::{Interceptor, RecordedRequest, RecordedResponse};
 use kafka_protocol::messages::ApiKey;
 
 use crate::fault::Step;
@@ -19,7 +19,7 @@ pub(crate) struct Message {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Body {
-    Request(Asked),
+    Request(RecordedRequest),
     /// JoinGroup or ConsumerGroupHeartbeat.
     Join(ApiKey),
     OtherRequest,
@@ -38,13 +38,13 @@ impl Message {
             return None;
         };
         Some(match request {
-            Asked::InitProducerId { id: Some(_), .. } => Step::InitProducerId,
-            Asked::AddPartitions { .. } => Step::AddPartitionsToTxn,
-            Asked::Produce { .. } => Step::Produce,
-            Asked::AddOffsets { .. } => Step::AddOffsetsToTxn,
-            Asked::TxnOffsetCommit { .. } => Step::TxnOffsetCommit,
-            Asked::EndTxn { .. } => Step::EndTxn,
-            Asked::OffsetCommit { .. } => Step::OffsetCommit,
+            RecordedRequest::InitProducerId { id: Some(_), .. } => Step::InitProducerId,
+            RecordedRequest::AddPartitions { .. } => Step::AddPartitionsToTxn,
+            RecordedRequest::Produce { .. } => Step::Produce,
+            RecordedRequest::AddOffsets { .. } => Step::AddOffsetsToTxn,
+            RecordedRequest::TxnOffsetCommit { .. } => Step::TxnOffsetCommit,
+            RecordedRequest::EndTxn { .. } => Step::EndTxn,
+            RecordedRequest::OffsetCommit { .. } => Step::OffsetCommit,
             _ => return None,
         })
     }
@@ -52,7 +52,7 @@ impl Message {
     pub(crate) fn is_abort(&self) -> bool {
         matches!(
             self.body,
-            Body::Request(Asked::EndTxn { commit: false, .. })
+            Body::Request(RecordedRequest::EndTxn { commit: false, .. })
         )
     }
 }
@@ -77,7 +77,7 @@ impl Tap {
 }
 
 impl Interceptor for Tap {
-    fn request(&self, api_key: i16, recorded: Option<(u64, &Asked)>) -> bool {
+    fn request(&self, api_key: i16, recorded: Option<(u64, &RecordedRequest)>) -> bool {
         match (ApiKey::try_from(api_key), recorded) {
             (Ok(api @ (ApiKey::JoinGroup | ApiKey::ConsumerGroupHeartbeat)), _) => {
                 self.submit(None, Body::Join(api))
@@ -89,12 +89,18 @@ impl Interceptor for Tap {
         }
     }
 
-    fn response(&self, exchange: u64, response: &Answered) -> bool {
+    fn response(&self, exchange: u64, response: &RecordedResponse) -> bool {
         let error = match response {
-            Answered::Identity { error, .. } | Answered::Plain { error } => Some(*error),
-            Answered::Each { verdicts } => verdicts.iter().map(|it| it.error).find(|it| *it != 0),
-            Answered::Produce { written } => written.iter().map(|it| it.error).find(|it| *it != 0),
-            Answered::Offsets { .. } | Answered::Fetch { .. } => None,
+            RecordedResponse::Identity { error, .. } | RecordedResponse::Plain { error } => {
+                Some(*error)
+            }
+            RecordedResponse::Each { verdicts } => {
+                verdicts.iter().map(|it| it.error).find(|it| *it != 0)
+            }
+            RecordedResponse::Produce { written } => {
+                written.iter().map(|it| it.error).find(|it| *it != 0)
+            }
+            RecordedResponse::Offsets { .. } | RecordedResponse::Fetch { .. } => None,
         };
         self.submit(Some(exchange), Body::Response(error.unwrap_or(0)))
     }

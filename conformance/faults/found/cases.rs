@@ -1,16 +1,16 @@
 //! The conformance cases detect state-machine faults over TCP: a fault is enabled on the thread that runs the loopback broker's
 //! state machines, and a case that otherwise passes must fail.
 
-use Asked::*;
+use RecordedRequest::*;
 use fencepost::fault::{self, Fault};
 use fencepost::types::TransactionVersion::{self, V1, V2};
-use fencepost_conformance::suite::{Configuration, Level, OwnRun, Verdict, ask_our_own};
+use fencepost_conformance::suite::{Configuration, Level, InProcessRun, Verdict, run_in_process};
 use fencepost_conformance::suite::loopback::Tamper;
 use std::collections::BTreeSet;
 
 /// The suite that a case belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Asked {
+enum RecordedRequest {
     /// The cases of a level, which apply to any broker.
     Any(Level),
     /// The cases that need Fencepost's broker, to control its clock, disk and restarts.
@@ -18,7 +18,7 @@ enum Asked {
 }
 
 /// Full includes core.
-const FULL: Asked = Any(Level::Full);
+const FULL: RecordedRequest = Any(Level::Full);
 
 /// A fault, the case that must detect it, and the cluster's transaction version.
 struct Row {
@@ -26,7 +26,7 @@ struct Row {
     /// Enables the fault on the state machines' thread when the coordinator receives its first input.
     tamper: Tamper,
     version: TransactionVersion,
-    asked: Asked,
+    asked: RecordedRequest,
     id: &'static str,
 }
 
@@ -93,7 +93,7 @@ rows! {
 
 /// Runs the row's case and returns its verdict.
 fn verdict(row: &'static Row, tamper: Tamper) -> (Verdict, String) {
-    let run = OwnRun {
+    let run = InProcessRun {
         transaction_version: row.version,
         configuration: Configuration::OneNode,
         level: match row.asked {
@@ -104,7 +104,7 @@ fn verdict(row: &'static Row, tamper: Tamper) -> (Verdict, String) {
         ours: row.asked == Ours,
         walked: 0,
     };
-    let report = ask_our_own(&run, tamper).unwrap_or_else(|error| panic!("{}: {error}", row.id));
+    let report = run_in_process(&run, tamper).unwrap_or_else(|error| panic!("{}: {error}", row.id));
     let [case] = report.cases.as_slice() else {
         panic!("{}: {} cases", row.id, report.cases.len());
     };

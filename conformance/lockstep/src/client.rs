@@ -1,8 +1,8 @@
 //! A client step on both sides.
 
 use super::edge::{same_messages, taken};
-use super::{Exclusion, Lockstep, Mismatch, Tally};
-use crate::actors::Said;
+use super::{Counters, Exclusion, Lockstep, Mismatch};
+use crate::actors::ClientOutput;
 use fencepost_spec::client::{ClientContext, Producer};
 use fencepost_spec::step::{Out, Step};
 use fencepost_spec::types::ProducerIndex;
@@ -14,8 +14,8 @@ impl Lockstep {
         &self,
         before: &State,
         action: &Action,
-        (index, said): (ProducerIndex, Said),
-        tally: &mut Tally,
+        (index, output): (ProducerIndex, ClientOutput),
+        tally: &mut Counters,
     ) -> Result<State, Mismatch> {
         let mut then = before.clone();
         if let Some(message) = taken(action)
@@ -31,13 +31,13 @@ impl Lockstep {
                 "the model's client step is not enabled".to_owned(),
             ));
         }
-        for gap in &said.gaps {
+        for gap in &output.gaps {
             tally.exclusions.meet(Exclusion::Client(*gap));
         }
         let expected = out.messages.to_vec();
-        let is_left_out = said.gaps.iter().any(|gap| gap.leaves_out());
+        let is_left_out = output.gaps.iter().any(|gap| gap.leaves_out());
         if self.compares && !is_left_out {
-            same_messages(expected, said.messages)?;
+            same_messages(expected, output.messages)?;
         }
         then.network.extend(out.messages);
         Ok(then)

@@ -1,6 +1,6 @@
 //! Compares the states of the two sides.
 
-use super::{Exclusion, Exclusions, Mismatch, Tally};
+use super::{Counters, Exclusion, Exclusions, Mismatch};
 use crate::actors::{Difference, Frame, Production};
 use crate::map::{materialised, normal_coordinator, normal_group, normal_partition};
 use fencepost_spec::fault::Fault;
@@ -155,7 +155,7 @@ pub(super) fn compare(
     after: &State,
     production: &Production,
     since: Option<Since<'_>>,
-    tally: &mut Tally,
+    tally: &mut Counters,
 ) -> Result<State, Mismatch> {
     count(frame, after, &mut tally.exclusions);
     let mut found = normal(frame, after);

@@ -1,6 +1,6 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
-use super::judge::{names, with_ghosts};
+use super::properties::{names, with_ghosts};
 use fencepost_spec::mutants::Mutant;
 use fencepost_spec::properties::{Id, violated};
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -144,7 +144,7 @@ pub struct Side {
 }
 
 /// The point at which a run diverged.
-pub(super) struct Place<'a> {
+pub(super) struct Location<'a> {
     pub(super) entry: &'static Entry,
     pub(super) rules: RuleSet,
     pub(super) mutant: Option<&'static Mutant>,
@@ -158,7 +158,7 @@ pub(super) struct Place<'a> {
 
 impl Divergence {
     /// The divergence of a trace's last step.
-    pub(super) fn new(world: &World, place: Place<'_>, mismatch: &Mismatch) -> Self {
+    pub(super) fn new(world: &World, place: Location<'_>, mismatch: &Mismatch) -> Self {
         let differences = mismatch.lines();
         let first = differences.first().cloned().unwrap_or_default();
         let steps = place.lines.len();

@@ -3,9 +3,11 @@
 use super::compare::{Since, abstracted, compare, normal, refused};
 use super::crash::{Passed, Taken};
 use super::fail_over;
-use super::known::known_difference;
-use super::{Exclusion, Mismatch, Tally, Tamper};
-use crate::actors::{Difference, Frame, Outbox, Production, Said, THIRD_COPY, Took, read_step};
+use super::known_differences::known_difference;
+use super::{Counters, Exclusion, Mismatch, Tamper};
+use crate::actors::{
+    ClientOutput, Difference, Frame, Outbox, Production, StepOutput, THIRD_COPY, read_step,
+};
 use crate::map::without_ghost;
 use fencepost_spec::coordinator::Stage;
 use fencepost_spec::message::Message;
@@ -90,7 +92,7 @@ impl Lockstep {
     ///
     /// # Errors
     /// [`Mismatch`] if they differ.
-    pub fn start(&self, tally: &mut Tally) -> Result<(State, After), Mismatch> {
+    pub fn start(&self, tally: &mut Counters) -> Result<(State, After), Mismatch> {
         let initial = self.world.initial();
         let production =
             Production::new(&self.world.scenario, &self.world.rules, &initial).map_err(refused)?;
@@ -109,7 +111,7 @@ impl Lockstep {
         action: &Action,
         after: &State,
         production: &Production,
-        tally: &mut Tally,
+        tally: &mut Counters,
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
         if self.compares
@@ -159,22 +161,24 @@ impl Lockstep {
         action: &Action,
         production: &mut Production,
         crashed: &mut Result<(), Mismatch>,
-        tally: &mut Tally,
+        tally: &mut Counters,
     ) -> Result<Single, Mismatch> {
         let began = production.clone();
         let Outbox {
             messages: sent,
             writes,
         } = match self.take(before, action, production) {
-            Ok(Took::Own) => return Ok(Single::Own),
-            Ok(Took::Client(producer, said)) => {
-                let then = self.client_step(before, action, (producer, said), tally)?;
+            Ok(StepOutput::Own) => return Ok(Single::Own),
+            Ok(StepOutput::Client(producer, output)) => {
+                let then = self.client_step(before, action, (producer, output), tally)?;
                 return Ok(Single::Client(Box::new(then)));
             }
-            Ok(Took::Excluded(excluded)) => return Ok(Single::Cut(Exclusion::Action(excluded))),
+            Ok(StepOutput::Excluded(excluded)) => {
+                return Ok(Single::Cut(Exclusion::Action(excluded)));
+            }
             Err(Difference::ThirdCopy) => return Ok(Single::Cut(Exclusion::Action(THIRD_COPY))),
             Err(difference) => return Err(refused(difference)),
-            Ok(Took::Core(out)) => out,
+            Ok(StepOutput::Core(out)) => out,
         };
         let Some(then) = self.single.take(before, action) else {
             return Err(Mismatch::Refused(
@@ -212,8 +216,10 @@ impl Lockstep {
         let mut production = production.clone();
         let after = match self.take(before, action, &mut production).ok()? {
             // A client's messages carry the attempt number.
-            Took::Client(..) => self.world.take(before, action)?,
-            Took::Core(_) | Took::Own | Took::Excluded(_) => self.single.take(before, action)?,
+            StepOutput::Client(..) => self.world.take(before, action)?,
+            StepOutput::Core(_) | StepOutput::Own | StepOutput::Excluded(_) => {
+                self.single.take(before, action)?
+            }
         };
         let frame = self.frame(before);
         let found = abstracted(&frame, &after, &production).ok()?;
@@ -226,31 +232,31 @@ impl Lockstep {
         before: &State,
         action: &Action,
         production: &mut Production,
-    ) -> Result<Took, Difference> {
+    ) -> Result<StepOutput, Difference> {
         let frame = self.frame(before);
         let Some(tamper) = self.tamper else {
             return production.take(&frame, action);
         };
         let took = match (tamper.takes)(*action) {
-            None => return Ok(Took::Core(Outbox::default())),
+            None => return Ok(StepOutput::Core(Outbox::default())),
             Some(action) => production.take(&frame, &action)?,
         };
         Ok(match took {
-            Took::Core(out) => Took::Core(Outbox {
+            StepOutput::Core(out) => StepOutput::Core(Outbox {
                 messages: out.messages.into_iter().filter_map(tamper.sends).collect(),
                 ..out
             }),
-            Took::Client(producer, said) => {
-                let messages = said.messages.into_iter().filter_map(tamper.sends);
-                Took::Client(
+            StepOutput::Client(producer, output) => {
+                let messages = output.messages.into_iter().filter_map(tamper.sends);
+                StepOutput::Client(
                     producer,
-                    Said {
+                    ClientOutput {
                         messages: messages.collect(),
-                        ..said
+                        ..output
                     },
                 )
             }
-            Took::Own | Took::Excluded(_) => took,
+            StepOutput::Own | StepOutput::Excluded(_) => took,
         })
     }
 
@@ -261,7 +267,7 @@ impl Lockstep {
         mut state: State,
         production: &mut Production,
         crashed: &mut Result<(), Mismatch>,
-        tally: &mut Tally,
+        tally: &mut Counters,
     ) -> Result<(), Mismatch> {
         if self.world.scenario.granularity == Granularity::E0 {
             return Ok(());

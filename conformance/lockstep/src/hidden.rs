@@ -1,7 +1,7 @@
 //! Explains hidden state: how production states that pair with the same model state differ.
 
 use super::report::HiddenRow;
-use super::{Edge, Lockstep, Tally};
+use super::{Counters, Edge, Lockstep};
 use crate::actors::Production;
 use fencepost_spec::world::Action;
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,7 +76,7 @@ fn reason(field: &str) -> String {
 
 /// The production state of a pair.
 fn replay(lockstep: &Lockstep, path: Vec<Action>) -> Option<Production> {
-    let mut tally = Tally::default();
+    let mut tally = Counters::default();
     let (mut state, began) = lockstep.start(&mut tally).ok()?;
     let mut production = began.production;
     for action in path {

@@ -13,36 +13,42 @@ pub mod map;
 mod catalogue;
 mod client;
 mod compare;
+mod counters;
 mod crash;
 mod divergence;
 mod edge;
 mod exclusion;
 mod fail_over;
 mod hidden;
-mod judge;
-mod known;
+mod known_differences;
 mod offsets_model;
 mod parallel;
 mod product;
-mod refused;
+mod properties;
 mod replay;
 mod report;
 mod sample;
-mod tally;
 mod tamper;
+mod waiting;
 mod walk;
 
 pub use catalogue::{Case, DEFAULT, MUTATION};
+pub use counters::Counters;
 pub use crash::{CrashPoints, WriteKind};
 pub use divergence::{Divergence, Mismatch, Side};
 pub use edge::{After, Edge, Lockstep};
 pub use exclusion::{Exclusion, Exclusions};
-pub use judge::Judged;
 pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
+pub use properties::PropertyVerdicts;
 pub use replay::{ReplayError, out_of_sight, replay};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
 pub use sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
-pub use tally::Tally;
 pub use tamper::Tamper;
-pub use walk::{CROWDS, Walk, walk_crowds};
+pub use walk::{LARGE_SCENARIOS, Walk, walk_large_scenarios};
+
+// Names of earlier releases.
+pub use self::{
+    Counters as Tally, LARGE_SCENARIOS as CROWDS, PropertyVerdicts as Judged,
+    walk_large_scenarios as walk_crowds,
+};

@@ -1,11 +1,11 @@
 //! Breadth-first search of the product of model and production.
 
 use super::compare::{applied, takes_snapshots};
-use super::divergence::Place;
+use super::divergence::Location;
 use super::hidden;
-use super::judge::{self, Disagree, Judged};
+use super::properties::{self, Disagree, PropertyVerdicts};
 use super::report::{Properties, crash_rows, rows};
-use super::{After, Case, Divergence, Edge, Lockstep, Mismatch, Report, Run, Tally, Tamper};
+use super::{After, Case, Counters, Divergence, Edge, Lockstep, Mismatch, Report, Run, Tamper};
 use crate::actors::Production;
 use crate::parallel;
 use fencepost_search::Fingerprint;
@@ -68,7 +68,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     let seconds = began.elapsed().as_secs_f64();
     let divergence = outcome.err().map(|found| {
         let found = *found;
-        let place = Place {
+        let place = Location {
             entry,
             rules,
             mutant: None,
@@ -141,8 +141,8 @@ struct Product<'a> {
     links: Vec<Link>,
     edges: u64,
     refused: u64,
-    tally: Tally,
-    judged: Judged,
+    tally: Counters,
+    judged: PropertyVerdicts,
 }
 
 impl<'a> Product<'a> {
@@ -154,8 +154,8 @@ impl<'a> Product<'a> {
             links: Vec::new(),
             edges: 0,
             refused: 0,
-            tally: Tally::default(),
-            judged: Judged::default(),
+            tally: Counters::default(),
+            judged: PropertyVerdicts::default(),
         }
     }
 
@@ -278,7 +278,7 @@ impl<'a> Product<'a> {
     fn states_to_judge(&self, model: &State, found: State) -> Box<(State, State)> {
         let frame = self.lockstep.frame(model);
         let model = applied(&frame, model);
-        let found = judge::with_ghosts(&model, found, takes_snapshots(&frame));
+        let found = properties::with_ghosts(&model, found, takes_snapshots(&frame));
         Box::new((model, found))
     }
 

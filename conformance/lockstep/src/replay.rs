@@ -1,7 +1,7 @@
 //! Replays one trace on both sides.
 
-use super::divergence::Place;
-use super::{Divergence, Edge, Exclusion, Exclusions, Lockstep, Mismatch, Tally};
+use super::divergence::Location;
+use super::{Counters, Divergence, Edge, Exclusion, Exclusions, Lockstep, Mismatch};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::trace::{Line, NotEnabled, TraceFile};
 use fencepost_spec::world::{Action, State};
@@ -34,15 +34,15 @@ pub enum ReplayError {
 /// # Errors
 /// [`ReplayError`] at the first step that cannot be taken or on which the sides differ.
 pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
-    follow(trace, &mut Tally::default())
+    follow(trace, &mut Counters::default())
 }
 
-fn follow(trace: &TraceFile, tally: &mut Tally) -> Result<usize, ReplayError> {
+fn follow(trace: &TraceFile, tally: &mut Counters) -> Result<usize, ReplayError> {
     let actions = trace.replay()?.actions;
     let lockstep = Lockstep::new(trace.world());
     let differs =
         |steps: usize, after: &State, waiting: Option<Action>, sides, found: &Mismatch| {
-            let place = Place {
+            let place = Location {
                 entry: trace.scenario,
                 rules: trace.rules,
                 mutant: trace.mutant,
@@ -111,7 +111,7 @@ pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
 
 /// Whether a client is excluded from the comparison before the trace ends.
 fn leaves_a_client_out(trace: &TraceFile) -> bool {
-    let mut tally = Tally::default();
+    let mut tally = Counters::default();
     let followed = follow(trace, &mut tally).is_ok();
     let mut met = tally.exclusions.iter();
     followed

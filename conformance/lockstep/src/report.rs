@@ -1,8 +1,8 @@
 //! The results of lockstep runs.
 
 use super::catalogue::keeps_one_state;
-use super::judge::names;
-use super::{CrashPoints, Divergence, Exclusions, Judged};
+use super::properties::names;
+use super::{CrashPoints, Divergence, Exclusions, PropertyVerdicts};
 use fencepost_spec::properties::Id;
 use serde::Serialize;
 
@@ -47,7 +47,7 @@ pub struct Properties {
 }
 
 impl Properties {
-    pub(super) fn new(judged: &Judged, expected: &[Id], complete: bool) -> Self {
+    pub(super) fn new(judged: &PropertyVerdicts, expected: &[Id], complete: bool) -> Self {
         let mask = expected.iter().fold(0, |mask, id| mask | id.bit());
         let broken = judged.production;
         let as_expected = if complete {

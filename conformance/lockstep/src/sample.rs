@@ -2,7 +2,7 @@
 
 use crate::catalogue::DEFAULT;
 use crate::walk::{choices, without_strangers};
-use crate::{Divergence, Lockstep, Tally, Walk, parallel};
+use crate::{Counters, Divergence, Lockstep, Walk, parallel};
 use fencepost_spec::coordinator::Coordinator;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named};
 use fencepost_spec::world::{Action, State, World};
@@ -144,7 +144,7 @@ impl Sampler {
                 &mut branch,
                 &mut production.clone(),
                 &request,
-                &mut Tally::default(),
+                &mut Counters::default(),
             );
             taken += self.check(branch)? - prefix;
         }

@@ -3,8 +3,8 @@
 //! A walk is a list of numbers, each of which selects one of the actions enabled at its step. A diverging walk is minimized
 //! action by action and reported as an ordinary trace.
 
-use super::divergence::Place;
-use super::{Divergence, Edge, Exclusions, Lockstep, Mismatch, Tally};
+use super::divergence::Location;
+use super::{Counters, Divergence, Edge, Exclusions, Lockstep, Mismatch};
 use crate::actors::Production;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
@@ -18,16 +18,20 @@ use std::mem::{Discriminant, discriminant};
 const PATIENCE: usize = 16;
 
 /// The scenarios to walk through.
-pub const CROWDS: [&str; 2] = fencepost_spec::scenario::CROWDS;
+pub const LARGE_SCENARIOS: [&str; 2] = fencepost_spec::scenario::CROWDS;
 
 /// Runs `walks` seeded walks of up to 6,000 steps through each crowd scenario under each rule set. Returns the total number of
 /// steps.
 ///
 /// # Errors
 /// The first divergence, minimized if `shortened` is set, which is slow.
-pub fn walk_crowds(walks: u64, seed: u64, shortened: bool) -> Result<u64, Box<Divergence>> {
+pub fn walk_large_scenarios(
+    walks: u64,
+    seed: u64,
+    shortened: bool,
+) -> Result<u64, Box<Divergence>> {
     let mut steps = 0;
-    for entry in CROWDS.into_iter().filter_map(scenario::find) {
+    for entry in LARGE_SCENARIOS.into_iter().filter_map(scenario::find) {
         for rules in entry.runs.iter().map(|(rules, _)| *rules) {
             let world = World::new(entry.scenario(rules), entry.rules(rules));
             let lockstep = Lockstep::new(world);
@@ -124,7 +128,7 @@ impl Lockstep {
         patience: usize,
         mut choose: impl FnMut(&State) -> Option<Vec<Action>>,
     ) -> (Walk, Option<Production>) {
-        let mut tally = Tally::default();
+        let mut tally = Counters::default();
         let mut walk = Walk {
             actions: Vec::new(),
             refused: 0,
@@ -164,7 +168,7 @@ impl Lockstep {
         walk: &mut Walk,
         production: &mut Production,
         action: &Action,
-        tally: &mut Tally,
+        tally: &mut Counters,
     ) -> bool {
         let Some(after) = self.world.take(&walk.last, action) else {
             return false;
@@ -226,7 +230,7 @@ impl Lockstep {
         entry: &'static Entry,
         rules: RuleSet,
     ) -> Option<Divergence> {
-        let place = Place {
+        let place = Location {
             entry,
             rules,
             mutant: None,

@@ -10,10 +10,10 @@
 //! assert!(outcome.counts.commits_acknowledged > 0);
 //! ```
 
-mod agenda;
 mod broker;
 mod client;
 pub mod cluster;
+mod event_queue;
 pub mod history;
 mod leaders;
 mod network;
@@ -33,15 +33,18 @@ use history::{Property, Violation};
 pub use observer::{Observer, SharedObserver};
 pub use plan::{Batch, End, Fault, FaultKind, Plan, Processor, Producer, Transaction};
 pub use report::Counts;
-pub use shrink::{Story, shrink};
+pub use shrink::{Counterexample, shrink};
 pub use world::Outcome;
+
+// Names of earlier releases.
+pub use self::Counterexample as Story;
 
 /// Runs a plan. A panic in the broker is reported as a violation. One seed in four uses compacted topics.
 #[must_use]
 pub fn simulate(plan: &Plan) -> Outcome {
     run(
         plan,
-        Rc::new(RefCell::new(observer::Nobody)),
+        Rc::new(RefCell::new(observer::NoObserver)),
         plan.seed % 4 == 1,
     )
 }

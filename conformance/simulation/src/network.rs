@@ -10,7 +10,7 @@ use bytes::Bytes;
 use fencepost_broker::node::{ConnectionId, Reply};
 use fencepost_storage::Random;
 
-use crate::agenda::{Agenda, Happening, TaskId};
+use crate::event_queue::{EventQueue, ScheduledEvent, TaskId};
 
 /// The maximum latency of a normal frame, in microseconds.
 const WAY: u64 = 1500;
@@ -68,11 +68,11 @@ impl Network {
         &mut self,
         client: TaskId,
         node: i32,
-        agenda: &mut Agenda,
+        queue: &mut EventQueue,
     ) -> ConnectionId {
         self.next += 1;
         let id = ConnectionId(self.next);
-        let arrives = agenda.now() + self.way();
+        let arrives = queue.now() + self.way();
         let link = Link {
             client,
             node,
@@ -83,7 +83,7 @@ impl Network {
             last: (arrives, arrives),
         };
         self.links.insert(id, link);
-        agenda.at(arrives, Happening::Opened(id));
+        queue.at(arrives, ScheduledEvent::Opened(id));
         id
     }
 
@@ -99,11 +99,16 @@ impl Network {
     }
 
     /// Sends a request or a close to the broker.
-    pub(crate) fn send_there(&mut self, id: ConnectionId, what: Happening, agenda: &mut Agenda) {
+    pub(crate) fn send_there(
+        &mut self,
+        id: ConnectionId,
+        what: ScheduledEvent,
+        queue: &mut EventQueue,
+    ) {
         let way = self.way();
         if let Some(link) = self.links.get_mut(&id) {
-            link.last.0 = link.last.0.max(agenda.now() + way);
-            agenda.at(link.last.0, what);
+            link.last.0 = link.last.0.max(queue.now() + way);
+            queue.at(link.last.0, what);
         }
     }
 
@@ -120,11 +125,11 @@ impl Network {
     }
 
     /// Sends a response.
-    pub(crate) fn send_back(&mut self, id: ConnectionId, reply: Reply, agenda: &mut Agenda) {
+    pub(crate) fn send_back(&mut self, id: ConnectionId, reply: Reply, queue: &mut EventQueue) {
         let way = self.way();
         if let Some(link) = self.links.get_mut(&id) {
-            link.last.1 = link.last.1.max(agenda.now() + way);
-            agenda.at(link.last.1, Happening::Reply(id, reply));
+            link.last.1 = link.last.1.max(queue.now() + way);
+            queue.at(link.last.1, ScheduledEvent::Reply(id, reply));
         }
     }
 
@@ -161,28 +166,28 @@ impl Network {
     }
 
     /// Closes a connection from the client's side.
-    pub(crate) fn close(&mut self, id: ConnectionId, agenda: &mut Agenda) {
+    pub(crate) fn close(&mut self, id: ConnectionId, queue: &mut EventQueue) {
         if let Some(link) = self.links.get_mut(&id) {
             (link.is_open, link.carries.1) = (false, false);
-            self.send_there(id, Happening::ClosedByClient(id), agenda);
+            self.send_there(id, ScheduledEvent::ClosedByClient(id), queue);
         }
     }
 
     /// Closes every connection to a process that has ended.
-    pub(crate) fn process_ended(&mut self, process: u64, agenda: &mut Agenda) {
+    pub(crate) fn process_ended(&mut self, process: u64, queue: &mut EventQueue) {
         for (id, link) in &mut self.links {
             if link.process == Some(process) && link.is_open {
                 link.carries = (false, false);
-                agenda.after(
+                queue.after(
                     Duration::from_micros(100 + self.random.below(WAY)),
-                    Happening::ClosedByBroker(*id),
+                    ScheduledEvent::ClosedByBroker(*id),
                 );
             }
         }
     }
 
     /// Drops a random active connection. In-flight responses are lost, and requests may be.
-    pub(crate) fn cut(&mut self, agenda: &mut Agenda) -> bool {
+    pub(crate) fn cut(&mut self, queue: &mut EventQueue) -> bool {
         let in_use = |(id, link): (&ConnectionId, &Link)| {
             (link.is_open && link.carries.1 && link.process.is_some()).then_some(*id)
         };
@@ -195,11 +200,11 @@ impl Network {
         let waits = !self.late_copies || self.random.chance(50);
         if let Some(link) = self.links.get_mut(&id) {
             link.carries = (requests_arrive, false);
-            let last = link.last.0.max(agenda.now());
-            let told = if waits { last } else { agenda.now() };
-            let closed = Happening::ClosedByBroker(id);
-            agenda.at(told + Duration::from_micros(1), closed);
-            agenda.at(last, Happening::ClosedByClient(id));
+            let last = link.last.0.max(queue.now());
+            let told = if waits { last } else { queue.now() };
+            let closed = ScheduledEvent::ClosedByBroker(id);
+            queue.at(told + Duration::from_micros(1), closed);
+            queue.at(last, ScheduledEvent::ClosedByClient(id));
         }
         true
     }

@@ -27,9 +27,9 @@ pub type SharedObserver = Rc<RefCell<dyn Observer>>;
 
 /// An observer that checks nothing.
 #[derive(Debug)]
-pub(crate) struct Nobody;
+pub(crate) struct NoObserver;
 
-impl Observer for Nobody {
+impl Observer for NoObserver {
     fn begins(&mut self, _: Position) -> Box<dyn Watch> {
         Box::new(Unwatched)
     }

@@ -9,7 +9,7 @@ const TRIES: usize = 400;
 
 /// A minimised counterexample.
 #[derive(Clone, Debug)]
-pub struct Story {
+pub struct Counterexample {
     /// The minimised plan.
     pub plan: Plan,
     /// The result of running it.
@@ -23,7 +23,7 @@ pub fn shrink(
     outcome: Outcome,
     property: Property,
     simulate: impl Fn(&Plan) -> Outcome,
-) -> Story {
+) -> Counterexample {
     let mut outcome = outcome;
     let plan = minimise(plan.clone(), TRIES, parts, without, |shorter| {
         let result = simulate(shorter);
@@ -33,7 +33,7 @@ pub fn shrink(
         }
         fails
     });
-    Story { plan, outcome }
+    Counterexample { plan, outcome }
 }
 
 /// Removes ever smaller ranges of a plan's parts for as long as it still `fails`.
@@ -92,7 +92,7 @@ pub(crate) fn without(plan: &Plan, left_out: std::ops::Range<usize>) -> Plan {
     plan
 }
 
-impl Story {
+impl Counterexample {
     /// Describes the counterexample, one line per step: the clients, the faults and what was observed.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {

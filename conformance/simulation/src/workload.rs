@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use fencepost::types::TransactionVersion;
 
-use crate::agenda::{Happening, TaskId};
 use crate::client::{self, Context, Shared, TRANSACTION_TIMEOUT};
+use crate::event_queue::{ScheduledEvent, TaskId};
 use crate::network::Network;
 use crate::plan::Plan;
 
@@ -20,7 +20,7 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 /// The server side of a simulation.
 pub(crate) trait Brokers {
     /// Handles an event that is not for a client.
-    fn happen(&mut self, what: Happening);
+    fn happen(&mut self, what: ScheduledEvent);
     /// Whether a violation has ended the run.
     fn has_failed(&self) -> bool;
 }
@@ -46,7 +46,7 @@ impl Workload {
     }
 
     pub(crate) fn now(&self) -> Duration {
-        self.shared.borrow().agenda.now()
+        self.shared.borrow().queue.now()
     }
 
     /// Starts the plan's clients. Each keeps its number, and so its random choices, when others are removed.
@@ -88,8 +88,8 @@ impl Workload {
     pub(crate) fn run_for(&mut self, brokers: &mut impl Brokers, time: Duration) -> bool {
         self.shared
             .borrow_mut()
-            .agenda
-            .after(time, Happening::Look(TaskId(usize::MAX)));
+            .queue
+            .after(time, ScheduledEvent::Look(TaskId(usize::MAX)));
         self.run_until(brokers, self.now() + time, |_, _| false)
     }
 
@@ -116,14 +116,14 @@ impl Workload {
         is_done: impl Fn(&Self, &B) -> bool,
     ) -> bool {
         while !brokers.has_failed() && !is_done(self, brokers) && self.now() < deadline {
-            let next = self.shared.borrow_mut().agenda.next();
+            let next = self.shared.borrow_mut().queue.next();
             let client = match next {
                 None => return false,
-                Some(Happening::Look(client)) => Some(client),
-                Some(Happening::Reply(connection, reply)) => {
+                Some(ScheduledEvent::Look(client)) => Some(client),
+                Some(ScheduledEvent::Reply(connection, reply)) => {
                     self.shared.borrow_mut().network.arrived(connection, reply)
                 }
-                Some(Happening::ClosedByBroker(connection)) => {
+                Some(ScheduledEvent::ClosedByBroker(connection)) => {
                     self.shared.borrow_mut().network.ended(connection)
                 }
                 Some(other) => {
@@ -148,7 +148,9 @@ impl Workload {
         self.clients.push(Some(Box::pin(client)));
         let mut shared = self.shared.borrow_mut();
         shared.busy += 1;
-        shared.agenda.after(Duration::ZERO, Happening::Look(task));
+        shared
+            .queue
+            .after(Duration::ZERO, ScheduledEvent::Look(task));
         task
     }
 

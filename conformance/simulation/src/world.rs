@@ -7,9 +7,9 @@ use std::time::Duration;
 use fencepost_broker::node::Event;
 use fencepost_storage::{Fsync, Random, SimDisk};
 
-use crate::agenda::{Happening, Turn};
 use crate::broker::{Ending, Machine, NotStarted, Step};
 use crate::client::{self, Shared};
+use crate::event_queue::{ScheduledEvent, Turn};
 use crate::history::{self, Kind, Property, Violation, What};
 use crate::observer;
 use crate::plan::{Fault, FaultKind, Plan};
@@ -54,8 +54,8 @@ impl World {
         workload
             .shared
             .borrow_mut()
-            .agenda
-            .after(Duration::ZERO, Happening::Start);
+            .queue
+            .after(Duration::ZERO, ScheduledEvent::Start);
         Self {
             plan: plan.clone(),
             shared: Rc::clone(&workload.shared),
@@ -82,8 +82,8 @@ impl World {
             for (index, fault) in self.plan.faults.iter().enumerate() {
                 self.shared
                     .borrow_mut()
-                    .agenda
-                    .after(fault.at, Happening::Fault(index));
+                    .queue
+                    .after(fault.at, ScheduledEvent::Fault(index));
             }
             workload.start();
             if workload.finish(&mut self) {
@@ -133,7 +133,7 @@ impl World {
     }
 
     fn now(&self) -> Duration {
-        self.shared.borrow().agenda.now()
+        self.shared.borrow().queue.now()
     }
 }
 
@@ -142,13 +142,13 @@ impl Brokers for World {
         self.refused.is_some()
     }
 
-    fn happen(&mut self, what: Happening) {
+    fn happen(&mut self, what: ScheduledEvent) {
         match what {
-            Happening::Look(_)
-            | Happening::Reply(..)
-            | Happening::ClosedByBroker(_)
-            | Happening::Cluster(_) => {}
-            Happening::Opened(connection) => match &self.machine.process {
+            ScheduledEvent::Look(_)
+            | ScheduledEvent::Reply(..)
+            | ScheduledEvent::ClosedByBroker(_)
+            | ScheduledEvent::Cluster(_) => {}
+            ScheduledEvent::Opened(connection) => match &self.machine.process {
                 Some(process) => {
                     let number = process.number;
                     self.shared.borrow_mut().network.accept(connection, number);
@@ -158,10 +158,10 @@ impl Brokers for World {
                 None => self
                     .shared
                     .borrow_mut()
-                    .agenda
-                    .after(Duration::ZERO, Happening::ClosedByBroker(connection)),
+                    .queue
+                    .after(Duration::ZERO, ScheduledEvent::ClosedByBroker(connection)),
             },
-            Happening::Request(connection, frame) => {
+            ScheduledEvent::Request(connection, frame) => {
                 let process = self.machine.process.as_ref();
                 let shared = self.shared.borrow();
                 if process.is_some_and(|it| shared.network.reaches(connection, it.number)) {
@@ -173,7 +173,7 @@ impl Brokers for World {
                     });
                 }
             }
-            Happening::ClosedByClient(connection) => {
+            ScheduledEvent::ClosedByClient(connection) => {
                 let process = self.machine.process.as_ref();
                 let shared = self.shared.borrow();
                 if process.is_some_and(|it| shared.network.is_of(connection, it.number)) {
@@ -181,20 +181,20 @@ impl Brokers for World {
                     self.step(Event::Closed { connection });
                 }
             }
-            Happening::Start => self.start(),
-            Happening::Inside(number, turn) => self.turn(number, turn),
-            Happening::Fault(index) => {
+            ScheduledEvent::Start => self.start(),
+            ScheduledEvent::Inside(number, turn) => self.turn(number, turn),
+            ScheduledEvent::Fault(index) => {
                 let Fault { kind, .. } = self.plan.faults[index];
                 self.fault(index, kind);
             }
-            Happening::Overdue(index) => {
+            ScheduledEvent::Overdue(index) => {
                 if let Some((armed, how)) = self.machine.armed
                     && armed == index
                 {
                     self.end(how);
                 }
             }
-            Happening::Strike(number) => {
+            ScheduledEvent::Strike(number) => {
                 if self
                     .machine
                     .process
@@ -204,7 +204,7 @@ impl Brokers for World {
                     self.end(Ending::PowerLoss);
                 }
             }
-            Happening::Room => self.machine.make_room(),
+            ScheduledEvent::Room => self.machine.make_room(),
         }
     }
 }
@@ -226,10 +226,12 @@ impl World {
         let shared = &mut *shared;
         for (connection, reply) in step.replies {
             let network = &mut shared.network;
-            network.send_back(connection, reply, &mut shared.agenda);
+            network.send_back(connection, reply, &mut shared.queue);
         }
         for (wait, turn) in step.turns {
-            shared.agenda.after(wait, Happening::Inside(number, turn));
+            shared
+                .queue
+                .after(wait, ScheduledEvent::Inside(number, turn));
         }
     }
 
@@ -267,8 +269,8 @@ impl World {
                 let mut shared = self.shared.borrow_mut();
                 shared.record(None, Kind::Info, What::Start { leader_epoch });
                 if let Some(wait) = self.machine.after_start.take() {
-                    let strikes = Happening::Strike(self.machine.starts);
-                    shared.agenda.after(wait, strikes);
+                    let strikes = ScheduledEvent::Strike(self.machine.starts);
+                    shared.queue.after(wait, strikes);
                 }
                 drop(shared);
                 let clock = self.machine.clock(now);
@@ -303,9 +305,9 @@ impl World {
         let mut shared = self.shared.borrow_mut();
         let shared = &mut *shared;
         if let Some(number) = ended {
-            shared.network.process_ended(number, &mut shared.agenda);
+            shared.network.process_ended(number, &mut shared.queue);
         }
-        shared.agenda.after(away, Happening::Start);
+        shared.queue.after(away, ScheduledEvent::Start);
     }
 
     fn record(&mut self, fault: &str) {
@@ -330,7 +332,10 @@ impl World {
             FaultKind::FullDisk(left) => {
                 self.record("full-disk");
                 self.machine.fill(left);
-                self.shared.borrow_mut().agenda.after(FULL, Happening::Room);
+                self.shared
+                    .borrow_mut()
+                    .queue
+                    .after(FULL, ScheduledEvent::Room);
             }
             // As in Kafka, a step back would postpone those timeouts.
             FaultKind::ClockStep(..0) if self.is_settling => {}
@@ -341,7 +346,7 @@ impl World {
             FaultKind::Cut => {
                 let mut shared = self.shared.borrow_mut();
                 let shared = &mut *shared;
-                if shared.network.cut(&mut shared.agenda) {
+                if shared.network.cut(&mut shared.queue) {
                     self.machine.counts.cuts += 1;
                     shared.record(None, Kind::Info, What::Fault("cut".to_owned()));
                 }
@@ -352,7 +357,7 @@ impl World {
     fn arm(&mut self, index: usize, how: Ending, operations: u64) {
         if self.machine.arm(index, how, operations) {
             let mut shared = self.shared.borrow_mut();
-            shared.agenda.after(OVERDUE, Happening::Overdue(index));
+            shared.queue.after(OVERDUE, ScheduledEvent::Overdue(index));
         }
     }
 }

@@ -3,12 +3,12 @@
 //! Each request is applied to all those states, with the broker's internal steps (append, replicate, write markers, apply offsets)
 //! in every order. That gives the allowed responses, and the actual response narrows the set. All rules come from the model.
 
-mod answer;
 mod events;
-mod overtaken;
+mod marker_race;
+mod response;
 
-pub use answer::{ModelAnswer, take_answer};
 pub use events::Elapsed;
+pub use response::{ModelResponse, take_answer};
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -35,7 +35,7 @@ const MAX_STATES: usize = 20_000;
 #[derive(Clone, Debug)]
 pub struct Allowed {
     /// The response.
-    pub answer: ModelAnswer,
+    pub answer: ModelResponse,
     /// The decision-table cell behind it.
     pub cell: Option<Cell>,
     after: State,

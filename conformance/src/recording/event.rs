@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use super::answered::*;
-pub use super::asked::*;
+pub use super::request::*;
+pub use super::response::*;
 
 /// A message seen by the proxy, or an internal broker event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,14 +14,14 @@ pub enum Event {
         /// Correlates a request with its outcome.
         exchange: u64,
         /// The request.
-        request: Asked,
+        request: RecordedRequest,
     },
     /// Its response, before the client has it.
     Answered {
         /// Correlates a request with its outcome.
         exchange: u64,
         /// The response.
-        answer: Answered,
+        answer: RecordedResponse,
     },
     /// The connection closed before the response, or none is due.
     Lost {
@@ -31,7 +31,7 @@ pub enum Event {
     /// Starts a recording made inside an empty broker. It includes every internal event of these kinds.
     Shows {
         /// The kinds.
-        inside: Vec<Inside>,
+        inside: Vec<InternalEventKind>,
     },
     /// A record of the transaction log is durable.
     Logged {
@@ -43,7 +43,7 @@ pub enum Event {
     /// A partition has appended data or a marker to its log.
     Appended {
         /// The partition.
-        at: Place,
+        at: PartitionId,
         /// The batch.
         batch: Stored,
     },
@@ -52,7 +52,7 @@ pub enum Event {
 /// A kind of internal broker event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Inside {
+pub enum InternalEventKind {
     /// [`Event::Logged`].
     TransactionLog,
     /// [`Event::Appended`].
@@ -71,7 +71,7 @@ pub struct Logged {
     /// The producer ID and epoch after completion, if they change.
     pub next: Option<Pair>,
     /// The partitions.
-    pub partitions: Vec<Place>,
+    pub partitions: Vec<PartitionId>,
 }
 
 /// A transaction's state.

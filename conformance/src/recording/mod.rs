@@ -5,22 +5,29 @@
 //! must use the proxy. Recordings made inside our broker also contain [`Event::Logged`] and [`Event::Appended`], so those steps
 //! cannot occur unobserved.
 
-mod answered;
-mod asked;
 mod decode;
 mod event;
 mod journal;
 mod log;
 mod offsets;
 mod proxy;
+mod request;
+mod response;
 mod rewrite;
 mod track;
 mod validator;
 
 pub use event::{
-    Addition, Answered, Asked, Event, Fetched, Inside, Logged, LoggedState, MarkerAsked, OffsetsOf,
-    Pair, Place, Sent, Stored, Verdict, Written,
+    Addition, Event, Fetched, InternalEventKind, Logged, LoggedState, OffsetsOf, Pair, PartitionId,
+    RecordedMarker, RecordedRequest, RecordedResponse, Sent, Stored, Verdict, Written,
 };
 pub use journal::{Events, watch};
 pub use proxy::{Interceptor, Proxy};
-pub use validator::{GivenUp, Refusal, Summary, Validator, Warning};
+pub use validator::{Abandoned, Rejection, Summary, Validator, Warning};
+
+// Names of earlier releases.
+pub use self::{
+    Abandoned as GivenUp, InternalEventKind as Inside, PartitionId as Place,
+    RecordedMarker as MarkerAsked, RecordedRequest as Asked, RecordedResponse as Answered,
+    Rejection as Refusal,
+};

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::event::Place;
+use super::event::PartitionId;
 
 /// Offsets that are remembered for each partition of a group.
 const REMEMBERED: usize = 1_000;
@@ -25,7 +25,7 @@ struct Committed {
 /// The groups of a run.
 #[derive(Debug, Default)]
 pub struct Groups {
-    offsets: HashMap<String, HashMap<Place, Committed>>,
+    offsets: HashMap<String, HashMap<PartitionId, Committed>>,
     /// Groups whose offsets may have been deleted.
     unsure: Vec<String>,
     /// Nothing was committed before the run.
@@ -39,7 +39,7 @@ impl Groups {
     }
 
     /// Records a transactional or plain commit request.
-    pub fn commit(&mut self, group: &str, by: Option<&str>, offsets: &[(Place, i64)]) {
+    pub fn commit(&mut self, group: &str, by: Option<&str>, offsets: &[(PartitionId, i64)]) {
         for (place, offset) in offsets {
             let committed = self.at(group, place);
             match by {
@@ -67,7 +67,7 @@ impl Groups {
     }
 
     /// The IDs that submitted offsets for these partitions; `None` means all.
-    pub fn stagers(&self, group: &str, places: Option<&[Place]>) -> Vec<String> {
+    pub fn stagers(&self, group: &str, places: Option<&[PartitionId]>) -> Vec<String> {
         let mut found: Vec<String> = Vec::new();
         for (place, committed) in self.offsets.get(group).into_iter().flatten() {
             if places.is_none_or(|it| it.contains(place)) {
@@ -80,7 +80,7 @@ impl Groups {
     }
 
     /// Whether one ID alone ever committed offsets there.
-    pub fn is_alone(&self, group: &str, place: &Place) -> bool {
+    pub fn is_alone(&self, group: &str, place: &PartitionId) -> bool {
         let committed = self.offsets.get(group).and_then(|it| it.get(place));
         let sure = !self.unsure.iter().any(|it| it == group);
         sure && committed.is_some_and(|it| it.stagers.len() == 1 && !it.plainly)
@@ -95,13 +95,13 @@ impl Groups {
     }
 
     /// The offset if no validated transaction has committed, when known.
-    pub fn before(&self, group: &str, place: &Place) -> Option<i64> {
+    pub fn before(&self, group: &str, place: &PartitionId) -> Option<i64> {
         let committed = self.offsets.get(group)?.get(place)?;
         committed.before.filter(|_| !committed.is_lost)
     }
 
     /// Checks that a fetched offset was committed.
-    pub fn given(&mut self, group: &str, place: &Place, offset: i64) -> Result<(), String> {
+    pub fn given(&mut self, group: &str, place: &PartitionId, offset: i64) -> Result<(), String> {
         if self.unsure.iter().any(|it| it == group) {
             return Ok(());
         }
@@ -121,7 +121,7 @@ impl Groups {
         Ok(())
     }
 
-    fn at(&mut self, group: &str, place: &Place) -> &mut Committed {
+    fn at(&mut self, group: &str, place: &PartitionId) -> &mut Committed {
         let before = self.from_empty.then_some(-1);
         let group = self.offsets.entry(group.to_owned()).or_default();
         group.entry(place.clone()).or_insert_with(|| Committed {

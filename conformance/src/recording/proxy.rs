@@ -12,7 +12,7 @@ use fencepost_harness::relay;
 use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
-use super::event::{Answered, Asked, Event};
+use super::event::{Event, RecordedRequest, RecordedResponse};
 use super::{decode, rewrite};
 
 /// The largest frame that is passed on, in bytes.
@@ -37,9 +37,9 @@ impl std::panic::RefUnwindSafe for Proxy {}
 /// Sees frames before a [`Proxy`] forwards them. A method may block to delay its frame, and returns `false` to close the connection.
 pub trait Interceptor: Send + Sync {
     /// Called for every request. `recorded` has the exchange number and the content of those that the model covers.
-    fn request(&self, api_key: i16, recorded: Option<(u64, &Asked)>) -> bool;
+    fn request(&self, api_key: i16, recorded: Option<(u64, &RecordedRequest)>) -> bool;
     /// Called for the response to a recorded request.
-    fn response(&self, exchange: u64, response: &Answered) -> bool;
+    fn response(&self, exchange: u64, response: &RecordedResponse) -> bool;
 }
 
 struct Shared {
@@ -281,7 +281,7 @@ impl Shared {
                 link.broker.write_frame(request)?;
                 sasl_responses.recv().map_err(io::Error::other)
             })?;
-            let request = decode::asked(key, version, frame.clone());
+            let request = decode::request(key, version, frame.clone());
             let recorded = request
                 .is_some()
                 .then(|| self.exchanges.fetch_add(1, Ordering::Relaxed));
@@ -335,7 +335,7 @@ impl Shared {
                 }
             };
             if let Some(exchange) = recorded {
-                let answer = decode::answered(key, version, frame.clone());
+                let answer = decode::response(key, version, frame.clone());
                 if let (Some(interceptor), Some(answer)) = (&self.interceptor, &answer)
                     && !interceptor.response(exchange, answer)
                 {

@@ -3,7 +3,7 @@
 use std::panic::RefUnwindSafe;
 
 use super::context::{Outcome, TestContext};
-use super::judge::Configuration;
+use super::managed_broker::Configuration;
 
 /// The requirement level, as in RFC 2119.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -10,55 +10,66 @@
 mod case;
 mod error;
 mod glob;
-mod judge;
+mod managed_broker;
 #[doc(hidden)]
 pub use fencepost_junit as junit;
+mod cases;
 mod context;
+mod in_process;
 mod known_failures;
 mod listing;
 pub mod loopback;
-mod our_own;
-mod played;
+mod parallel;
 mod prefix;
 mod probe;
 mod program;
 mod report;
 mod result;
+mod run_case;
 mod runner;
-mod silence;
 mod steps;
-mod table;
-mod together;
 mod tour;
-mod traced;
+mod trace_replay;
 mod versions;
 mod walk;
+mod watchdog;
 
 pub use case::{Case, Level, Need, Requirement};
 pub use context::Exchange;
 pub use error::SuiteError;
 pub use fencepost_harness::{Serve, kafka_server};
 pub use fencepost_wire as wire;
-pub use judge::{Configuration, Judge};
+pub use in_process::{
+    InProcessReport, InProcessRun, MUTATION, run_all_in_process, run_fencepost_only_cases,
+    run_in_process,
+};
 pub use known_failures::{KnownFailures, UnreadableLine};
 pub use listing::{CaseRow, Listing, UndrivenRow, list};
-pub use our_own::{MUTATION, OwnReport, OwnRun, ask_our_own, judge_as_our_own, judge_our_own};
+pub use managed_broker::{Configuration, ManagedBroker};
 pub use probe::{
     LevelRow, Probe, Probed, lacks_transactions, no_transactions, probe, probe_on, probed,
 };
-pub use program::judge_program;
+pub use program::run_on_program;
 pub use report::{Format, UnknownFormat};
 pub use result::{CaseResult, Report, Verdict};
-pub use runner::{Options, other_levels, run, run_on, run_together, selected_ids};
+pub use runner::{Options, other_levels, run, run_concurrently, run_on, selected_ids};
 pub use tour::{Command, UNDRIVEN, Undriven, is_toured};
-pub use traced::{NotDrivable, plan, replay, replay_on};
+pub use trace_replay::{NotDrivable, plan, replay, replay_on};
 pub use walk::Walks;
+
+// Names of earlier releases.
+pub use self::{
+    InProcessReport as OwnReport, InProcessRun as OwnRun, ManagedBroker as Judge,
+    run_all_in_process as judge_our_own, run_concurrently as run_together,
+    run_fencepost_only_cases as judge_as_our_own, run_in_process as ask_our_own,
+    run_on_program as judge_program,
+};
 
 /// The fixed cases in order: handwritten ones, the tour, then those that restart the broker.
 #[must_use]
 pub fn all() -> Vec<Case> {
-    let mut cases = table::all();
+    let mut cases = cases::all();
     cases.extend(tour::cases());
-    cases.extend(table::judged::CASES);
+    cases.extend(cases::broker_faults::CASES);
     cases
 }

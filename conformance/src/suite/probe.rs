@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use fencepost_wire::{
-    ApiVersionsAnswer, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, Router,
+    ApiVersionsResponse, Connection, CoordinatorKey, Endpoint, ErrorCode, InitProducerId, Router,
     WireError,
 };
 use serde::Serialize;
@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::case::{Case, Level, Need};
 use super::context::TRANSIENT;
 use super::error::SuiteError;
-use super::judge::Configuration;
+use super::managed_broker::Configuration;
 use super::prefix::fresh_prefix;
 use super::steps::coordinator::lacks_two_phase;
 use super::versions::negotiate;
@@ -60,7 +60,7 @@ pub struct Probed {
 
 /// Capabilities that ApiVersions does not show.
 struct Found {
-    answer: ApiVersionsAnswer,
+    answer: ApiVersionsResponse,
     brokers: usize,
     /// Why cases of two-phase commit are skipped, if they are.
     no_two_phase: Option<&'static str>,
@@ -211,7 +211,7 @@ pub fn lacks_transactions(
 
 /// As [`lacks_transactions`], from an ApiVersions response.
 #[must_use]
-pub fn no_transactions(answer: &ApiVersionsAnswer) -> Option<String> {
+pub fn no_transactions(answer: &ApiVersionsResponse) -> Option<String> {
     let missing = OF_TRANSACTIONS
         .iter()
         .filter(|(key, _)| !answer.apis.contains_key(key));
@@ -222,7 +222,7 @@ pub fn no_transactions(answer: &ApiVersionsAnswer) -> Option<String> {
     })
 }
 
-fn lacks_request(answer: &ApiVersionsAnswer, key: i16, version: i16) -> bool {
+fn lacks_request(answer: &ApiVersionsResponse, key: i16, version: i16) -> bool {
     let range = answer.apis.get(&key);
     range.is_none_or(|range| negotiate(key, version, *range).is_none())
 }
@@ -231,7 +231,7 @@ fn lacks_request(answer: &ApiVersionsAnswer, key: i16, version: i16) -> bool {
 pub fn api_versions(
     bootstrap: &Endpoint,
     timeout: Duration,
-) -> Result<ApiVersionsAnswer, SuiteError> {
+) -> Result<ApiVersionsResponse, SuiteError> {
     let mut connection = Connection::connect(bootstrap, timeout)
         .map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
     let answer = connection
@@ -250,7 +250,7 @@ pub fn api_versions(
 /// The first need of a case that a broker does not meet.
 pub fn lacks(
     case: &Case,
-    answer: &ApiVersionsAnswer,
+    answer: &ApiVersionsResponse,
     judge: Option<Configuration>,
 ) -> Option<Need> {
     case.needs.iter().copied().find(|need| match need {

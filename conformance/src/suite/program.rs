@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::case::{Case, Need};
 use super::error::SuiteError;
-use super::judge::{Configuration, Judge};
+use super::managed_broker::{Configuration, ManagedBroker};
 use super::result::{CaseResult, Report};
 use super::runner::{Options, chosen, run_cases};
 use super::walk::Walks;
@@ -16,7 +16,7 @@ use super::walk::Walks;
 ///
 /// # Errors
 /// [`SuiteError`] where no case matches, or the program does not start.
-pub fn judge_program(
+pub fn run_on_program(
     program: &Path,
     transaction_version: i16,
     options: &Options,
@@ -32,8 +32,8 @@ pub fn judge_program(
     let mut whole: Option<Report> = None;
     for (configuration, cases) in groups {
         let judge = match configuration {
-            Configuration::OneNode => Judge::serve(program, transaction_version),
-            held => Judge::beside_serve(held, transaction_version),
+            Configuration::OneNode => ManagedBroker::serve(program, transaction_version),
+            held => ManagedBroker::beside_serve(held, transaction_version),
         };
         let judge = judge.map_err(|error| {
             SuiteError::NoBroker(format!("{} failed to start: {error}", program.display()))

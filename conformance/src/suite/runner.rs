@@ -4,22 +4,22 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use fencepost_spec::rules::Rules;
-use fencepost_wire::{ApiVersionsAnswer, Endpoint};
+use fencepost_wire::{ApiVersionsResponse, Endpoint};
 
 use super::case::{Case, Level, Requirement};
+use super::cases::fencepost_only;
 use super::context::{RunConfig, Stop, rules_of};
 use super::error::SuiteError;
 use super::glob;
-use super::judge::Judge;
 use super::known_failures::KnownFailures;
-use super::played::{Played, played};
+use super::managed_broker::ManagedBroker;
+use super::parallel::{self, Schedule};
 use super::prefix::fresh_prefix;
 use super::probe::{api_versions, lacks};
 use super::result::{CaseResult, Report, Verdict};
-use super::silence::{GIVEN_UP, Silence};
-use super::table::ours;
-use super::together::{self, Pace};
+use super::run_case::{CaseRun, run_case};
 use super::walk::{self, Walks};
+use super::watchdog::{GIVEN_UP, Watchdog};
 
 /// Case selection and time limits.
 #[derive(Clone, Debug)]
@@ -40,7 +40,7 @@ pub struct Options {
     /// The oracle's rules; none for those of Apache Kafka at the cluster's level.
     pub rules: Option<Rules>,
     /// Process control, if the suite started the broker.
-    pub judge: Option<Judge>,
+    pub judge: Option<ManagedBroker>,
     /// Random walks, after the cases; none where their steps are 0.
     pub walks: Walks,
     /// Whether to stop at the first failed or inconclusive case.
@@ -74,7 +74,7 @@ pub fn run(
     options: &Options,
     progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
-    run_together(bootstrap, options, 1, progress)
+    run_concurrently(bootstrap, options, 1, progress)
 }
 
 /// Runs cases concurrently, except those that pause or kill the broker. `progress` gets results in completion order, and
@@ -82,7 +82,7 @@ pub fn run(
 ///
 /// # Errors
 /// As [`run`].
-pub fn run_together(
+pub fn run_concurrently(
     bootstrap: SocketAddr,
     options: &Options,
     at_once: usize,
@@ -91,7 +91,7 @@ pub fn run_together(
     run_on(&bootstrap.into(), options, at_once, progress)
 }
 
-/// As [`run_together`], for a listener of any security protocol.
+/// As [`run_concurrently`], for a listener of any security protocol.
 ///
 /// # Errors
 /// As [`run`].
@@ -134,23 +134,23 @@ pub(super) fn run_cases(
         judge: options.judge.clone(),
     };
     let begun = Instant::now();
-    let silence = Silence::new(at_once);
+    let watchdog = Watchdog::new(at_once);
     let play = |case| {
         let left = options.total_limit.saturating_sub(begun.elapsed());
-        one(case, &setting, &answer, options, (left, &silence))
+        one(case, &setting, &answer, options, (left, &watchdog))
     };
-    let pace = Pace {
+    let pace = Schedule {
         at_once,
         to_the_first: options.to_the_first,
     };
-    let mut results = together::cases(cases, pace, play, &mut progress);
+    let mut results = parallel::cases(cases, pace, play, &mut progress);
     let is_over = options.to_the_first && results.iter().any(|it| it.verdict.is_bad());
     if !is_over {
-        let walks = together::walks(&options.walks, options.to_the_first, play, progress);
+        let walks = parallel::walks(&options.walks, options.to_the_first, play, progress);
         results.extend(walks);
     }
     let mut report = summed(&setting, results, begun.elapsed());
-    report.ok &= !silence.is_over();
+    report.ok &= !watchdog.is_over();
     Ok(report)
 }
 
@@ -194,7 +194,7 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
     let mut cases = matching(super::all(), &options.globs);
     if cases.is_empty() {
         // Cases for Fencepost's broker are unlisted, but run on any broker when selected by name.
-        cases = matching(ours::all(), &options.globs);
+        cases = matching(fencepost_only::all(), &options.globs);
     }
     cases.retain(|case| level.is_none_or(|level| level.includes(case.level)));
     cases.extend(options.globs.iter().filter_map(|id| walk::named(id)));
@@ -217,22 +217,22 @@ pub(super) fn matching(mut cases: Vec<Case>, globs: &[String]) -> Vec<Case> {
 fn one(
     case: Case,
     setting: &RunConfig,
-    answer: &ApiVersionsAnswer,
+    answer: &ApiVersionsResponse,
     options: &Options,
-    (time, silence): (Duration, &Silence),
+    (time, watchdog): (Duration, &Watchdog),
 ) -> CaseResult {
     let begun = Instant::now();
-    let configuration = options.judge.as_ref().map(Judge::configuration);
+    let configuration = options.judge.as_ref().map(ManagedBroker::configuration);
     let played = if let Some(need) = lacks(&case, answer, configuration) {
-        Played::not(Stop::Skip(format!("the broker lacks {need}")))
+        CaseRun::not(Stop::Skip(format!("the broker lacks {need}")))
     } else if time.is_zero() {
-        Played::not(Stop::Skip("the run reached its time limit".to_owned()))
-    } else if silence.is_over() {
-        Played::not(Stop::Skip(GIVEN_UP.to_owned()))
+        CaseRun::not(Stop::Skip("the run reached its time limit".to_owned()))
+    } else if watchdog.is_over() {
+        CaseRun::not(Stop::Skip(GIVEN_UP.to_owned()))
     } else {
-        played(case, setting, time)
+        run_case(case, setting, time)
     };
-    silence.heard(played.stop.as_ref());
+    watchdog.record(played.stop.as_ref());
     let known = options.known_failures.reason(case.id);
     let stop = match played.stop {
         // The principal lacks a permission, which says nothing about the broker.

@@ -8,7 +8,7 @@ use super::case::{Body, Case, Level, Need, Requirement};
 use super::context::{Outcome, SendMode, TestContext};
 use super::steps::{broker, compare, coordinator, setup};
 use super::tour::drive;
-use super::tour::{Command, Place};
+use super::tour::{Command, Target};
 
 /// Requests of a walk, reads not counted: as many as the model's small offsets hold.
 const LENGTH: usize = 60;
@@ -136,7 +136,7 @@ fn play(s: &mut TestContext, seed: u64) -> Outcome {
 fn choose(s: &TestContext, produces: TransactionVersion, random: &mut Random) -> Command {
     use TransactionVersion::{Tv1, Tv2};
     let who = identity(s, random);
-    let at = Place {
+    let at = Target {
         who,
         partition: random.below(2) as u8,
     };
@@ -162,7 +162,7 @@ fn choose(s: &TestContext, produces: TransactionVersion, random: &mut Random) ->
         90..92 if produces == Tv1 => {
             // A plain batch of a later epoch would fence its own coordinator's markers permanently.
             let who = s.stored();
-            let at = Place { who, ..at };
+            let at = Target { who, ..at };
             Command::ProducePlain(at, sequence(s, at, random))
         }
         90..97 => Command::Stage(produces, who, None),
@@ -187,7 +187,7 @@ fn identity(s: &TestContext, random: &mut Random) -> Identity {
 }
 
 /// The next sequence most of the time, else a copy, a gap or the first one.
-fn sequence(s: &TestContext, at: Place, random: &mut Random) -> i32 {
+fn sequence(s: &TestContext, at: Target, random: &mut Random) -> i32 {
     let next = s
         .oracle
         .any_state()

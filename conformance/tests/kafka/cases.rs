@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencepost_conformance::suite::{
-    Format, KnownFailures, Level, Options, Report, Verdict, probe, run, run_together,
+    Format, KnownFailures, Level, Options, Report, Verdict, probe, run, run_concurrently,
 };
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer};
 use fencepost_spec::coordinator::EndTxnGuard;
@@ -12,7 +12,7 @@ use fencepost_spec::rules::{EpochRule, Rules};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_wire::{Connection, ErrorCode, InitProducerId};
 
-use crate::cluster::{Turn, started};
+use crate::cluster::{Permit, started};
 use crate::neighbour::Neighbour;
 use crate::report::settled;
 
@@ -34,19 +34,19 @@ const AT_ONCE: usize = 4;
 
 /// Runs the cases, none of which may fail or be inconclusive.
 pub fn all_pass(bootstrap: SocketAddr, options: &Options) -> Report {
-    let report = run_together(bootstrap, options, AT_ONCE, |_| {});
+    let report = run_concurrently(bootstrap, options, AT_ONCE, |_| {});
     settled(report.expect("a broker"))
 }
 
 #[test]
 fn transaction_version_2() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(server) = one_node(2) else { return };
     let bootstrap = server.bootstrap();
     let mut neighbour = Neighbour::begin(bootstrap);
     let before = neighbour.sees("");
     let full = all_pass(bootstrap, &at(Level::Full));
-    only_judges_are_skipped(&full);
+    only_cases_with_process_control_are_skipped(&full);
     assert!(serde_json::from_str::<serde_json::Value>(&full.render(Format::Json)).is_ok());
     neighbour.finds_nothing_of(&full);
     let admin = all_pass(bootstrap, &at(Level::Admin));
@@ -59,7 +59,7 @@ fn transaction_version_2() {
     a_known_failure_that_passes(bootstrap);
     faults_of_the_oracle(bootstrap);
     // Last, because it leaves transactional IDs in Prepare*.
-    only_judges_are_skipped(&all_pass(bootstrap, &at(Level::Fault)));
+    only_cases_with_process_control_are_skipped(&all_pass(bootstrap, &at(Level::Fault)));
     let probed = probe(bootstrap, Duration::from_secs(5)).expect("a broker");
     assert_eq!(probed.transaction_version, 2);
     // The probe predicts the skipped cases, except that only a keepPreparedTxn request reveals that Kafka rejects it.
@@ -77,7 +77,7 @@ fn transaction_version_2() {
 
 #[test]
 fn transaction_version_1() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(server) = one_node(1) else { return };
     let bootstrap = server.bootstrap();
     let full = all_pass(bootstrap, &at(Level::Full));
@@ -91,7 +91,7 @@ fn transaction_version_1() {
 
 #[test]
 fn transaction_version_0() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(server) = one_node(0) else { return };
     let report = all_pass(server.bootstrap(), &at(Level::Full));
     // Only cases that need a later transaction.version or a second broker are skipped.
@@ -108,7 +108,7 @@ fn transaction_version_0() {
 /// Two-phase commit is disabled by default, and enable2Pc then returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
 #[test]
 fn enable_2pc_is_unauthorized_while_two_phase_commit_is_disabled() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let disabled = ("transaction.two.phase.commit.enable", "false");
     let config = KafkaConfig {
         properties: vec![(disabled.0.to_owned(), disabled.1.to_owned())],
@@ -142,13 +142,13 @@ fn enable_2pc_is_unauthorized_while_two_phase_commit_is_disabled() {
 #[test]
 #[ignore = "98,304 InitProducerIds: the epochs of three producer ids"]
 fn slow_level() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(server) = one_node(2) else { return };
     all_pass(server.bootstrap(), &at(Level::Slow));
 }
 
 /// On an external broker, only cases that need process control or a second broker are skipped.
-fn only_judges_are_skipped(report: &Report) {
+fn only_cases_with_process_control_are_skipped(report: &Report) {
     let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);
     for case in skipped {
         let reason = &case.reason;

@@ -4,12 +4,12 @@
 //! two clusters run at all times. Without java or mvn each test prints `SKIPPED` and passes; with `FENCEPOST_REQUIRE_ALL=1`
 //! it fails.
 
+mod broker_faults;
 mod cases;
 mod facts;
 mod findings;
-mod judge;
-mod observed;
 mod old_clients;
+mod recordings;
 
 #[path = "../shared/cluster.rs"]
 mod cluster;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use fencepost_harness::kafka_server::KafkaConfig;
 use fencepost_wire::{GroupMember, InitProducerId, TopicPartition, TxnOffsetCommit};
 
-use crate::cluster::{Turn, started};
+use crate::cluster::{Permit, started};
 use crate::facts::Facts;
 
 const GROUP: &str = "group";
@@ -50,11 +50,11 @@ fn told(
 fn transaction_abortable_depends_on_a_concurrent_clients_version() {
     const OLD: &str = "INVALID_TXN_STATE";
     const NEW: &str = "TRANSACTION_ABORTABLE";
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(mut facts) = started(Facts::start(&KafkaConfig::one_node(2))) else {
         return;
     };
-    let partition = &facts.story("old clients").partition.clone();
+    let partition = &facts.sequence("old clients").partition.clone();
     facts.await_group(GROUP);
     let facts = &facts;
     for (version, right) in [(3, OLD), (4, NEW)] {

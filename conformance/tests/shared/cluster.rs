@@ -12,9 +12,9 @@ static RUNNING: Mutex<u32> = Mutex::new(0);
 static ENDED: Condvar = Condvar::new();
 
 /// A permit to run one cluster, released on drop.
-pub struct Turn(());
+pub struct Permit(());
 
-impl Turn {
+impl Permit {
     /// Waits for a free permit.
     pub fn wait() -> Self {
         let running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -24,7 +24,7 @@ impl Turn {
     }
 }
 
-impl Drop for Turn {
+impl Drop for Permit {
     fn drop(&mut self) {
         *RUNNING.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
         ENDED.notify_one();

@@ -21,7 +21,7 @@ const DONE: &str = "invoices";
 /// Longer than any run: the broker's timer must not interfere.
 const TIMEOUT_MS: i32 = 900_000;
 /// How long a broker may take to create its internal topics, or to remove a deleted one.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Retriable errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, CONCURRENT_TRANSACTIONS,
 /// UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE and NOT_LEADER_OR_FOLLOWER.
 const AGAIN: [i16; 7] = [14, 15, 16, 51, 3, 5, 6];
@@ -51,7 +51,7 @@ fn until_served<T>(
     mut ask: impl FnMut() -> Result<(ErrorCode, T), WireError>,
     what: &str,
 ) -> (ErrorCode, T) {
-    let mut backoff = Backoff::constant(Duration::from_millis(20), PATIENCE);
+    let mut backoff = Backoff::constant(Duration::from_millis(20), TIMEOUT);
     loop {
         let (error, answer) = ask().unwrap_or_else(|error| panic!("{what}: {error}"));
         if !AGAIN.contains(&error.0) || !backoff.wait() {
@@ -69,7 +69,7 @@ fn done<T>(ask: impl FnMut() -> Result<(ErrorCode, T), WireError>, what: &str) -
 impl Neighbour {
     /// Commits an offset and a transaction, and begins another transaction.
     pub fn begin(bootstrap: SocketAddr) -> Self {
-        let wire = Connection::open(bootstrap, PATIENCE).expect("a broker");
+        let wire = Connection::open(bootstrap, TIMEOUT).expect("a broker");
         let mut it = Self {
             wire,
             at: TopicPartition::new(TOPIC, 0),
@@ -151,7 +151,7 @@ impl Neighbour {
             || Ok((wire.end_txn(3, id, producer, result)?.error, ())),
             "EndTxn",
         );
-        wait_until(&format!("{id} to complete"), PATIENCE, || {
+        wait_until(&format!("{id} to complete"), TIMEOUT, || {
             self.described(id).state.starts_with("Complete")
         });
     }
@@ -225,7 +225,7 @@ impl Neighbour {
         let prefix = &report.prefix;
         assert!(prefix.len() > 12, "{prefix:?} is too short to be unique");
         // Topic deletion reaches the broker's metadata asynchronously.
-        poll_until(PATIENCE, || {
+        poll_until(TIMEOUT, || {
             let topics = everything(&mut self.wire, self.lists_groups).topics;
             !topics.iter().any(|it| it.starts_with(prefix))
         });

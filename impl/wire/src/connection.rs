@@ -14,7 +14,7 @@ use super::WireError;
 use super::endpoint::Endpoint;
 use super::preflight;
 use super::sasl::Session;
-use super::shapes::response_shape;
+use super::schemas::response_shape;
 use super::stream::{Stream, invalid_length};
 
 /// The maximum response size in bytes, far above what any test needs.
@@ -42,7 +42,7 @@ pub struct Connection {
     client_id: StrBytes,
     next_correlation_id: i32,
     next_expected_id: i32,
-    asked: Option<Frame>,
+    last_request: Option<Frame>,
     /// The broker's versions by API key, after [`Self::negotiate`].
     pub(super) supported: Option<BTreeMap<i16, RangeInclusive<i16>>>,
 }
@@ -83,7 +83,7 @@ impl Connection {
             client_id: "fencepost".into(),
             next_correlation_id: 1,
             next_expected_id: 1,
-            asked: None,
+            last_request: None,
             supported: None,
         })
     }
@@ -173,8 +173,8 @@ impl Connection {
 
     /// Waits for the response to the oldest request, which [`Self::put`] has sent.
     pub(super) fn take<R: Request>(&mut self, version: i16) -> Result<R::Response, WireError> {
-        let answer = self.receive(frame_of::<R>(version))?;
-        read::<R>(version, answer)
+        let response = self.receive(frame_of::<R>(version))?;
+        read::<R>(version, response)
     }
 
     /// Sends a hand-coded body and waits for the body of its response.
@@ -191,8 +191,8 @@ impl Connection {
     /// # Errors
     /// [`WireError::Io`] where the socket rejects it.
     pub fn send(&mut self, frame: Frame, body: &[u8]) -> Result<(), WireError> {
-        self.asked = Some(frame);
-        if !self.is_owed_an_answer() {
+        self.last_request = Some(frame);
+        if !self.has_pending_response() {
             self.session.authenticate_on(&self.stream)?;
         }
         let header = RequestHeader::default()
@@ -228,8 +228,8 @@ impl Connection {
             .ok_or_else(|| WireError::Malformed(invalid_length(length)))?;
         let mut bytes = vec![0; length];
         (&self.stream).read_exact(&mut bytes)?;
-        let mut answer = Bytes::from(bytes);
-        let correlation_id = answer.get_i32();
+        let mut response = Bytes::from(bytes);
+        let correlation_id = response.get_i32();
         if correlation_id != self.next_expected_id {
             return Err(WireError::Malformed(format!(
                 "correlation id {correlation_id}, expected {}",
@@ -238,26 +238,26 @@ impl Connection {
         }
         self.next_expected_id = self.next_expected_id.wrapping_add(1);
         if frame.response_header >= 1 {
-            let tags = preflight::skip_tagged_fields(&answer)?;
-            answer.advance(tags);
+            let tags = preflight::skip_tagged_fields(&response)?;
+            response.advance(tags);
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
 /// The body of a response, checked and decoded. Bytes after its end are dropped, as clients do.
-pub(super) fn read<R: Request>(version: i16, answer: Bytes) -> Result<R::Response, WireError> {
+pub(super) fn read<R: Request>(version: i16, response: Bytes) -> Result<R::Response, WireError> {
     let shape = response_shape(R::KEY, version).ok_or_else(|| {
         WireError::Unencodable(format!("no response schema for API {} v{version}", R::KEY))
     })?;
-    let parts = preflight::parts(shape, version, &answer)?;
+    let parts = preflight::parts(shape, version, &response)?;
     let mut whole = if R::KEY == FetchRequest::KEY && parts.fields < parts.end {
         // The crate rejects tagged fields of later versions, which clients must ignore.
-        let mut plain = BytesMut::from(&answer[..parts.fields]);
+        let mut plain = BytesMut::from(&response[..parts.fields]);
         plain.put_u8(0);
         plain.freeze()
     } else {
-        answer.slice(..parts.end)
+        response.slice(..parts.end)
     };
     let decoded = R::Response::decode(&mut whole, version)
         .map_err(|error| WireError::Malformed(error.to_string()))?;
@@ -283,8 +283,8 @@ impl Connection {
 
     /// The last request, as in `EndTxn v4`.
     #[must_use]
-    pub fn asked(&self) -> Option<String> {
-        let frame = self.asked?;
+    pub fn last_request(&self) -> Option<String> {
+        let frame = self.last_request?;
         Some(format!(
             "{} v{}",
             api_name(frame.api_key),
@@ -294,7 +294,7 @@ impl Connection {
 
     /// Whether a response is still to come.
     #[must_use]
-    pub const fn is_owed_an_answer(&self) -> bool {
+    pub const fn has_pending_response(&self) -> bool {
         self.next_expected_id != self.next_correlation_id
     }
 
@@ -302,7 +302,7 @@ impl Connection {
     ///
     /// # Errors
     /// As [`Self::receive`].
-    pub fn take_late_answer(&mut self, timeout: Duration) -> Result<(), WireError> {
+    pub fn discard_response(&mut self, timeout: Duration) -> Result<(), WireError> {
         self.stream.socket().set_read_timeout(Some(timeout))?;
         let plain = Frame {
             api_key: 0,

@@ -79,8 +79,8 @@ impl Router {
     /// Waits for the responses that are still to come.
     pub fn discard_pending_responses(&mut self) -> Result<(), WireError> {
         for connection in self.open.values_mut() {
-            if connection.is_owed_an_answer() {
-                connection.take_late_answer(BLOCKED_TIMEOUT)?;
+            if connection.has_pending_response() {
+                connection.discard_response(BLOCKED_TIMEOUT)?;
             }
         }
         Ok(())
@@ -89,7 +89,7 @@ impl Router {
     /// The last request, as in `EndTxn v4`, or the connection that it would have needed.
     pub fn last_request(&self) -> Option<String> {
         let address @ (host, port) = self.last.as_ref()?;
-        let request = self.open.get(address).and_then(Connection::asked);
+        let request = self.open.get(address).and_then(Connection::last_request);
         Some(request.unwrap_or_else(|| format!("a connection to {host}:{port}")))
     }
 

@@ -2,8 +2,8 @@
 
 use super::{Difference, Outbox, Write};
 use crate::map::{
-    self, Clock, CoordinatorToken, Topics, coordinator_answer, coordinator_epoch,
-    coordinator_request, marker_outcome, read_log_record, spec_transactional_id, spec_version,
+    self, Clock, CoordinatorToken, Topics, coordinator_epoch, coordinator_request,
+    coordinator_response, marker_outcome, read_log_record, spec_transactional_id, spec_version,
 };
 use fencepost::coordinator::{
     Answer, AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Input, LogRecord,
@@ -233,7 +233,7 @@ impl Broker {
                 }
                 Effect::Reply(to, answer) => {
                     let token = CoordinatorToken::unpack(to)?;
-                    let answer = coordinator_answer(self.topics, token, &answer, self.epoch)?;
+                    let answer = coordinator_response(self.topics, token, &answer, self.epoch)?;
                     out.push(answer);
                 }
                 // The model represents this in the stage.

@@ -18,11 +18,11 @@ impl Broker {
         self.epoch = epoch;
         self.appending.clear();
         self.sending.clear();
-        let told = Leadership::Elected {
+        let change = Leadership::Elected {
             partition: LOG_PARTITION,
             coordinator_epoch: self.impl_epoch(),
         };
-        self.leadership(told, out)
+        self.leadership(change, out)
     }
 
     /// Loads the replicated prefix of the log from its serialized records.
@@ -117,7 +117,7 @@ impl Broker {
         self.appending.get(&id)
     }
 
-    fn leadership(&mut self, told: Leadership, out: &mut Outbox) -> Result<(), Difference> {
-        self.sweep(Input::Leadership(told), self.clock.late(), out)
+    fn leadership(&mut self, change: Leadership, out: &mut Outbox) -> Result<(), Difference> {
+        self.sweep(Input::Leadership(change), self.clock.late(), out)
     }
 }

@@ -18,14 +18,17 @@ mod recovery;
 mod replica;
 
 pub use broker::{Broker, Sending};
-pub use client::{Client, Gap, Said, Told};
+pub use client::{Client, ClientInput, ClientOutput, Gap};
 pub use limits::THIRD_COPY;
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
-pub use production::{Excluded, Frame, Production, Took};
+pub use production::{Excluded, Frame, Production, StepOutput};
 pub use reads::{Read, read_step};
 pub use recovery::{Moment, RecoveredPartition};
 pub use replica::{Replica, Stopped};
+
+// Names of earlier releases.
+pub use self::{ClientInput as Told, ClientOutput as Said, StepOutput as Took};
 
 use crate::map::Unmapped;
 use thiserror::Error;

@@ -3,7 +3,6 @@
 //! Each direction is an exhaustive match that returns [`Unmapped`] for a value that the other side cannot represent. That
 //! counts as a divergence, and never panics.
 
-mod answer;
 mod clock;
 mod error_code;
 mod ghost;
@@ -12,9 +11,9 @@ mod input;
 mod metadata;
 mod normal;
 mod record;
+mod response;
 mod token;
 
-pub use answer::{coordinator_answer, group_answer, partition_answer};
 pub use clock::Clock;
 pub use error_code::{impl_error, spec_error};
 pub use ghost::without_ghost;
@@ -26,7 +25,14 @@ pub use input::{
 pub use metadata::{abstract_metadata, version_of};
 pub use normal::{materialised, normal_coordinator, normal_group, normal_partition};
 pub use record::{RecordForm, log_record, read_log_record, record_forms};
+pub use response::{coordinator_response, group_response, partition_response};
 pub use token::{CoordinatorToken, PartitionToken};
+
+// Names of earlier releases.
+pub use self::{
+    coordinator_response as coordinator_answer, group_response as group_answer,
+    partition_response as partition_answer,
+};
 
 use thiserror::Error;
 

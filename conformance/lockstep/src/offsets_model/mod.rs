@@ -6,7 +6,7 @@
 mod coordinator;
 
 use crate::report::Properties;
-use crate::{Divergence, ExclusionRow, Judged, Mismatch, Run};
+use crate::{Divergence, ExclusionRow, Mismatch, PropertyVerdicts, Run};
 use coordinator::Coordinator;
 use fencepost_search::Fingerprint;
 use fencepost_spec::offsets::catalogue::Entry;
@@ -50,7 +50,7 @@ pub fn run_offsets_case(entry: &Entry, rules: RuleSet) -> Run {
 struct Search {
     /// The coordinator states reached with each model state, by fingerprint.
     seen: HashMap<u128, HashSet<u128>>,
-    judged: Judged,
+    judged: PropertyVerdicts,
     stale_topic_ids: u64,
 }
 

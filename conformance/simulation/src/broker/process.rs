@@ -11,7 +11,7 @@ use fencepost_broker::node::{
 };
 use fencepost_storage::{Background, Group, Random, Writer};
 
-use crate::agenda::Turn;
+use crate::event_queue::Turn;
 use crate::observer::SharedObserver;
 
 /// The idle time after which the journal records that its last group is durable.

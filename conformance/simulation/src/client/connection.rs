@@ -15,7 +15,7 @@ use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::protocol::Request;
 
 use super::Context;
-use crate::agenda::Happening;
+use crate::event_queue::ScheduledEvent;
 use crate::network::Cut;
 
 pub(super) const CLIENT: Encoder = Encoder("simulated");
@@ -44,7 +44,7 @@ pub(super) struct Sent {
 
 /// An in-flight request of type `R`.
 #[derive(Debug)]
-pub(crate) struct Asked<R>(Sent, i16, PhantomData<R>);
+pub(crate) struct PendingRequest<R>(Sent, i16, PhantomData<R>);
 
 impl Connection {
     /// Connects to the leader, or sometimes to its predecessor, as a client does after metadata from a lagging broker.
@@ -59,7 +59,7 @@ impl Connection {
         let shared = &mut *shared;
         let id = shared
             .network
-            .connect(context.task, node, &mut shared.agenda);
+            .connect(context.task, node, &mut shared.queue);
         Self {
             context: context.clone(),
             id,
@@ -72,18 +72,18 @@ impl Connection {
     ///
     /// # Panics
     /// If the request cannot be encoded at this version, which is a bug in the client.
-    pub(crate) fn ask<R: Request>(&self, version: i16, request: &R) -> Asked<R> {
+    pub(crate) fn ask<R: Request>(&self, version: i16, request: &R) -> PendingRequest<R> {
         let sent = self.send(CLIENT.encode(version, request));
-        Asked(sent, version, PhantomData)
+        PendingRequest(sent, version, PhantomData)
     }
 
     /// Like [`Self::ask`], for an encoded request.
     pub(super) fn send(&self, frame: io::Result<Bytes>) -> Sent {
-        let frame = Happening::Request(self.id, frame.expect("a valid request"));
+        let frame = ScheduledEvent::Request(self.id, frame.expect("a valid request"));
         let mut shared = self.context.shared.borrow_mut();
         let shared = &mut *shared;
         let network = &mut shared.network;
-        network.send_there(self.id, frame, &mut shared.agenda);
+        network.send_there(self.id, frame, &mut shared.queue);
         let may_overtake = shared.leaders.is_some() && self.context.version.supports_epoch_bump();
         let timeout = if may_overtake {
             SHORT_TIMEOUT
@@ -91,14 +91,17 @@ impl Connection {
             REQUEST_TIMEOUT
         };
         Sent {
-            until: shared.agenda.now() + timeout,
+            until: shared.queue.now() + timeout,
             term: shared.leaders.as_ref().map_or(0, |it| it.newest().0),
         }
     }
 
     /// Waits for the response to the oldest in-flight request.
-    pub(crate) async fn answer<R: Request>(&self, asked: &Asked<R>) -> Result<R::Response, Cut> {
-        let Asked(sent, version, _) = asked;
+    pub(crate) async fn answer<R: Request>(
+        &self,
+        asked: &PendingRequest<R>,
+    ) -> Result<R::Response, Cut> {
+        let PendingRequest(sent, version, _) = asked;
         self.response(sent, |it| decode::<R>(*version, it)).await
     }
 
@@ -185,7 +188,7 @@ impl Connection {
             let mut shared = self.context.shared.borrow_mut();
             match shared.network.take(self.id) {
                 Some(answer) => Poll::Ready(answer),
-                None if shared.agenda.now() >= until => Poll::Ready(Err(Cut)),
+                None if shared.queue.now() >= until => Poll::Ready(Err(Cut)),
                 None => Poll::Pending,
             }
         })
@@ -198,7 +201,7 @@ impl Drop for Connection {
         // The borrow fails only while the simulation itself is being dropped, when there is no need to close.
         if let Ok(mut shared) = self.context.shared.try_borrow_mut() {
             let shared = &mut *shared;
-            shared.network.close(self.id, &mut shared.agenda);
+            shared.network.close(self.id, &mut shared.queue);
         }
     }
 }

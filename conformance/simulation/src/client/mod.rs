@@ -4,12 +4,12 @@ mod connection;
 mod consumer;
 mod group;
 mod membership;
-mod outline;
 mod processor;
 mod producer;
 mod reader;
 mod records;
 mod session;
+mod setup;
 
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
@@ -20,17 +20,17 @@ use std::time::Duration;
 use fencepost::types::{Timestamp, TransactionVersion};
 use fencepost_storage::Random;
 
-use crate::agenda::{Agenda, Happening, TaskId};
+use crate::event_queue::{EventQueue, ScheduledEvent, TaskId};
 use crate::history::{Event, Kind, Value, What};
 use crate::leaders::Leaders;
 use crate::network::Network;
 pub(crate) use connection::Connection;
 pub(crate) use membership::Membership;
-pub(crate) use outline::{create_topics, look_back};
 pub(crate) use processor::process;
 pub(crate) use producer::produce;
 pub(crate) use reader::{follow, watch};
 pub(crate) use session::TRANSACTION_TIMEOUT;
+pub(crate) use setup::{create_topics, look_back};
 
 /// The wall-clock time at which every simulation starts.
 pub(crate) const BEGIN: Timestamp = Timestamp::from_millis(1_800_000_000_000);
@@ -38,7 +38,7 @@ pub(crate) const BEGIN: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 /// State shared by the clients and the broker.
 #[derive(Debug)]
 pub(crate) struct Shared {
-    pub(crate) agenda: Agenda,
+    pub(crate) queue: EventQueue,
     pub(crate) network: Network,
     pub(crate) history: Vec<Event>,
     /// `None` for a single broker.
@@ -54,7 +54,7 @@ pub(crate) struct Shared {
 impl Shared {
     pub(crate) fn new(network: Network, until: Duration) -> Self {
         Self {
-            agenda: Agenda::default(),
+            queue: EventQueue::default(),
             network,
             history: Vec::new(),
             leaders: None,
@@ -68,7 +68,7 @@ impl Shared {
     /// Appends an event to the history.
     pub(crate) fn record(&mut self, process: Option<u32>, kind: Kind, what: What) {
         self.history.push(Event {
-            time: self.agenda.now(),
+            time: self.queue.now(),
             process,
             kind,
             what,
@@ -105,13 +105,13 @@ impl Context {
     }
 
     pub(crate) fn now(&self) -> Duration {
-        self.shared.borrow().agenda.now()
+        self.shared.borrow().queue.now()
     }
 
     /// Whether clients may still start new work.
     pub(crate) fn goes_on(&self) -> bool {
         let shared = self.shared.borrow();
-        shared.agenda.now() < shared.until
+        shared.queue.now() < shared.until
     }
 
     /// The client's wall-clock time.
@@ -162,7 +162,7 @@ impl Context {
 
     fn look_at(&self, time: Duration) {
         let mut shared = self.shared.borrow_mut();
-        shared.agenda.at(time, Happening::Look(self.task));
+        shared.queue.at(time, ScheduledEvent::Look(self.task));
     }
 }
 

@@ -12,7 +12,7 @@ use fencepost::types::{TopicPartition, TransactionResult};
 use fencepost_broker::protocol::{client, producer as wire};
 use kafka_protocol::messages::ProduceRequest;
 
-use super::connection::{Asked, CLIENT, Sent};
+use super::connection::{CLIENT, PendingRequest, Sent};
 use super::records::{FILLERS, compress, written};
 use super::{Connection, Context};
 use crate::history::{Kind, Value, What};
@@ -25,9 +25,9 @@ const RETRY: Duration = Duration::from_millis(40);
 
 /// An in-flight request.
 #[derive(Debug)]
-enum Flight {
+enum InFlight {
     Request(Request, Sent),
-    Produce(ProduceBatch, Asked<ProduceRequest>),
+    Produce(ProduceBatch, PendingRequest<ProduceRequest>),
 }
 
 /// A producer session, which starts with `initTransactions`.
@@ -38,7 +38,7 @@ pub(super) struct Session {
     transactional_id: String,
     connection: Option<Connection>,
     manager: TransactionManager,
-    in_flight: VecDeque<Flight>,
+    in_flight: VecDeque<InFlight>,
     records: BTreeMap<BatchId, Vec<(Value, usize)>>,
     next_batch: u64,
     /// The offsets at which the broker acknowledged records.
@@ -159,21 +159,21 @@ impl Session {
     }
 
     /// The outcome of every in-flight request is unknown.
-    async fn disconnected(&mut self, first: Flight) {
+    async fn disconnected(&mut self, first: InFlight) {
         self.connection = None;
         self.context.pause(RETRY).await;
-        let lost: Vec<Flight> = std::iter::once(first)
+        let lost: Vec<InFlight> = std::iter::once(first)
             .chain(self.in_flight.drain(..))
             .collect();
         let mut effects = Vec::new();
         for flight in lost {
             effects.extend(self.manager.step(match flight {
-                Flight::Produce(batch, _) => Input::BatchAnswered {
+                InFlight::Produce(batch, _) => Input::BatchAnswered {
                     partition: batch.partition,
                     batch: batch.batch,
                     code: ErrorCode::NetworkException,
                 },
-                Flight::Request(..) => Input::Disconnected,
+                InFlight::Request(..) => Input::Disconnected,
             }));
         }
         self.execute(effects).await;
@@ -203,7 +203,7 @@ impl Session {
                 }
                 Effect::Produce(batch) => {
                     let asked = self.produce(&batch);
-                    self.in_flight.push_back(Flight::Produce(batch, asked));
+                    self.in_flight.push_back(InFlight::Produce(batch, asked));
                 }
             }
         }
@@ -215,16 +215,16 @@ impl Session {
             .get_or_insert_with(|| Connection::open(context))
     }
 
-    fn request(&mut self, request: Request) -> Flight {
+    fn request(&mut self, request: Request) -> InFlight {
         if let Request::EndTxn { result, .. } = request {
             self.may_be_committed |= result == TransactionResult::Commit;
         }
         let frame =
             CLIENT.encode_transactional(&self.transactional_id, TRANSACTION_TIMEOUT, &request);
-        Flight::Request(request, self.connection().send(frame))
+        InFlight::Request(request, self.connection().send(frame))
     }
 
-    fn produce(&mut self, batch: &ProduceBatch) -> Asked<ProduceRequest> {
+    fn produce(&mut self, batch: &ProduceBatch) -> PendingRequest<ProduceRequest> {
         let records = self.records.get(&batch.batch);
         let records = records.map_or(&[][..], Vec::as_slice);
         let records = written(records, self.context.time_of_day());
@@ -238,10 +238,10 @@ impl Session {
     }
 
     /// Waits for a response, and converts it to an input of the `TransactionManager`.
-    async fn answer(&mut self, flight: &Flight) -> Result<Input, Cut> {
+    async fn answer(&mut self, flight: &InFlight) -> Result<Input, Cut> {
         let connection = self.connection.as_ref().ok_or(Cut)?;
         let response = match flight {
-            Flight::Request(request, sent) => {
+            InFlight::Request(request, sent) => {
                 let decode = |frame| client::decode_transactional(request, frame);
                 let response = connection.response(sent, decode).await?;
                 // Any node serves FindCoordinator.
@@ -250,7 +250,7 @@ impl Session {
                 }
                 response
             }
-            Flight::Produce(batch, asked) => {
+            InFlight::Produce(batch, asked) => {
                 let answer = connection.answer(asked).await?;
                 let mut lines = answer
                     .responses

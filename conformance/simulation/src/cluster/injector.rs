@@ -7,8 +7,8 @@ use fencepost_broker::cluster::Input;
 use super::nodes::{Event, Nodes};
 use super::plan::{Fault, FaultKind, Trigger};
 use super::process::Turn;
-use crate::agenda::Happening;
 use crate::broker::{Ending, soon};
+use crate::event_queue::ScheduledEvent;
 use crate::workload::Brokers;
 
 pub(super) struct Injector {
@@ -19,8 +19,8 @@ pub(super) struct Injector {
 }
 
 impl Brokers for Injector {
-    fn happen(&mut self, what: Happening) {
-        if let Happening::Fault(index) = what {
+    fn happen(&mut self, what: ScheduledEvent) {
+        if let ScheduledEvent::Fault(index) = what {
             let (fault, (_, leader)) =
                 (self.nodes.plan.faults[index], self.nodes.leaders().newest());
             match fault.trigger {
@@ -58,8 +58,8 @@ impl Injector {
             self.nodes
                 .shared
                 .borrow_mut()
-                .agenda
-                .after(fault.at, Happening::Fault(index));
+                .queue
+                .after(fault.at, ScheduledEvent::Fault(index));
         }
     }
 
@@ -135,7 +135,7 @@ impl Injector {
             }
             FaultKind::DropConnection => {
                 let shared = &mut *nodes.shared.borrow_mut();
-                nodes.outcome.counts.cuts += u64::from(shared.network.cut(&mut shared.agenda));
+                nodes.outcome.counts.cuts += u64::from(shared.network.cut(&mut shared.queue));
             }
             FaultKind::ClockStep(millis) => {
                 nodes.record(node, &format!("the clock steps by {millis} ms"));

@@ -18,9 +18,9 @@ use super::outcome::Outcome;
 use super::peers::Peers;
 use super::plan::{Plan, Trigger};
 use super::process::{Effect, Fatal, Turn};
-use crate::agenda::Happening;
 use crate::broker::Ending;
 use crate::client::Shared;
+use crate::event_queue::ScheduledEvent;
 use crate::history::{Kind, What};
 use crate::leaders::Leaders;
 
@@ -88,7 +88,7 @@ impl Nodes {
     }
 
     pub fn now(&self) -> Duration {
-        self.shared.borrow().agenda.now()
+        self.shared.borrow().queue.now()
     }
 
     pub fn machine(&mut self, node: i32) -> &mut Machine {
@@ -114,30 +114,30 @@ impl Nodes {
         self.events.insert(self.last_event, (node, event));
         self.shared
             .borrow_mut()
-            .agenda
-            .at(at, Happening::Cluster(self.last_event));
+            .queue
+            .at(at, ScheduledEvent::Cluster(self.last_event));
     }
 
-    pub fn happen(&mut self, what: Happening) {
+    pub fn happen(&mut self, what: ScheduledEvent) {
         match what {
-            Happening::Opened(connection) => self.client_event(
+            ScheduledEvent::Opened(connection) => self.client_event(
                 connection,
                 node::Event::Opened {
                     connection,
                     host: Ipv4Addr::LOCALHOST.into(),
                 },
             ),
-            Happening::Request(connection, frame) => self.client_event(
+            ScheduledEvent::Request(connection, frame) => self.client_event(
                 connection,
                 node::Event::Request {
                     connection,
                     request: frame.into(),
                 },
             ),
-            Happening::ClosedByClient(connection) => {
+            ScheduledEvent::ClosedByClient(connection) => {
                 self.client_event(connection, node::Event::Closed { connection })
             }
-            Happening::Cluster(number) => {
+            ScheduledEvent::Cluster(number) => {
                 let (node, event) = self.events.remove(&number).expect("an event happens once");
                 self.handle(node, event);
             }
@@ -155,8 +155,8 @@ impl Nodes {
                 shared.network.accept(connection, process)
             }
             (node::Event::Opened { .. }, None) => shared
-                .agenda
-                .after(Duration::ZERO, Happening::ClosedByBroker(connection)),
+                .queue
+                .after(Duration::ZERO, ScheduledEvent::ClosedByBroker(connection)),
             (node::Event::Request { .. }, Some(process))
                 if shared.network.reaches(connection, process) => {}
             (node::Event::Closed { .. }, Some(process))
@@ -249,7 +249,7 @@ impl Nodes {
     fn close_connections(&mut self, node: i32) {
         if let Some(process) = self.machine(node).process_number() {
             let shared = &mut *self.shared.borrow_mut();
-            shared.network.process_ended(process, &mut shared.agenda);
+            shared.network.process_ended(process, &mut shared.queue);
         }
     }
 
@@ -316,7 +316,7 @@ impl Nodes {
                     let shared = &mut *self.shared.borrow_mut();
                     shared
                         .network
-                        .send_back(connection, reply, &mut shared.agenda);
+                        .send_back(connection, reply, &mut shared.queue);
                 }
             }
         }

@@ -10,7 +10,7 @@ use super::nodes::Nodes;
 use super::outcome::{Outcome, Violation};
 use super::plan::Plan;
 use crate::history::{self, Event, Kind, Property, What};
-use crate::observer::Nobody;
+use crate::observer::NoObserver;
 use crate::plan::{Batch, End, PARTITIONS, Producer, Transaction};
 use crate::workload::{DEADLINE, Workload};
 use crate::world::World;
@@ -69,7 +69,7 @@ fn found(plan: &Plan, workload: &mut Workload) -> Result<Injector, Violation> {
     let shared = workload.shared.clone();
     let cluster = |disk| Injector::new(Nodes::new(plan, shared, disk));
     if let Some(time) = plan.migrates_after {
-        let mut single = World::new(&plan.workload, workload, Rc::new(RefCell::new(Nobody)));
+        let mut single = World::new(&plan.workload, workload, Rc::new(RefCell::new(NoObserver)));
         let is_ready = workload.run_client(&mut single, create_topics, 0);
         workload.start();
         progress(

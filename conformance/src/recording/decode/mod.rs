@@ -1,10 +1,10 @@
 //! From the wire's frames to events.
 
-mod answered;
-mod asked;
+mod request;
+mod response;
 
-pub use answered::{answered, stored};
-pub use asked::{asked, is_unanswered};
+pub use request::{is_unanswered, request};
+pub use response::{response, stored};
 
 use fencepost_wire::BatchView;
 

@@ -7,7 +7,7 @@ use fencepost_spec::message::Message;
 use fencepost_spec::world::{State, World};
 
 use super::search::Reached;
-use super::{Because, MOST_OPEN, Misfit, Track, unique};
+use super::{Cause, MOST_OPEN, Mismatch, Track, unique};
 use crate::oracle::take_answer;
 
 /// A request without a response may take effect this many messages late. Model correlation numbers repeat after 256.
@@ -20,7 +20,7 @@ impl Track {
         world: &World,
         request: &Message,
         error: i16,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), Mismatch> {
         let without_effect = [
             ErrorCode::NotEnoughReplicas,
             ErrorCode::CoordinatorLoadInProgress,
@@ -37,7 +37,7 @@ impl Track {
     }
 
     /// Settles the requests that have been in flight for too long.
-    pub(super) fn settle_overdue(&mut self, world: &World) -> Result<(), Misfit> {
+    pub(super) fn settle_overdue(&mut self, world: &World) -> Result<(), Mismatch> {
         while let Some(&(since, request)) = self.in_flight.first()
             && self.number.wrapping_sub(since) >= MAX_DELAY
         {
@@ -52,7 +52,7 @@ impl Track {
         world: &World,
         request: &Message,
         may_succeed: bool,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), Mismatch> {
         self.in_flight.retain(|(_, it)| it != request);
         self.last_failed.take_if(|it| it == request);
         let mut states = Vec::new();
@@ -77,10 +77,10 @@ impl Track {
         }
         let states = unique(states);
         if states.is_empty() {
-            return Err(Misfit::Refused("the request has taken effect".to_owned()));
+            return Err(Mismatch::Refused("the request has taken effect".to_owned()));
         }
         if states.len() > MOST_OPEN {
-            return Err(Misfit::GivenUp(Because::Unanswered));
+            return Err(Mismatch::Abandoned(Cause::Unanswered));
         }
         self.states = states;
         Ok(())

@@ -8,15 +8,15 @@ use fencepost_spec::types::Payload;
 use fencepost_spec::world::{State, World};
 
 use super::search::Reached;
-use super::{Misfit, Track, unique};
-use crate::recording::event::Place;
+use super::{Mismatch, Track, unique};
+use crate::recording::event::PartitionId;
 
 /// UNSTABLE_OFFSET_COMMIT.
 const UNSTABLE: i16 = 88;
 
 /// An OffsetFetch that awaits its response.
 #[derive(Clone, Debug)]
-pub struct OffsetsAsked {
+pub struct OffsetQuery {
     message: Message,
     /// The ID's last TxnOffsetCommit to the group before the request.
     latest: Payload,
@@ -24,17 +24,17 @@ pub struct OffsetsAsked {
 
 impl Track {
     /// Starts a stable OffsetFetch. `None` if the ID has submitted nothing there, or uses several groups, which the model merges.
-    pub fn ask_offsets(&mut self, group: &str) -> Option<OffsetsAsked> {
+    pub fn ask_offsets(&mut self, group: &str) -> Option<OffsetQuery> {
         let latest = self.stagings.latest(group)?;
         let message = Message::OffsetFetch(self.correlation());
         for state in &mut self.states {
             state.network.push(message);
         }
-        Some(OffsetsAsked { message, latest })
+        Some(OffsetQuery { message, latest })
     }
 
     /// Whether the ID's last transaction before the request submitted an offset for this partition.
-    pub fn has_staged(&self, asked: &OffsetsAsked, place: &Place) -> bool {
+    pub fn has_staged(&self, asked: &OffsetQuery, place: &PartitionId) -> bool {
         self.stagings.offset(asked.latest, place).is_some()
     }
 
@@ -43,11 +43,11 @@ impl Track {
     pub fn offsets_answered(
         &mut self,
         world: &World,
-        asked: &OffsetsAsked,
+        asked: &OffsetQuery,
         group: &str,
-        answers: &[(Place, i64, i16)],
+        answers: &[(PartitionId, i64, i16)],
         alone: Option<&[Option<i64>]>,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), Mismatch> {
         let unstable = answers.iter().filter(|it| it.2 == UNSTABLE).count();
         let given = answers.iter().filter(|it| it.2 == 0).count();
         let one = unstable + given == answers.len() && unstable.min(given) == 0;
@@ -104,7 +104,7 @@ impl Track {
                 })
                 .collect();
             allowed.sort();
-            return Err(Misfit::Refused(format!(
+            return Err(Mismatch::Refused(format!(
                 "the model allows {}",
                 allowed.join(" or ")
             )));
@@ -114,7 +114,7 @@ impl Track {
     }
 
     /// Drops a request whose response cannot be checked. It changes no state.
-    pub fn offsets_unanswered(&mut self, asked: &OffsetsAsked) {
+    pub fn offsets_unanswered(&mut self, asked: &OffsetQuery) {
         let mut states = std::mem::take(&mut self.states);
         for state in &mut states {
             if take_answer(state, &asked.message).is_none() {

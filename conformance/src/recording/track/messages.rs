@@ -5,7 +5,7 @@ use fencepost_spec::types::*;
 
 use super::{ID, OFFSETS, Track, UNKNOWN, result};
 use crate::oracle::OUR_ROUND;
-use crate::recording::event::{Addition, Asked, MarkerAsked, Pair, Place, Sent};
+use crate::recording::event::{Addition, Pair, PartitionId, RecordedMarker, RecordedRequest, Sent};
 
 /// Where groups' offsets are.
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -74,7 +74,7 @@ impl Sequences {
 }
 
 impl Track {
-    pub(super) fn messages(&mut self, asked: &Asked) -> Vec<Message> {
+    pub(super) fn messages(&mut self, asked: &RecordedRequest) -> Vec<Message> {
         let version = |on_wire: i16, tv2: i16| {
             if on_wire >= tv2 {
                 TransactionVersion::Tv2
@@ -84,7 +84,7 @@ impl Track {
         };
         let ghost = Ghost::NONE;
         match asked {
-            Asked::InitProducerId {
+            RecordedRequest::InitProducerId {
                 expected,
                 two_phase,
                 keep_prepared,
@@ -100,7 +100,7 @@ impl Track {
                     authorized: true,
                 })]
             }
-            Asked::AddPartitions {
+            RecordedRequest::AddPartitions {
                 producer,
                 partitions,
                 ..
@@ -111,10 +111,10 @@ impl Track {
                     Message::AddPartitionsToTxn(self.addition(*producer, partition))
                 })
                 .collect(),
-            Asked::AddOffsets { producer, .. } => {
+            RecordedRequest::AddOffsets { producer, .. } => {
                 vec![Message::AddOffsetsToTxn(self.addition(*producer, OFFSETS))]
             }
-            Asked::EndTxn {
+            RecordedRequest::EndTxn {
                 version: on_wire,
                 producer,
                 commit,
@@ -127,7 +127,7 @@ impl Track {
                 version: version(*on_wire, 5),
                 ghost,
             })],
-            Asked::Produce {
+            RecordedRequest::Produce {
                 version: on_wire,
                 id,
                 batches,
@@ -150,7 +150,7 @@ impl Track {
                     })
                 })
                 .collect(),
-            Asked::TxnOffsetCommit {
+            RecordedRequest::TxnOffsetCommit {
                 version: on_wire,
                 producer,
                 group,
@@ -165,14 +165,14 @@ impl Track {
                 version: version(*on_wire, 5),
                 ghost,
             })],
-            Asked::Fetch { .. }
-            | Asked::BrokerAdditions { .. }
-            | Asked::OffsetCommit { .. }
-            | Asked::OffsetFetch { .. }
-            | Asked::ForgetOffsets { .. }
-            | Asked::ConsumerGroup { .. }
-            | Asked::WriteTxnMarkers { .. }
-            | Asked::DeleteTopics { .. } => Vec::new(),
+            RecordedRequest::Fetch { .. }
+            | RecordedRequest::BrokerAdditions { .. }
+            | RecordedRequest::OffsetCommit { .. }
+            | RecordedRequest::OffsetFetch { .. }
+            | RecordedRequest::ForgetOffsets { .. }
+            | RecordedRequest::ConsumerGroup { .. }
+            | RecordedRequest::WriteTxnMarkers { .. }
+            | RecordedRequest::DeleteTopics { .. } => Vec::new(),
         }
     }
 
@@ -196,7 +196,7 @@ impl Track {
     }
 
     /// A marker that came in a request.
-    pub(super) fn markers_asked(&mut self, asked: &MarkerAsked) -> Vec<Message> {
+    pub(super) fn markers_asked(&mut self, asked: &RecordedMarker) -> Vec<Message> {
         let mut messages = Vec::new();
         for place in &asked.partitions {
             let partition = PartitionIndex(self.place(place) as u8);
@@ -250,7 +250,7 @@ impl Track {
     }
 
     /// The model's index for a partition, assigned on first use.
-    pub(super) fn place(&mut self, place: &Place) -> usize {
+    pub(super) fn place(&mut self, place: &PartitionId) -> usize {
         if let Some(at) = self.known_place(place) {
             return at;
         }
@@ -262,7 +262,7 @@ impl Track {
         (self.places.len() - 1).min(usize::from(OFFSETS.0) - 1)
     }
 
-    pub(super) fn known_place(&self, place: &Place) -> Option<usize> {
+    pub(super) fn known_place(&self, place: &PartitionId) -> Option<usize> {
         if self.offsets_places.contains(place) {
             return Some(usize::from(OFFSETS.0));
         }

@@ -3,14 +3,14 @@
 //! A request enters the network of each state. When its response arrives, internal steps are tried in every order until the model
 //! gives that response. A recorded internal event must be the model's next step of its kind. All rules come from the model.
 
+mod compare;
 mod failures;
 mod fetches;
-mod known;
 mod messages;
-mod misfit;
-mod past;
+mod mismatch;
+mod offset_commits;
 mod search;
-mod stagings;
+mod truncation;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -21,19 +21,21 @@ use fencepost_spec::partition::{ParkedRequest, Partition, RecordKind};
 use fencepost_spec::types::*;
 use fencepost_spec::world::{State, World};
 
-use super::event::{Addition, Asked, Inside, Logged, MarkerAsked, Pair, Place, Stored};
-use crate::oracle::{ModelAnswer, take_answer};
-pub use fetches::OffsetsAsked;
-use known::{
+use super::event::{
+    Addition, InternalEventKind, Logged, Pair, PartitionId, RecordedMarker, RecordedRequest, Stored,
+};
+use crate::oracle::{ModelResponse, take_answer};
+use compare::{
     AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_of_storage, is_transient,
     same_error,
 };
+pub use fetches::OffsetQuery;
 use messages::{Sequences, sequence_after};
-pub use misfit::{Because, Misfit};
-use past::{Marker, deciding_markers};
+pub use mismatch::{Cause, Mismatch};
+use offset_commits::OffsetCommits;
 pub use search::Options;
 use search::{Did, Reached, Unseen};
-use stagings::Stagings;
+use truncation::{Marker, deciding_markers};
 
 /// The number of distinct data partitions; further ones are merged.
 pub const DATA_PARTITIONS: u8 = 4;
@@ -79,10 +81,10 @@ pub struct Track {
     states: Vec<State>,
     /// The broker's producer IDs, in the order of the model's, from 1.
     producer_ids: Vec<i64>,
-    places: Vec<Place>,
-    offsets_places: Vec<Place>,
+    places: Vec<PartitionId>,
+    offsets_places: Vec<PartitionId>,
     sequences: HashMap<(usize, Pair), Sequences>,
-    stagings: Stagings,
+    stagings: OffsetCommits,
     /// How many deciding markers of each model log a Fetch has shown.
     markers: [usize; DATA_PARTITIONS as usize],
     /// Deciding markers that were truncated from each model log before a Fetch showed them.
@@ -94,13 +96,13 @@ pub struct Track {
     first_epoch: i16,
     number: u8,
     /// The kinds of internal events in the recording.
-    shown: Vec<Inside>,
+    shown: Vec<InternalEventKind>,
     options: Options,
 }
 
 impl Track {
     /// A transactional ID that has never been used.
-    pub fn fresh(world: &World, shown: &[Inside], options: Options) -> Self {
+    pub fn fresh(world: &World, shown: &[InternalEventKind], options: Options) -> Self {
         let mut state = world.initial();
         if let Some(group) = state.group.as_mut() {
             group.member = CLIENT;
@@ -111,7 +113,7 @@ impl Track {
             places: Vec::new(),
             offsets_places: Vec::new(),
             sequences: HashMap::new(),
-            stagings: Stagings::default(),
+            stagings: OffsetCommits::default(),
             markers: [0; DATA_PARTITIONS as usize],
             unfetched: Default::default(),
             in_flight: Vec::new(),
@@ -126,7 +128,7 @@ impl Track {
     /// A transactional ID just after InitProducerId.
     pub fn adopted(
         world: &World,
-        shown: &[Inside],
+        shown: &[InternalEventKind],
         options: Options,
         identity: Pair,
         two_phase: bool,
@@ -153,14 +155,19 @@ impl Track {
 
     fn shows(&self, did: Did) -> bool {
         match did {
-            Did::Log => self.shown.contains(&Inside::TransactionLog),
-            Did::Append(at) => self.shown.contains(&Inside::Partitions) && !self.is_crowded(at),
+            Did::Log => self.shown.contains(&InternalEventKind::TransactionLog),
+            Did::Append(at) => {
+                self.shown.contains(&InternalEventKind::Partitions) && !self.is_crowded(at)
+            }
         }
     }
 
     /// Sends a request as model messages, one per operation.
-    pub fn ask(&mut self, asked: &Asked) -> Vec<Message> {
-        if matches!(asked, Asked::EndTxn { .. } | Asked::InitProducerId { .. }) {
+    pub fn ask(&mut self, asked: &RecordedRequest) -> Vec<Message> {
+        if matches!(
+            asked,
+            RecordedRequest::EndTxn { .. } | RecordedRequest::InitProducerId { .. }
+        ) {
             self.stagings.end();
         }
         let messages = self.messages(asked);
@@ -174,7 +181,7 @@ impl Track {
     }
 
     /// Sends markers that are not the coordinator's.
-    pub fn ask_markers(&mut self, asked: &MarkerAsked) -> Vec<Message> {
+    pub fn ask_markers(&mut self, asked: &RecordedMarker) -> Vec<Message> {
         let messages = self.markers_asked(asked);
         self.send(messages)
     }
@@ -201,7 +208,12 @@ impl Track {
     }
 
     /// The response to one message has come.
-    pub fn answered(&mut self, world: &World, message: &Message, said: Said) -> Result<(), Misfit> {
+    pub fn answered(
+        &mut self,
+        world: &World,
+        message: &Message,
+        said: Said,
+    ) -> Result<(), Mismatch> {
         let error = said.error;
         if let Message::TxnOffsetCommit(m) = message
             && error != 0
@@ -237,7 +249,7 @@ impl Track {
             message = self.by_no_member(&message);
         }
         let known = Known(&self.producer_ids);
-        let fits = |answer: &ModelAnswer| {
+        let fits = |answer: &ModelResponse| {
             let identity = match (answer.identity, said.identity) {
                 (Some(model), Some(real)) => known.is(model, real),
                 (None, Some(real)) => real.0 < 0,
@@ -262,7 +274,7 @@ impl Track {
         if found.is_empty() {
             let mut allowed: Vec<String> = allowed.iter().map(answer_text).collect();
             allowed.sort();
-            return Err(Misfit::Refused(format!(
+            return Err(Mismatch::Refused(format!(
                 "the model allows {}",
                 if allowed.is_empty() {
                     "no response yet".to_owned()
@@ -286,7 +298,7 @@ impl Track {
     }
 
     /// A record of the ID is durable in the transaction log.
-    pub fn logged(&mut self, world: &World, record: Option<&Logged>) -> Result<(), Misfit> {
+    pub fn logged(&mut self, world: &World, record: Option<&Logged>) -> Result<(), Mismatch> {
         let mut partitions = PartitionSet::EMPTY;
         for place in record.iter().flat_map(|it| &it.partitions) {
             partitions = partitions.with(PartitionIndex(self.place(place) as u8));
@@ -309,7 +321,7 @@ impl Track {
         }
         if found.is_empty() {
             let instead = goal.instead;
-            return Err(Misfit::Refused(format!(
+            return Err(Mismatch::Refused(format!(
                 "the model writes {}",
                 instead.unwrap_or_else(|| "no record here".to_owned())
             )));
@@ -323,7 +335,12 @@ impl Track {
     }
 
     /// A partition has appended a batch of the ID.
-    pub fn appended(&mut self, world: &World, place: &Place, batch: &Stored) -> Result<(), Misfit> {
+    pub fn appended(
+        &mut self,
+        world: &World,
+        place: &PartitionId,
+        batch: &Stored,
+    ) -> Result<(), Mismatch> {
         let at = self.place(place);
         if self.is_crowded(at) || batch.producer.1 < self.first_epoch {
             return Ok(());
@@ -333,7 +350,10 @@ impl Track {
                 let last = sequence_after(batch.sequence, batch.last - batch.offset);
                 let sent = self.sequences.get(&(at, batch.producer));
                 let model = sent.and_then(|it| it.seen(batch.sequence, last));
-                Some(model.ok_or_else(|| Misfit::Refused("no client sent this batch".to_owned()))?)
+                Some(
+                    model
+                        .ok_or_else(|| Mismatch::Refused("no client sent this batch".to_owned()))?,
+                )
             }
             None | Some(_) => None,
         };
@@ -350,7 +370,7 @@ impl Track {
         let found = self.advance(world, &mut goal)?;
         if found.is_empty() {
             let instead = goal.instead;
-            return Err(Misfit::Refused(format!(
+            return Err(Mismatch::Refused(format!(
                 "the model appends {}",
                 instead.unwrap_or_else(|| "nothing here".to_owned())
             )));
@@ -360,7 +380,12 @@ impl Track {
     }
 
     /// Checks a fetched marker against the coordinator's decision.
-    pub fn marker(&mut self, world: &World, place: &Place, marker: &Stored) -> Result<(), Misfit> {
+    pub fn marker(
+        &mut self,
+        world: &World,
+        place: &PartitionId,
+        marker: &Stored,
+    ) -> Result<(), Mismatch> {
         let Some(at) = self.known_place(place) else {
             return Ok(());
         };
@@ -377,7 +402,10 @@ impl Track {
         match self.unfetched[at].pop_front() {
             Some(model) if model == seen => return Ok(()),
             Some(model) => {
-                return Err(Misfit::Refused(format!("the model writes {}", text(model))));
+                return Err(Mismatch::Refused(format!(
+                    "the model writes {}",
+                    text(model)
+                )));
             }
             None => {}
         }
@@ -392,7 +420,7 @@ impl Track {
         });
         let found = self.advance(world, &mut goal)?;
         if found.is_empty() {
-            return Err(Misfit::Refused(format!(
+            return Err(Mismatch::Refused(format!(
                 "the model writes {}",
                 other.unwrap_or_else(|| "no marker here".to_owned())
             )));
@@ -406,9 +434,9 @@ impl Track {
     ///
     /// # Errors
     /// If too many requests are unresolved.
-    pub fn forget(&mut self, message: &Message) -> Result<(), Misfit> {
+    pub fn forget(&mut self, message: &Message) -> Result<(), Mismatch> {
         if self.states.len() > MOST_OPEN {
-            return Err(Misfit::GivenUp(Because::Unanswered));
+            return Err(Mismatch::Abandoned(Cause::Unanswered));
         }
         if self.shown.is_empty() {
             self.in_flight.push((self.number, *message));
@@ -462,7 +490,7 @@ impl Track {
 
     /// A topic was deleted. Without internal events, the exact time is unknown.
     pub fn deleted(&mut self, topic: &str) {
-        let exact = self.shown.contains(&Inside::Partitions);
+        let exact = self.shown.contains(&InternalEventKind::Partitions);
         for at in 0..usize::from(DATA_PARTITIONS) {
             let gone = self.places.get(at).is_some_and(|it| it.0 == topic);
             if !gone || self.is_crowded(at) {
@@ -506,7 +534,7 @@ const fn result(commit: bool) -> TransactionResult {
     }
 }
 
-fn answer_text(answer: &ModelAnswer) -> String {
+fn answer_text(answer: &ModelResponse) -> String {
     match answer.identity {
         Some(identity) => format!("{} {identity}", answer.error),
         None => answer.error.to_string(),

@@ -9,7 +9,7 @@ use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
 use fencepost_spec::types::BrokerId;
 use fencepost_spec::world::{Action, State, World};
 
-use super::{Because, ID, Misfit, Track, unique};
+use super::{Cause, ID, Mismatch, Track, unique};
 use crate::oracle::{OUR_ROUND, is_to_coordinator};
 
 /// The bounds of the search.
@@ -76,7 +76,7 @@ impl Track {
         &self,
         world: &World,
         goal: &mut impl Goal,
-    ) -> Result<Vec<State>, Misfit> {
+    ) -> Result<Vec<State>, Mismatch> {
         use Unseen::{FailedAppend, IdExpiry, IdleReload, OffsetExpiry, Reload, Timer};
         let attempts: [(&[Unseen], bool); 6] = [
             (&[], true),
@@ -101,7 +101,7 @@ impl Track {
         from: &[State],
         unseen: &[Unseen],
         goal: &mut impl Goal,
-    ) -> Result<Vec<State>, Misfit> {
+    ) -> Result<Vec<State>, Mismatch> {
         let mut found = Vec::new();
         let mut seen: HashSet<(State, usize)> = HashSet::new();
         // Each unseen step happens at most once and in the given order, or the search would never end.
@@ -116,7 +116,7 @@ impl Track {
                 None => {}
             }
             if seen.len() >= self.options.max_states {
-                return Err(Misfit::GivenUp(Because::Orders(self.options.max_states)));
+                return Err(Mismatch::Abandoned(Cause::Orders(self.options.max_states)));
             }
             if seen.contains(&(state.clone(), passed)) {
                 continue;

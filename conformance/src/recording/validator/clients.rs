@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use fencepost_wire::ErrorCode;
 use serde::Serialize;
 
-use crate::recording::event::{Answered, Asked, Place, Sent, Written};
+use crate::recording::event::{PartitionId, RecordedRequest, RecordedResponse, Sent, Written};
 
 /// Retriable errors: NOT_LEADER_OR_FOLLOWER, the coordinator's three, NOT_ENOUGH_REPLICAS and CONCURRENT_TRANSACTIONS.
 const AGAIN: [i16; 6] = [6, 14, 15, 16, 19, 51];
@@ -32,15 +32,15 @@ struct Refused {
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     /// Rejected and still unwritten batches of open transactions, by partition and sequence.
-    unwritten: HashMap<String, BTreeMap<(Place, i32), Refused>>,
+    unwritten: HashMap<String, BTreeMap<(PartitionId, i32), Refused>>,
     /// Requests with a non-retriable error.
     pub(super) refusals: u64,
     pub(super) warnings: Vec<Warning>,
 }
 
 impl Clients {
-    pub(super) fn asked(&mut self, event: u64, request: &Asked) {
-        let Asked::EndTxn {
+    pub(super) fn asked(&mut self, event: u64, request: &RecordedRequest) {
+        let RecordedRequest::EndTxn {
             id, commit: true, ..
         } = request
         else {
@@ -60,11 +60,17 @@ impl Clients {
         }
     }
 
-    pub(super) fn answered(&mut self, event: u64, request: &Asked, answer: &Answered) {
+    pub(super) fn answered(
+        &mut self,
+        event: u64,
+        request: &RecordedRequest,
+        answer: &RecordedResponse,
+    ) {
         let error = match (request, answer) {
             (
-                Asked::InitProducerId { id: Some(id), .. } | Asked::EndTxn { id, .. },
-                Answered::Identity { error, .. },
+                RecordedRequest::InitProducerId { id: Some(id), .. }
+                | RecordedRequest::EndTxn { id, .. },
+                RecordedResponse::Identity { error, .. },
             ) => {
                 if *error == 0 {
                     self.unwritten.remove(id);
@@ -72,18 +78,18 @@ impl Clients {
                 *error
             }
             (
-                Asked::AddPartitions { .. }
-                | Asked::AddOffsets { .. }
-                | Asked::TxnOffsetCommit { .. },
-                Answered::Plain { error },
+                RecordedRequest::AddPartitions { .. }
+                | RecordedRequest::AddOffsets { .. }
+                | RecordedRequest::TxnOffsetCommit { .. },
+                RecordedResponse::Plain { error },
             ) => *error,
             (
-                Asked::Produce {
+                RecordedRequest::Produce {
                     id: Some(id),
                     batches,
                     ..
                 },
-                Answered::Produce { written },
+                RecordedResponse::Produce { written },
             ) => self.produced(event, id, batches, written),
             _ => 0,
         };
@@ -119,7 +125,7 @@ mod tests {
 
     const OUT_OF_ORDER: i16 = 45;
 
-    fn produce(sequence: i32) -> Asked {
+    fn produce(sequence: i32) -> RecordedRequest {
         let batch = Sent {
             at: ("orders".to_owned(), 0),
             producer: (7, 0),
@@ -127,15 +133,15 @@ mod tests {
             count: 1,
             transactional: true,
         };
-        Asked::Produce {
+        RecordedRequest::Produce {
             version: 12,
             id: Some("shop".to_owned()),
             batches: vec![batch],
         }
     }
 
-    fn written(error: i16) -> Answered {
-        Answered::Produce {
+    fn written(error: i16) -> RecordedResponse {
+        RecordedResponse::Produce {
             written: vec![Written {
                 at: ("orders".to_owned(), 0),
                 error,
@@ -144,8 +150,8 @@ mod tests {
         }
     }
 
-    fn end(commit: bool) -> Asked {
-        Asked::EndTxn {
+    fn end(commit: bool) -> RecordedRequest {
+        RecordedRequest::EndTxn {
             version: 5,
             id: "shop".to_owned(),
             producer: (7, 0),

@@ -1,7 +1,7 @@
 //! Validates OffsetFetch responses.
 
 use super::{Open, Validator};
-use crate::recording::event::{OffsetsOf, Place};
+use crate::recording::event::{OffsetsOf, PartitionId};
 
 /// UNSTABLE_OFFSET_COMMIT.
 const UNSTABLE: i16 = 88;
@@ -10,7 +10,7 @@ impl Validator {
     /// Starts an OffsetFetch with `require_stable`.
     pub(super) fn asked_offsets(
         &mut self,
-        groups: &[(String, Option<Vec<Place>>)],
+        groups: &[(String, Option<Vec<PartitionId>>)],
         open: &mut Open,
     ) {
         for (group, places) in groups {
@@ -27,7 +27,7 @@ impl Validator {
         &mut self,
         open: &Open,
         require_stable: bool,
-        asked: &[(String, Option<Vec<Place>>)],
+        asked: &[(String, Option<Vec<PartitionId>>)],
         answers: &[OffsetsOf],
     ) -> Result<(), String> {
         for answer in answers {

@@ -1,8 +1,10 @@
 //! Validates partition logs and Fetch responses.
 
 use super::{Open, Part, Validator};
-use crate::recording::event::{Fetched, Inside, MarkerAsked, Place, Sent, Stored, Written};
-use crate::recording::track::{Because, Said};
+use crate::recording::event::{
+    Fetched, InternalEventKind, PartitionId, RecordedMarker, Sent, Stored, Written,
+};
+use crate::recording::track::{Cause, Said};
 
 impl Validator {
     pub(super) fn produced(
@@ -43,7 +45,7 @@ impl Validator {
     pub(super) fn fetched(
         &mut self,
         committed: bool,
-        asked: &[(Place, i64)],
+        asked: &[(PartitionId, i64)],
         floors: &[i64],
         answers: &[Fetched],
     ) -> Result<(), String> {
@@ -61,8 +63,8 @@ impl Validator {
     }
 
     /// Checks markers discovered in a log.
-    fn markers(&mut self, place: &Place, markers: &[Stored]) -> Result<(), String> {
-        if self.shows(Inside::Partitions) {
+    fn markers(&mut self, place: &PartitionId, markers: &[Stored]) -> Result<(), String> {
+        if self.shows(InternalEventKind::Partitions) {
             // Each was an event of its own.
             return Ok(());
         }
@@ -83,7 +85,7 @@ impl Validator {
     }
 
     /// A partition has appended to its log.
-    pub(super) fn appended(&mut self, place: &Place, batch: &Stored) -> Result<(), String> {
+    pub(super) fn appended(&mut self, place: &PartitionId, batch: &Stored) -> Result<(), String> {
         let log = self.logs.entry(place.clone()).or_default();
         log.insert(batch)?;
         let Some(id) = self.owner_of(batch) else {
@@ -107,15 +109,15 @@ impl Validator {
     }
 
     /// Markers that may not come from a coordinator.
-    pub(super) fn asked_markers(&mut self, markers: &[MarkerAsked], open: &mut Open) {
+    pub(super) fn asked_markers(&mut self, markers: &[RecordedMarker], open: &mut Open) {
         for asked in markers {
             let Some(id) = self.owners.get(&asked.producer.0).cloned() else {
                 continue;
             };
-            if !self.shows(Inside::Partitions) {
+            if !self.shows(InternalEventKind::Partitions) {
                 // Checking it needs coordinator epochs, which are not recorded.
                 if self.ids.contains_key(&id) {
-                    self.give_up(&id, Because::OperatorsMarker);
+                    self.give_up(&id, Cause::OperatorsMarker);
                 }
                 continue;
             }

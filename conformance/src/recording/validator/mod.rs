@@ -1,11 +1,11 @@
 //! Validates a recording event by event, and reports its first deviation from the model.
 
+mod abandoned;
 mod clients;
-mod given_up;
 mod groups;
 mod logs;
+mod stateless;
 mod summary;
-mod words;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -14,28 +14,30 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::world::World;
 
-use super::event::{Answered, Asked, Event, Inside, Logged, Pair, Place};
+use super::event::{
+    Event, InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, RecordedResponse,
+};
 use super::log::Log;
 use super::offsets::Groups;
-use super::track::{DATA_PARTITIONS, Misfit, OffsetsAsked, Options, Said, Track};
+use super::track::{DATA_PARTITIONS, Mismatch, OffsetQuery, Options, Said, Track};
 use clients::Clients;
 pub use clients::Warning;
-pub use summary::{GivenUp, Refusal, Summary};
-use words::{answer_text, is_malformed, name, verdict_of};
+use stateless::{answer_text, is_malformed, name, verdict_of};
+pub use summary::{Abandoned, Rejection, Summary};
 
 /// Validates the events of one recording against the model.
 #[derive(Debug)]
 pub struct Validator {
     world: World,
-    shown: Vec<Inside>,
+    shown: Vec<InternalEventKind>,
     ids: HashMap<String, Track>,
     lost: HashSet<String>,
     owners: HashMap<i64, String>,
     writers: HashMap<String, BTreeSet<String>>,
-    logs: HashMap<Place, Log>,
+    logs: HashMap<PartitionId, Log>,
     groups: Groups,
     open: HashMap<u64, Open>,
-    given_up: Vec<GivenUp>,
+    given_up: Vec<Abandoned>,
     clients: Clients,
     begun: u64,
     summary: Summary,
@@ -45,20 +47,20 @@ pub struct Validator {
 /// A request that awaits its response.
 #[derive(Debug)]
 struct Open {
-    asked: Asked,
+    asked: RecordedRequest,
     /// The request for each transactional ID, with its key in a batched response.
     messages: Vec<Part>,
     /// For a Fetch: each partition's last stable offset as previously returned.
     floors: Vec<i64>,
     /// For an OffsetFetch: the queries to the transactional IDs, by group.
-    offsets: Vec<(String, String, OffsetsAsked)>,
+    offsets: Vec<(String, String, OffsetQuery)>,
 }
 
 #[derive(Debug)]
 struct Part {
     id: String,
     /// Its owner and partition in the response.
-    of: Option<(String, Place)>,
+    of: Option<(String, PartitionId)>,
     message: Message,
 }
 
@@ -114,7 +116,7 @@ impl Validator {
 
     /// The IDs whose validation was abandoned, in order.
     #[must_use]
-    pub fn given_up(&self) -> &[GivenUp] {
+    pub fn given_up(&self) -> &[Abandoned] {
         &self.given_up
     }
 
@@ -127,8 +129,8 @@ impl Validator {
     /// Takes the next event.
     ///
     /// # Errors
-    /// [`Refusal`] if no model state allows the event.
-    pub fn event(&mut self, event: &Event) -> Result<(), Refusal> {
+    /// [`Rejection`] if no model state allows the event.
+    pub fn event(&mut self, event: &Event) -> Result<(), Rejection> {
         self.summary.events += 1;
         let taken = match event {
             Event::Asked { exchange, request } => {
@@ -159,7 +161,7 @@ impl Validator {
             Event::Logged { id, record } => self.logged(id, record.as_ref()),
             Event::Appended { at, batch } => self.appended(at, batch),
         };
-        taken.map_err(|why| Refusal {
+        taken.map_err(|why| Rejection {
             event: self.summary.events,
             why,
         })
@@ -167,7 +169,7 @@ impl Validator {
 
     /// The track of an ID. If the broker started empty, an unseen ID is new.
     fn track(&mut self, id: &str) -> Option<&mut Track> {
-        let fresh = self.shows(Inside::TransactionLog) && !self.lost.contains(id);
+        let fresh = self.shows(InternalEventKind::TransactionLog) && !self.lost.contains(id);
         if fresh && !self.ids.contains_key(id) {
             let track = Track::fresh(&self.world, &self.shown, self.options);
             self.ids.insert(id.to_owned(), track);
@@ -175,11 +177,11 @@ impl Validator {
         self.ids.get_mut(id)
     }
 
-    fn shows(&self, inside: Inside) -> bool {
+    fn shows(&self, inside: InternalEventKind) -> bool {
         self.shown.contains(&inside)
     }
 
-    fn asked(&mut self, exchange: u64, request: &Asked) {
+    fn asked(&mut self, exchange: u64, request: &RecordedRequest) {
         let mut open = Open {
             asked: request.clone(),
             messages: Vec::new(),
@@ -187,13 +189,13 @@ impl Validator {
             offsets: Vec::new(),
         };
         match request {
-            Asked::InitProducerId { .. }
-            | Asked::AddPartitions { .. }
-            | Asked::AddOffsets { .. }
-            | Asked::EndTxn { .. }
-            | Asked::Produce { .. }
-            | Asked::TxnOffsetCommit { .. } => self.asked_of_an_id(request, &mut open),
-            Asked::BrokerAdditions { transactions } => {
+            RecordedRequest::InitProducerId { .. }
+            | RecordedRequest::AddPartitions { .. }
+            | RecordedRequest::AddOffsets { .. }
+            | RecordedRequest::EndTxn { .. }
+            | RecordedRequest::Produce { .. }
+            | RecordedRequest::TxnOffsetCommit { .. } => self.asked_of_an_id(request, &mut open),
+            RecordedRequest::BrokerAdditions { transactions } => {
                 for asked in transactions {
                     let messages = self.track(&asked.id).map(|it| it.ask_additions(asked));
                     let parts = messages.into_iter().flatten().zip(&asked.partitions);
@@ -204,15 +206,17 @@ impl Validator {
                     }));
                 }
             }
-            Asked::WriteTxnMarkers { markers } => self.asked_markers(markers, &mut open),
-            Asked::Fetch { partitions, .. } => {
+            RecordedRequest::WriteTxnMarkers { markers } => self.asked_markers(markers, &mut open),
+            RecordedRequest::Fetch { partitions, .. } => {
                 let floors = partitions.iter();
                 open.floors = floors
                     .map(|(place, _)| self.logs.get(place).map_or(-1, Log::stable_floor))
                     .collect();
             }
-            Asked::OffsetCommit { group, offsets } => self.groups.commit(group, None, offsets),
-            Asked::OffsetFetch {
+            RecordedRequest::OffsetCommit { group, offsets } => {
+                self.groups.commit(group, None, offsets)
+            }
+            RecordedRequest::OffsetFetch {
                 require_stable,
                 groups,
             } => {
@@ -220,18 +224,20 @@ impl Validator {
                     self.asked_offsets(groups, &mut open);
                 }
             }
-            Asked::ForgetOffsets { groups } => groups.iter().for_each(|it| self.groups.forget(it)),
-            Asked::ConsumerGroup { .. } => self.summary.consumer_groups += 1,
-            Asked::DeleteTopics { .. } => {}
+            RecordedRequest::ForgetOffsets { groups } => {
+                groups.iter().for_each(|it| self.groups.forget(it))
+            }
+            RecordedRequest::ConsumerGroup { .. } => self.summary.consumer_groups += 1,
+            RecordedRequest::DeleteTopics { .. } => {}
         }
         self.open.insert(exchange, open);
     }
 
-    fn asked_of_an_id(&mut self, request: &Asked, open: &mut Open) {
+    fn asked_of_an_id(&mut self, request: &RecordedRequest, open: &mut Open) {
         let Some(id) = self.id_of(request).filter(|_| !is_malformed(request)) else {
             return;
         };
-        if let Asked::TxnOffsetCommit { group, offsets, .. } = request {
+        if let RecordedRequest::TxnOffsetCommit { group, offsets, .. } = request {
             self.groups.commit(group, Some(&id), offsets);
         }
         let messages = self.track(&id).map(|it| it.ask(request));
@@ -241,9 +247,9 @@ impl Validator {
             message,
         });
         open.messages.extend(parts);
-        let places: Vec<&Place> = match request {
-            Asked::Produce { batches, .. } => batches.iter().map(|it| &it.at).collect(),
-            Asked::AddPartitions { partitions, .. } => partitions.iter().collect(),
+        let places: Vec<&PartitionId> = match request {
+            RecordedRequest::Produce { batches, .. } => batches.iter().map(|it| &it.at).collect(),
+            RecordedRequest::AddPartitions { partitions, .. } => partitions.iter().collect(),
             _ => Vec::new(),
         };
         for place in places {
@@ -253,11 +259,11 @@ impl Validator {
     }
 
     /// The request's transactional ID, or for a batch without one, the owner of its producer ID.
-    fn id_of(&self, asked: &Asked) -> Option<String> {
+    fn id_of(&self, asked: &RecordedRequest) -> Option<String> {
         match asked {
-            Asked::InitProducerId { id, .. } => id.clone(),
-            Asked::Produce { id: Some(id), .. } => Some(id.clone()),
-            Asked::Produce {
+            RecordedRequest::InitProducerId { id, .. } => id.clone(),
+            RecordedRequest::Produce { id: Some(id), .. } => Some(id.clone()),
+            RecordedRequest::Produce {
                 id: None, batches, ..
             } => {
                 let owner = batches
@@ -265,25 +271,25 @@ impl Validator {
                     .find_map(|it| self.owners.get(&it.producer.0));
                 owner.filter(|it| self.ids.contains_key(*it)).cloned()
             }
-            Asked::AddPartitions { id, .. }
-            | Asked::AddOffsets { id, .. }
-            | Asked::EndTxn { id, .. }
-            | Asked::TxnOffsetCommit { id, .. } => Some(id.clone()),
-            Asked::Fetch { .. }
-            | Asked::BrokerAdditions { .. }
-            | Asked::OffsetCommit { .. }
-            | Asked::OffsetFetch { .. }
-            | Asked::ForgetOffsets { .. }
-            | Asked::ConsumerGroup { .. }
-            | Asked::WriteTxnMarkers { .. }
-            | Asked::DeleteTopics { .. } => None,
+            RecordedRequest::AddPartitions { id, .. }
+            | RecordedRequest::AddOffsets { id, .. }
+            | RecordedRequest::EndTxn { id, .. }
+            | RecordedRequest::TxnOffsetCommit { id, .. } => Some(id.clone()),
+            RecordedRequest::Fetch { .. }
+            | RecordedRequest::BrokerAdditions { .. }
+            | RecordedRequest::OffsetCommit { .. }
+            | RecordedRequest::OffsetFetch { .. }
+            | RecordedRequest::ForgetOffsets { .. }
+            | RecordedRequest::ConsumerGroup { .. }
+            | RecordedRequest::WriteTxnMarkers { .. }
+            | RecordedRequest::DeleteTopics { .. } => None,
         }
     }
 
     fn unanswered(&mut self, open: &Open) {
         for part in &open.messages {
             let track = self.ids.get_mut(&part.id);
-            if let Some(Err(Misfit::GivenUp(why))) = track.map(|it| it.forget(&part.message)) {
+            if let Some(Err(Mismatch::Abandoned(why))) = track.map(|it| it.forget(&part.message)) {
                 self.give_up(&part.id, why);
             }
         }
@@ -294,11 +300,11 @@ impl Validator {
         }
     }
 
-    fn answered(&mut self, open: &Open, answer: &Answered) -> Result<(), String> {
+    fn answered(&mut self, open: &Open, answer: &RecordedResponse) -> Result<(), String> {
         match (&open.asked, answer) {
             (
-                Asked::InitProducerId { id, two_phase, .. },
-                Answered::Identity {
+                RecordedRequest::InitProducerId { id, two_phase, .. },
+                RecordedResponse::Identity {
                     error,
                     producer,
                     ongoing,
@@ -312,8 +318,8 @@ impl Validator {
                 self.identity(open, id.as_deref(), *two_phase, said)
             }
             (
-                Asked::EndTxn { id, version, .. },
-                Answered::Identity {
+                RecordedRequest::EndTxn { id, version, .. },
+                RecordedResponse::Identity {
                     error, producer, ..
                 },
             ) => {
@@ -325,44 +331,45 @@ impl Validator {
                 self.judge(open, |_, _| said)
             }
             (
-                Asked::AddPartitions { .. }
-                | Asked::AddOffsets { .. }
-                | Asked::TxnOffsetCommit { .. },
-                Answered::Plain { error },
+                RecordedRequest::AddPartitions { .. }
+                | RecordedRequest::AddOffsets { .. }
+                | RecordedRequest::TxnOffsetCommit { .. },
+                RecordedResponse::Plain { error },
             ) => self.judge(open, |_, _| Said::error(*error)),
             (
-                Asked::BrokerAdditions { .. } | Asked::WriteTxnMarkers { .. },
-                Answered::Each { verdicts },
+                RecordedRequest::BrokerAdditions { .. } | RecordedRequest::WriteTxnMarkers { .. },
+                RecordedResponse::Each { verdicts },
             ) => self.judge(open, |_, part| Said::error(verdict_of(verdicts, part))),
-            (Asked::Produce { batches, .. }, Answered::Produce { written }) => {
+            (RecordedRequest::Produce { batches, .. }, RecordedResponse::Produce { written }) => {
                 self.produced(open, batches, written)
             }
             (
-                Asked::Fetch {
+                RecordedRequest::Fetch {
                     committed,
                     partitions,
                 },
-                Answered::Fetch {
+                RecordedResponse::Fetch {
                     partitions: fetched,
                 },
             ) => self.fetched(*committed, partitions, &open.floors, fetched),
             (
-                Asked::OffsetFetch {
+                RecordedRequest::OffsetFetch {
                     require_stable,
                     groups,
                 },
-                Answered::Offsets { groups: answers },
+                RecordedResponse::Offsets { groups: answers },
             ) => self.offsets_given(open, *require_stable, groups, answers),
-            (Asked::DeleteTopics { topics }, Answered::Plain { error }) => {
+            (RecordedRequest::DeleteTopics { topics }, RecordedResponse::Plain { error }) => {
                 if *error == 0 {
                     topics.iter().for_each(|it| self.deleted(it));
                 }
                 Ok(())
             }
-            (Asked::OffsetCommit { .. }, Answered::Each { .. })
-            | (Asked::ForgetOffsets { .. } | Asked::ConsumerGroup { .. }, Answered::Plain { .. }) => {
-                Ok(())
-            }
+            (RecordedRequest::OffsetCommit { .. }, RecordedResponse::Each { .. })
+            | (
+                RecordedRequest::ForgetOffsets { .. } | RecordedRequest::ConsumerGroup { .. },
+                RecordedResponse::Plain { .. },
+            ) => Ok(()),
             (asked, _) => Err(format!("the response does not match the request {asked:?}")),
         }
     }

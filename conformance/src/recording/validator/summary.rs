@@ -6,24 +6,24 @@ use serde::Serialize;
 
 /// The first event that the model does not allow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Refusal {
+pub struct Rejection {
     /// Which event, from 1.
     pub event: u64,
     /// The reason.
     pub why: String,
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for Rejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "event {}: {}", self.event, self.why)
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for Rejection {}
 
 /// An ID that is not validated from some event until its next InitProducerId.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct GivenUp {
+pub struct Abandoned {
     /// The transactional ID.
     pub id: String,
     /// The first event that was not checked, from 1.

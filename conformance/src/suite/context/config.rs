@@ -7,7 +7,7 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_wire::{Endpoint, VersionRange};
 
-use crate::suite::judge::Judge;
+use crate::suite::managed_broker::ManagedBroker;
 
 /// What every case of a run has in common.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ pub struct RunConfig {
     /// The model's rules.
     pub rules: Rules,
     /// Process control, if the suite started the broker.
-    pub judge: Option<Judge>,
+    pub judge: Option<ManagedBroker>,
 }
 
 impl RunConfig {

@@ -4,14 +4,14 @@ use fencepost_wire::Router;
 
 use super::outcome::{Outcome, Stop};
 use crate::oracle::{Held, Oracle};
-use crate::suite::judge::{Configuration, Judge};
 use crate::suite::loopback::Order;
+use crate::suite::managed_broker::{Configuration, ManagedBroker};
 
 /// Controls a broker that the suite started, and remembers what [`Self::heal`] must undo.
 #[derive(Debug)]
 pub struct Faults {
     /// `None` for an external broker.
-    broker: Option<Judge>,
+    broker: Option<ManagedBroker>,
     is_second_broker_paused: bool,
     is_coordinator_unloaded: bool,
     are_markers_blocked: bool,
@@ -21,7 +21,7 @@ pub struct Faults {
 }
 
 impl Faults {
-    pub(super) const fn new(broker: Option<Judge>) -> Self {
+    pub(super) const fn new(broker: Option<ManagedBroker>) -> Self {
         Self {
             broker,
             is_second_broker_paused: false,
@@ -34,16 +34,18 @@ impl Faults {
 
     /// The topology, if the suite started the broker.
     pub fn configuration(&self) -> Option<Configuration> {
-        self.broker.as_ref().map(Judge::configuration)
+        self.broker.as_ref().map(ManagedBroker::configuration)
     }
 
     /// Whether the broker runs in this process, and so accepts every command.
     pub fn is_in_process(&self) -> bool {
-        self.broker.as_ref().is_some_and(Judge::takes_orders)
+        self.broker
+            .as_ref()
+            .is_some_and(ManagedBroker::takes_orders)
     }
 
     /// The broker. Skips the case unless it has this topology.
-    pub fn require(&self, configuration: Configuration) -> Result<Judge, Stop> {
+    pub fn require(&self, configuration: Configuration) -> Result<ManagedBroker, Stop> {
         match &self.broker {
             Some(broker) if broker.configuration() == configuration => Ok(broker.clone()),
             Some(_) | None => Err(Stop::Skip(format!(

@@ -5,7 +5,7 @@ use fencepost_spec::types::{Identity, ProducerId};
 use fencepost_wire::Producer;
 
 use super::transcript::Exchange;
-use crate::oracle::{Allowed, ModelAnswer, Oracle};
+use crate::oracle::{Allowed, ModelResponse, Oracle};
 
 /// A pair on the wire: (P,1), or the number where no letter stands for it yet.
 pub fn producer_text(oracle: &Oracle, producer: Producer) -> String {
@@ -60,7 +60,7 @@ pub fn pair(identity: Identity) -> String {
     )
 }
 
-fn answer_text(answer: &ModelAnswer, seen: &impl Fn(ModelError) -> ModelError) -> String {
+fn answer_text(answer: &ModelResponse, seen: &impl Fn(ModelError) -> ModelError) -> String {
     let mut text = seen(answer.error).name().to_owned();
     if let Some(identity) = answer.identity {
         text.push(' ');

@@ -4,7 +4,7 @@ use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_wire::{ErrorCode, Producer};
 
 use super::format::producer_text;
-use crate::oracle::{ModelAnswer, Oracle};
+use crate::oracle::{ModelResponse, Oracle};
 
 /// A response, with the wire's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ impl Observed {
     pub(super) fn matches(
         &self,
         oracle: &Oracle,
-        answer: &ModelAnswer,
+        answer: &ModelResponse,
         to_wire: &impl Fn(ModelError) -> ModelError,
     ) -> bool {
         let identity = match answer.identity {

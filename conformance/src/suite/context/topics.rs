@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_wire::{HeldTopics, Router, TopicPartition};
+use fencepost_wire::{AssignedPartitions, Router, TopicPartition};
 use uuid::Uuid;
 
 use super::outcome::Stop;
@@ -71,7 +71,7 @@ impl Topics {
     pub fn format_assignment(
         &mut self,
         router: &mut Router,
-        held: &HeldTopics,
+        held: &AssignedPartitions,
     ) -> Result<String, Stop> {
         let mut words = Vec::new();
         for (id, partitions) in held {

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use crate::suite::result::{CaseResult, Report, Verdict};
-use crate::suite::silence::GIVEN_UP;
+use crate::suite::watchdog::GIVEN_UP;
 
 impl CaseResult {
     /// One line: verdict, ID, name, and why.

@@ -7,8 +7,8 @@ use fencepost_wire::{CoordinatorKey, timed_out};
 use super::setup;
 use crate::oracle::{Elapsed, Held};
 use crate::suite::context::{Outcome, Stop, TRANSIENT, TestContext};
-use crate::suite::judge::Configuration;
 use crate::suite::loopback::Order;
+use crate::suite::managed_broker::Configuration;
 
 /// Why the broker reloaded its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,9 @@ use std::time::{Duration, Instant};
 
 use super::broker;
 use crate::suite::context::{Outcome, RETRY_DELAY, Stop, TRANSIENT, TestContext};
-use fencepost_wire::{ConsumerBeat, CoordinatorKey, ErrorCode, GroupMember, HeldTopics, timed_out};
+use fencepost_wire::{
+    AssignedPartitions, ConsumerHeartbeat, CoordinatorKey, ErrorCode, GroupMember, timed_out,
+};
 
 const KIP: &str = "KIP-848";
 /// The timeout for convergence. Kafka computes at most one assignment per second.
@@ -19,7 +21,7 @@ pub struct Consumer {
     pub id: String,
     /// Its epoch.
     pub epoch: i32,
-    held: HeldTopics,
+    held: AssignedPartitions,
 }
 
 /// The owned partitions in a heartbeat.
@@ -122,7 +124,7 @@ pub fn new_member(s: &TestContext, name: &'static str) -> Consumer {
         instance_id: None,
         id: format!("{}-{name}", s.group.id()),
         epoch: 0,
-        held: HeldTopics::new(),
+        held: AssignedPartitions::new(),
     }
 }
 
@@ -189,7 +191,7 @@ fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Re
     let name = |it: &&str| format!("{}{it}", s.topics.name());
     let owned = match beat.owned {
         Owned::Unsaid => None,
-        Owned::Nothing => Some(HeldTopics::new()),
+        Owned::Nothing => Some(AssignedPartitions::new()),
         Owned::Told => Some(of.held.clone()),
         Owned::Only(partitions) => {
             let topic = s.topics.name().to_owned();
@@ -198,7 +200,7 @@ fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Re
             Some(ids.map(|(id, _)| (id, partitions.to_vec())).collect())
         }
     };
-    let request = ConsumerBeat {
+    let request = ConsumerHeartbeat {
         group_id: group.clone(),
         member_id: beat.member_id.map_or(of.id.clone(), str::to_owned),
         epoch: beat.epoch.unwrap_or(of.epoch),
@@ -316,7 +318,7 @@ fn await_topics(s: &mut TestContext) -> Outcome {
     }
     // Java has the same hash for "up" and "vQ".
     let group_id = s.group.id().replace("-group", "-grovQ");
-    let joins = ConsumerBeat {
+    let joins = ConsumerHeartbeat {
         member_id: "scout".to_owned(),
         epoch: 0,
         instance_id: None,
@@ -324,11 +326,11 @@ fn await_topics(s: &mut TestContext) -> Outcome {
         rebalance_timeout_ms: 60_000,
         topic_regex: None,
         assignor: None,
-        owned: Some(HeldTopics::new()),
+        owned: Some(AssignedPartitions::new()),
         topics: Some(topics),
         group_id,
     };
-    let leaves = ConsumerBeat {
+    let leaves = ConsumerHeartbeat {
         epoch: -1,
         ..joins.clone()
     };

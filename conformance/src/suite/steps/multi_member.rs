@@ -2,7 +2,7 @@
 
 use crate::suite::context::{Outcome, Stop, TestContext};
 use bytes::Bytes;
-use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, Router, Terms, timed_out};
+use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, JoinParameters, Router, timed_out};
 
 const CLASSIC: &str = "the classic group protocol";
 /// The time allowed for a request to reach a broker that does not report its pending requests.
@@ -12,7 +12,7 @@ const ARRIVED: std::time::Duration = std::time::Duration::from_millis(300);
 #[derive(Debug)]
 pub struct ClassicMember {
     name: &'static str,
-    terms: Terms,
+    terms: JoinParameters,
     router: Router,
     /// Its current member ID and generation.
     pub member: GroupMember,
@@ -20,13 +20,13 @@ pub struct ClassicMember {
 
 impl ClassicMember {
     /// Changes its JoinGroup parameters.
-    pub fn change(&mut self, terms: Terms) {
+    pub fn change(&mut self, terms: JoinParameters) {
         self.terms = terms;
     }
 }
 
 /// A client that has not joined yet.
-pub fn new_member(s: &mut TestContext, name: &'static str, terms: Terms) -> ClassicMember {
+pub fn new_member(s: &mut TestContext, name: &'static str, terms: JoinParameters) -> ClassicMember {
     ClassicMember {
         name,
         router: s.router.fork(s.router.timeout()),
@@ -204,7 +204,7 @@ fn send_assignments(
 fn join_group(
     s: &mut TestContext,
     client: &mut ClassicMember,
-) -> Result<fencepost_wire::GenerationAnswer, Stop> {
+) -> Result<fencepost_wire::JoinGroupDetails, Stop> {
     send_join(s, client)?;
     let group = s.group.id();
     let wire = client.router.coordinator(CoordinatorKey::Group(&group))?;

@@ -9,7 +9,7 @@ use fencepost_wire::{
 
 use super::{coordinator, partition};
 use crate::suite::context::{Outcome, Stop, TestContext};
-use crate::suite::judge::Configuration;
+use crate::suite::managed_broker::Configuration;
 
 /// API key.
 pub(super) const DESCRIBE_TRANSACTIONS: i16 = 65;

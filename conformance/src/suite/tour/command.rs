@@ -9,7 +9,7 @@ use fencepost_spec::types::{
 
 /// A request's producer and data partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
+pub struct Target {
     /// Producer ID and epoch.
     pub who: Identity,
     /// Data partition 0 or 1.
@@ -26,25 +26,25 @@ pub enum Command {
     /// InitProducerId with a timeout above what the broker allows.
     InitTooLong,
     /// AddPartitionsToTxn as clients send it.
-    Add(Place),
+    Add(Target),
     /// AddOffsetsToTxn.
     AddOffsets(Identity),
     /// AddPartitionsToTxn as brokers send it, verify only.
-    Verify(Place),
+    Verify(Target),
     /// AddPartitionsToTxn as brokers send it, adding.
-    AddByBroker(Place),
+    AddByBroker(Target),
     /// EndTxn: v4 or v5.
     End(TransactionVersion, TransactionResult, Identity),
     /// Produce of one transactional record, at a sequence: v11 or v12.
-    Produce(TransactionVersion, Place, i32),
+    Produce(TransactionVersion, Target, i32),
     /// Produce v11 of one record without the transactional flag.
-    ProducePlain(Place, i32),
+    ProducePlain(Target, i32),
     /// TxnOffsetCommit, in a generation or in none: v4 or v5.
     Stage(TransactionVersion, Identity, Option<u8>),
     /// OffsetFetch, require stable.
     FetchOffset,
     /// WriteTxnMarkers with a coordinator epoch: v1 or v2.
-    Marker(TransactionVersion, TransactionResult, Place, u8),
+    Marker(TransactionVersion, TransactionResult, Target, u8),
     /// A member joins the group.
     Join,
     /// A second member joins, and the rebalance waits for the first.
@@ -107,7 +107,7 @@ impl fmt::Display for Command {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "identity={} partition=p{}", self.who, self.partition)
     }
@@ -198,10 +198,10 @@ impl<'a> Words<'a> {
         ))
     }
 
-    fn place(&self) -> Option<Place> {
+    fn place(&self) -> Option<Target> {
         let who = self.identity("identity")?;
         let partition = self.field("partition")?.strip_prefix('p')?.parse().ok()?;
-        (partition < 2).then_some(Place { who, partition })
+        (partition < 2).then_some(Target { who, partition })
     }
 
     fn version(&self) -> Option<TransactionVersion> {
@@ -232,7 +232,7 @@ mod tests {
     #[test]
     fn steps_round_trip_and_malformed_ones_are_rejected() {
         let who = Identity::new(ProducerId(200), ProducerEpoch(3));
-        let at = Place { who, partition: 1 };
+        let at = Target { who, partition: 1 };
         let tv2 = TransactionVersion::Tv2;
         let commands = [
             Command::Init(None),

@@ -2,7 +2,7 @@
 
 use fencepost_spec::types::{TransactionResult, TransactionVersion};
 
-use super::command::{Command, Place};
+use super::command::{Command, Target};
 use crate::suite::context::{Outcome, SendMode, TestContext};
 use crate::suite::steps::{
     broker, coordinator, group,
@@ -22,16 +22,16 @@ pub fn drive(s: &mut TestContext, command: Command) -> Outcome {
         Command::Init(Some(expected)) => coordinator::init_expecting(s, expected).map(|_| ()),
         Command::InitIdempotent => coordinator::init_idempotent(s).map(|_| ()),
         Command::InitTooLong => coordinator::init_with_timeout(s, TOO_LONG),
-        Command::Add(at) => at_place(s, at, |s| coordinator::add(s, 3, at.who)),
+        Command::Add(at) => on_target(s, at, |s| coordinator::add(s, 3, at.who)),
         Command::AddOffsets(who) => coordinator::add_offsets(s, 3, who),
-        Command::Verify(at) => at_place(s, at, |s| coordinator::verify(s, 4, at.who)),
-        Command::AddByBroker(at) => at_place(s, at, |s| coordinator::add_by_broker(s, 4, at.who)),
+        Command::Verify(at) => on_target(s, at, |s| coordinator::verify(s, 4, at.who)),
+        Command::AddByBroker(at) => on_target(s, at, |s| coordinator::add_by_broker(s, 4, at.who)),
         Command::End(version, result, who) => coordinator::end(s, of(version, 4, 5), who, result),
-        Command::Produce(version, at, sequence) => at_place(s, at, |s| {
+        Command::Produce(version, at, sequence) => on_target(s, at, |s| {
             partition::produce(s, of(version, 11, 12), at.who, sequence)
         }),
         Command::ProducePlain(at, sequence) => {
-            at_place(s, at, |s| partition::produce_plain(s, 11, at.who, sequence))
+            on_target(s, at, |s| partition::produce_plain(s, 11, at.who, sequence))
         }
         Command::Stage(version, who, None) => {
             s.topics.select(0);
@@ -67,9 +67,9 @@ pub fn drive(s: &mut TestContext, command: Command) -> Outcome {
     }
 }
 
-fn at_place(
+fn on_target(
     s: &mut TestContext,
-    at: Place,
+    at: Target,
     step: impl FnOnce(&mut TestContext) -> Outcome,
 ) -> Outcome {
     s.topics.select(at.partition);
@@ -80,14 +80,14 @@ fn send_marker(
     s: &mut TestContext,
     version: TransactionVersion,
     result: TransactionResult,
-    at: Place,
+    at: Target,
     epoch: u8,
 ) -> Outcome {
     let form = match version {
         TransactionVersion::Tv1 => MarkerForm::V1,
         TransactionVersion::Tv2 => MarkerForm::V2,
     };
-    at_place(s, at, |s| partition::marker(s, form, at.who, result, epoch))?;
+    on_target(s, at, |s| partition::marker(s, form, at.who, result, epoch))?;
     if epoch == super::FAR {
         s.faults.set_markers_blocked(true);
     }

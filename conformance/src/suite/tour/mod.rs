@@ -10,13 +10,13 @@ mod command;
 mod drive;
 #[cfg(test)]
 mod generate;
+mod paths;
 mod undriven;
-mod ways;
 
-pub use command::{Command, Place};
+pub use command::{Command, Target};
 pub(super) use drive::drive;
+pub use paths::{cases, is_toured};
 pub use undriven::{UNDRIVEN, Undriven};
-pub use ways::{cases, is_toured};
 
 /// A path's cost: harmless, leaves state until a reload, or pauses a broker.
 fn trouble(way: &[Command]) -> u8 {

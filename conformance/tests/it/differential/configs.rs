@@ -23,7 +23,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Request, StrBytes};
 
-use crate::cluster::{Turn, started};
+use crate::cluster::{Permit, started};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const TOPIC: i8 = 2;
@@ -242,7 +242,7 @@ fn replace(connection: &mut Connection, topics: &[&str], changes: &[Change<'_>])
 
 #[test]
 fn topic_and_config_requests_get_kafkas_responses() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(kafka) = started(KafkaServer::start_as_released(&SETTINGS)) else {
         return;
     };

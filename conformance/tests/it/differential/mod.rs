@@ -45,7 +45,7 @@ fn compare(workloads: &[Workload], running_at: &str, is_secured: bool) {
     if !workloads.iter().any(is_selected) {
         return;
     }
-    let _turn = cluster::Turn::wait();
+    let _permit = cluster::Permit::wait();
     let Some(mut kafka) = cluster::started(Kafka::start(env::var(running_at).ok(), is_secured))
     else {
         return;

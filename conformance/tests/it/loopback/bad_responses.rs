@@ -60,11 +60,11 @@ fn a_truncated_response_is_reported_with_its_request() {
 }
 
 /// Every other response arrives well within this time.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[test]
 fn a_missing_response_is_reported_with_its_request() {
-    let report = judged(|key, _| key != END_TXN, &["end/04"], PATIENCE);
+    let report = judged(|key, _| key != END_TXN, &["end/04"], TIMEOUT);
     let case = &report.cases[0];
     assert_eq!(case.verdict, Verdict::Inconclusive);
     ends_with(case, "EndTxn v4 commit (X,2)", "no response within 5 s");
@@ -75,7 +75,7 @@ fn a_missing_response_is_reported_with_its_request() {
 /// The report names the failed routing request, and the run does not time out in every remaining case.
 #[test]
 fn a_run_on_an_unresponsive_broker_is_abandoned() {
-    let report = judged(|key, _| key != FIND_COORDINATOR, &["end"], PATIENCE);
+    let report = judged(|key, _| key != FIND_COORDINATOR, &["end"], TIMEOUT);
     let (asked, rest) = report.cases.split_at(3);
     for case in asked {
         assert_eq!(case.verdict, Verdict::Inconclusive, "{}", case.line());

@@ -6,7 +6,9 @@ use fencepost::coordinator::{Effect, LogRecord};
 use fencepost::records::transaction_log::{TransactionLogValue, TransactionLogValueVersion};
 use fencepost::types::ProducerEpoch;
 use fencepost::types::TransactionVersion::{self, V2};
-use fencepost_conformance::recording::{Asked, Event, Proxy, Refusal, Summary, Validator};
+use fencepost_conformance::recording::{
+    Event, Proxy, RecordedRequest, Rejection, Summary, Validator,
+};
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Tamper};
 use fencepost_conformance::suite::{Level, Options, Verdict, run};
 use fencepost_spec::rules::Rules;
@@ -34,7 +36,7 @@ fn logged(
     tape.events()
 }
 
-fn validated(level: TransactionVersion, events: &[Event]) -> Result<Summary, Refusal> {
+fn validated(level: TransactionVersion, events: &[Event]) -> Result<Summary, Rejection> {
     let level = match level {
         TransactionVersion::V2 => spec::TransactionVersion::Tv2,
         TransactionVersion::V0 | TransactionVersion::V1 => spec::TransactionVersion::Tv1,
@@ -47,7 +49,7 @@ fn validated(level: TransactionVersion, events: &[Event]) -> Result<Summary, Ref
 }
 
 /// The rejection, with the preceding events.
-fn told(events: &[Event], refusal: &Refusal) -> String {
+fn told(events: &[Event], refusal: &Rejection) -> String {
     let before = events.iter().take(refusal.event as usize);
     let story: Vec<String> = before.map(|it| format!("{it:?}")).collect();
     let tail = &story[story.len().saturating_sub(30)..];
@@ -82,11 +84,13 @@ fn the_proxy_recording_of_every_case_validates() {
         let report = run(proxy.address(), &at(cases), |_| {}).expect("a broker");
         assert_eq!(report.failed, 0, "{cases:?}: {}", report.summary());
         let events = tape.events();
-        offsets += count(&events, |it| matches!(it, Asked::OffsetFetch { .. }));
+        offsets += count(&events, |it| {
+            matches!(it, RecordedRequest::OffsetFetch { .. })
+        });
         two_phase += count(&events, |it| {
             matches!(
                 it,
-                Asked::InitProducerId {
+                RecordedRequest::InitProducerId {
                     two_phase: true,
                     ..
                 }
@@ -100,7 +104,7 @@ fn the_proxy_recording_of_every_case_validates() {
     assert!(offsets > 10 && two_phase > 2, "{offsets}, {two_phase}");
 }
 
-fn count(events: &[Event], is: fn(&Asked) -> bool) -> usize {
+fn count(events: &[Event], is: fn(&RecordedRequest) -> bool) -> usize {
     let asked = events.iter().filter(|event| match event {
         Event::Asked { request, .. } => is(request),
         _ => false,

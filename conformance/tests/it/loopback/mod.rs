@@ -14,7 +14,7 @@ use crate::report::settled;
 use fencepost::types::TransactionVersion;
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Order, Tamper};
 use fencepost_conformance::suite::{
-    Level, MUTATION, Options, OwnRun, Report, Verdict, ask_our_own, probed, run,
+    InProcessRun, Level, MUTATION, Options, Report, Verdict, probed, run, run_in_process,
 };
 
 fn broker(level: TransactionVersion) -> Loopback {
@@ -113,12 +113,12 @@ fn concurrent_runs_do_not_affect_a_shared_broker() {
 /// The KIP-848 cases, which also run against Apache Kafka.
 #[test]
 fn consumer_groups() {
-    let asked = OwnRun {
+    let asked = InProcessRun {
         globs: &["consumer/*"],
         ours: true,
         ..MUTATION[0].clone()
     };
-    let report = settled(ask_our_own(&asked, Tamper::NONE).expect("a free port"));
+    let report = settled(run_in_process(&asked, Tamper::NONE).expect("a free port"));
     assert_eq!(report.skipped, 0, "{}", report.summary());
     assert!(report.passed > 20, "{}", report.summary());
 }

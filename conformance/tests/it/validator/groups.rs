@@ -1,6 +1,8 @@
 //! OffsetFetch returns a transactional offset only after its commit, and never after an abort.
 
-use fencepost_conformance::recording::{Answered, Asked, Event, OffsetsOf, Pair, Place};
+use fencepost_conformance::recording::{
+    Event, OffsetsOf, Pair, PartitionId, RecordedRequest, RecordedResponse,
+};
 
 use super::{Recording, judged, place};
 
@@ -10,29 +12,29 @@ const GROUP: &str = "group";
 
 impl Recording {
     fn stage(&mut self, id: &str, producer: Pair, offset: i64) {
-        let request = Asked::TxnOffsetCommit {
+        let request = RecordedRequest::TxnOffsetCommit {
             version: 5,
             id: id.to_owned(),
             producer,
             group: GROUP.to_owned(),
             offsets: vec![(place(0), offset)],
         };
-        self.exchange(request, Answered::Plain { error: 0 });
+        self.exchange(request, RecordedResponse::Plain { error: 0 });
     }
 
     fn commit_plainly(&mut self, offset: i64) {
-        let request = Asked::OffsetCommit {
+        let request = RecordedRequest::OffsetCommit {
             group: GROUP.to_owned(),
             offsets: vec![(place(0), offset)],
         };
         let verdicts = Vec::new();
-        self.exchange(request, Answered::Each { verdicts });
+        self.exchange(request, RecordedResponse::Each { verdicts });
     }
 
     /// Records an OffsetFetch exchange, and returns the number of its response event.
     fn offset(&mut self, require_stable: bool, offset: i64, error: i16) -> usize {
         let groups = vec![(GROUP.to_owned(), Some(vec![place(0)]))];
-        let request = Asked::OffsetFetch {
+        let request = RecordedRequest::OffsetFetch {
             require_stable,
             groups,
         };
@@ -42,14 +44,14 @@ impl Recording {
             offsets: vec![(place(0), offset, error)],
         };
         let groups = vec![answer];
-        self.exchange(request, Answered::Offsets { groups })
+        self.exchange(request, RecordedResponse::Offsets { groups })
     }
 }
 
 /// A commit of 7, then an abort of 9.
 fn honest() -> Recording {
     let mut run = Recording::default();
-    let none: &[&Place] = &[];
+    let none: &[&PartitionId] = &[];
     run.offset(true, -1, 0);
     let mut producer = run.init("a");
     run.stage("a", producer, 7);
@@ -155,7 +157,10 @@ fn offset_commits_from_several_clients_validate() {
 fn kip_848_requests_are_counted() {
     let mut run = honest();
     let group = GROUP.to_owned();
-    run.exchange(Asked::ConsumerGroup { group }, Answered::Plain { error: 0 });
+    run.exchange(
+        RecordedRequest::ConsumerGroup { group },
+        RecordedResponse::Plain { error: 0 },
+    );
     let validator = judged(&run.events).unwrap_or_else(|refusal| panic!("{refusal}"));
     assert_eq!(validator.summary().consumer_groups, 1);
 }
@@ -164,7 +169,7 @@ fn kip_848_requests_are_counted() {
 #[test]
 fn an_operators_marker_abandons_validation_of_its_id() {
     let mut run = honest();
-    let markers = vec![fencepost_conformance::recording::MarkerAsked {
+    let markers = vec![fencepost_conformance::recording::RecordedMarker {
         producer: (1_001, 2),
         commit: false,
         coordinator_epoch: 0,
@@ -173,8 +178,8 @@ fn an_operators_marker_abandons_validation_of_its_id() {
     }];
     let verdicts = Vec::new();
     run.exchange(
-        Asked::WriteTxnMarkers { markers },
-        Answered::Each { verdicts },
+        RecordedRequest::WriteTxnMarkers { markers },
+        RecordedResponse::Each { verdicts },
     );
     let validator = judged(&run.events).unwrap_or_else(|refusal| panic!("{refusal}"));
     assert_eq!(validator.summary().given_up, 1);

@@ -5,7 +5,8 @@ mod groups;
 mod prepared;
 
 use fencepost_conformance::recording::{
-    Answered, Asked, Event, Fetched, Pair, Place, Refusal, Sent, Stored, Validator, Written,
+    Event, Fetched, Pair, PartitionId, RecordedRequest, RecordedResponse, Rejection, Sent, Stored,
+    Validator, Written,
 };
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion;
@@ -16,12 +17,12 @@ use std::time::Instant;
 #[derive(Default)]
 struct Recording {
     events: Vec<Event>,
-    logs: BTreeMap<Place, Vec<Stored>>,
+    logs: BTreeMap<PartitionId, Vec<Stored>>,
     next_producer_id: i64,
 }
 
 impl Recording {
-    fn exchange(&mut self, request: Asked, answer: Answered) -> usize {
+    fn exchange(&mut self, request: RecordedRequest, answer: RecordedResponse) -> usize {
         let exchange = self.events.len() as u64;
         self.events.push(Event::Asked { exchange, request });
         self.events.push(Event::Answered { exchange, answer });
@@ -31,7 +32,7 @@ impl Recording {
     fn init(&mut self, id: &str) -> Pair {
         self.next_producer_id += 1;
         let producer = (1_000 + self.next_producer_id, 0);
-        let request = Asked::InitProducerId {
+        let request = RecordedRequest::InitProducerId {
             id: Some(id.to_owned()),
             expected: None,
             two_phase: false,
@@ -41,7 +42,7 @@ impl Recording {
         producer
     }
 
-    fn produce(&mut self, id: &str, producer: Pair, at: &Place, sequence: i32) {
+    fn produce(&mut self, id: &str, producer: Pair, at: &PartitionId, sequence: i32) {
         let log = self.logs.entry(at.clone()).or_default();
         let offset = log.last().map_or(0, |it| it.last + 1);
         log.push(Stored {
@@ -59,7 +60,7 @@ impl Recording {
             count: 2,
             transactional: true,
         };
-        let request = Asked::Produce {
+        let request = RecordedRequest::Produce {
             version: 12,
             id: Some(id.to_owned()),
             batches: vec![sent],
@@ -69,12 +70,12 @@ impl Recording {
             error: 0,
             offset,
         }];
-        self.exchange(request, Answered::Produce { written });
+        self.exchange(request, RecordedResponse::Produce { written });
     }
 
-    fn end(&mut self, id: &str, producer: Pair, commit: bool, places: &[&Place]) -> Pair {
+    fn end(&mut self, id: &str, producer: Pair, commit: bool, places: &[&PartitionId]) -> Pair {
         let next = (producer.0, producer.1 + 1);
-        let request = Asked::EndTxn {
+        let request = RecordedRequest::EndTxn {
             version: 5,
             id: id.to_owned(),
             producer,
@@ -97,7 +98,7 @@ impl Recording {
     }
 
     /// A read_committed Fetch from `from` to the last stable offset.
-    fn fetch(&mut self, at: &Place, from: i64) -> i64 {
+    fn fetch(&mut self, at: &PartitionId, from: i64) -> i64 {
         let log = self.logs.entry(at.clone()).or_default().clone();
         let end = log.last().map_or(0, |it| it.last + 1);
         let mut open: BTreeMap<i64, i64> = BTreeMap::new();
@@ -128,11 +129,11 @@ impl Recording {
             aborted,
             batches,
         };
-        let request = Asked::Fetch {
+        let request = RecordedRequest::Fetch {
             committed: true,
             partitions: vec![(at.clone(), from)],
         };
-        let answer = Answered::Fetch {
+        let answer = RecordedResponse::Fetch {
             partitions: vec![fetched],
         };
         self.exchange(request, answer);
@@ -140,15 +141,15 @@ impl Recording {
     }
 }
 
-fn identity(error: i16, producer: Pair) -> Answered {
-    Answered::Identity {
+fn identity(error: i16, producer: Pair) -> RecordedResponse {
+    RecordedResponse::Identity {
         error,
         producer,
         ongoing: None,
     }
 }
 
-fn place(partition: i32) -> Place {
+fn place(partition: i32) -> PartitionId {
     ("topic".to_owned(), partition)
 }
 
@@ -173,7 +174,7 @@ fn honest() -> Recording {
     run
 }
 
-fn judged(events: &[Event]) -> Result<Validator, Refusal> {
+fn judged(events: &[Event]) -> Result<Validator, Rejection> {
     let mut validator = Validator::new(Rules::kafka(TransactionVersion::Tv2));
     for event in events {
         validator.event(event)?;
@@ -192,7 +193,7 @@ fn a_correct_recording_validates() {
 }
 
 /// The responses, with their event indices.
-fn answers(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut Answered)> {
+fn answers(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut RecordedResponse)> {
     events
         .iter_mut()
         .enumerate()
@@ -208,14 +209,14 @@ fn answers(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut Answered)>
 
 fn identities(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut Pair)> {
     answers(events).filter_map(|(at, answer)| match answer {
-        Answered::Identity { producer, .. } => Some((at, producer)),
+        RecordedResponse::Identity { producer, .. } => Some((at, producer)),
         _ => None,
     })
 }
 
 fn fetches(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut Fetched)> {
     answers(events).filter_map(|(at, answer)| match answer {
-        Answered::Fetch { partitions } => Some((at, &mut partitions[0])),
+        RecordedResponse::Fetch { partitions } => Some((at, &mut partitions[0])),
         _ => None,
     })
 }
@@ -259,7 +260,7 @@ const CORRUPTIONS: [Corruption; 13] = [
         "an EndTxn rejected for no reason",
         |events| {
             let found = answers(events)
-                .filter(|(_, it)| matches!(it, Answered::Identity { .. }))
+                .filter(|(_, it)| matches!(it, RecordedResponse::Identity { .. }))
                 .nth(2);
             let (at, end) = found.expect("an EndTxn");
             *end = identity(49, (-1, -1));
@@ -270,9 +271,10 @@ const CORRUPTIONS: [Corruption; 13] = [
     (
         "a batch rejected for no reason",
         |events| {
-            let found = answers(events).find(|(_, it)| matches!(it, Answered::Produce { .. }));
+            let found =
+                answers(events).find(|(_, it)| matches!(it, RecordedResponse::Produce { .. }));
             let (at, produce) = found.expect("a batch");
-            *produce = Answered::Produce {
+            *produce = RecordedResponse::Produce {
                 written: vec![Written {
                     at: place(0),
                     error: 49,
@@ -287,10 +289,10 @@ const CORRUPTIONS: [Corruption; 13] = [
         "two batches at one offset",
         |events| {
             let found = answers(events)
-                .filter(|(_, it)| matches!(it, Answered::Produce { .. }))
+                .filter(|(_, it)| matches!(it, RecordedResponse::Produce { .. }))
                 .nth(1);
             let (at, produce) = found.expect("a batch");
-            *produce = Answered::Produce {
+            *produce = RecordedResponse::Produce {
                 written: vec![Written {
                     at: place(0),
                     error: 0,
@@ -413,7 +415,7 @@ fn a_compacted_batch_is_accepted_only_with_expiry() {
 fn swapped_responses_are_rejected() {
     let mut events = honest().events;
     let ends: Vec<usize> = answers(&mut events)
-        .filter(|(_, it)| matches!(it, Answered::Identity { .. }))
+        .filter(|(_, it)| matches!(it, RecordedResponse::Identity { .. }))
         .map(|(at, _)| at)
         .skip(2)
         .take(2)

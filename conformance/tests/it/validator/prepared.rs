@@ -1,18 +1,18 @@
 //! KIP-939: a prepared transaction survives InitProducerId, never times out, and is ended by the new instance.
 
-use fencepost_conformance::recording::{Answered, Asked, Pair};
+use fencepost_conformance::recording::{Pair, RecordedRequest, RecordedResponse};
 
 use super::{Recording, identity, judged, place};
 
 impl Recording {
     fn init_two_phase(&mut self, keep: bool, producer: Pair, ongoing: Option<Pair>) -> usize {
-        let request = Asked::InitProducerId {
+        let request = RecordedRequest::InitProducerId {
             id: Some("a".to_owned()),
             expected: None,
             two_phase: true,
             keep_prepared: keep,
         };
-        let answer = Answered::Identity {
+        let answer = RecordedResponse::Identity {
             error: 0,
             producer,
             ongoing,
@@ -21,7 +21,7 @@ impl Recording {
     }
 
     fn decide(&mut self, producer: Pair, next: Pair) -> usize {
-        let request = Asked::EndTxn {
+        let request = RecordedRequest::EndTxn {
             version: 5,
             id: "a".to_owned(),
             producer,

@@ -6,11 +6,11 @@ use super::harness::Facts;
 
 /// Every epoch from 0 to 32766 is handed out once, in order, then a fresh producer id at 0.
 pub fn every_epoch(facts: &mut Facts) {
-    let mut story = facts.story("exhaustion");
-    let id = story.id.clone();
+    let mut seq = facts.sequence("exhaustion");
+    let id = seq.id.clone();
     let mut first = None;
     for epoch in 0..=i16::MAX - 1 {
-        let answer = story
+        let answer = seq
             .wire()
             .init_producer_id(5, InitProducerId::plain(&id))
             .expect("InitProducerId");
@@ -19,7 +19,7 @@ pub fn every_epoch(facts: &mut Facts) {
         let first = *first.get_or_insert(answer.producer.id);
         assert_eq!(answer.producer.id, first);
     }
-    let answer = story
+    let answer = seq
         .wire()
         .init_producer_id(5, InitProducerId::plain(&id))
         .expect("InitProducerId");

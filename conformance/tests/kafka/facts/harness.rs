@@ -11,7 +11,7 @@ use fencepost_wire::{
     TopicPartition, TopicSpec,
 };
 
-use super::story::Story;
+use super::sequence::RequestSequence;
 
 /// How long a coordinator may take to load.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -114,7 +114,7 @@ impl Facts {
     }
 
     /// A new request sequence with its own transactional ID and topic.
-    pub fn story(&mut self, area: &'static str) -> Story<'_> {
+    pub fn sequence(&mut self, area: &'static str) -> RequestSequence<'_> {
         self.serial += 1;
         let id = format!("id-{}", self.serial);
         let topic = TopicSpec {
@@ -132,7 +132,7 @@ impl Facts {
                 .latest_offset(&partition, IsolationLevel::ReadUncommitted);
             response.expect("ListOffsets").0 == ErrorCode::NONE
         });
-        Story {
+        RequestSequence {
             facts: self,
             area,
             id,

@@ -3,7 +3,7 @@
 use fencepost_wire::{Batch, ErrorCode, Marker, Producer, TopicPartition};
 
 use super::harness::Facts;
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 const STALE: &str = "INVALID_PRODUCER_EPOCH";
 const FENCED: &str = "TRANSACTION_COORDINATOR_FENCED";
@@ -24,7 +24,7 @@ pub fn all(facts: &mut Facts) {
 }
 
 fn write(
-    story: &mut Story<'_>,
+    seq: &mut RequestSequence<'_>,
     (version, transaction_version): (i16, i8),
     producer: Producer,
     coordinator_epoch: i32,
@@ -35,21 +35,21 @@ fn write(
         result: Abort,
         coordinator_epoch,
         transaction_version,
-        partition: story.partition.clone(),
+        partition: seq.partition.clone(),
     };
-    let error = story
+    let error = seq
         .wire()
         .write_txn_markers(version, &marker)
         .expect("WriteTxnMarkers");
-    let pair = story.pair(producer);
+    let pair = seq.pair(producer);
     let carried = if version >= 2 {
         format!("v2 tv{transaction_version}")
     } else {
         "v1".to_owned()
     };
-    let producers = story.producers();
-    let log = story.log();
-    story.row_after(
+    let producers = seq.producers();
+    let log = seq.log();
+    seq.row_after(
         &format!("WriteTxnMarkers {carried} ABORT {pair} coord {coordinator_epoch}"),
         promised,
         &error.to_string(),
@@ -60,28 +60,28 @@ fn write(
 fn open_transaction(facts: &mut Facts, form: (i16, i8)) {
     let equal = if form == (2, 2) { STALE } else { "NONE" };
     for (epoch, promised) in [(2, STALE), (3, equal), (4, "NONE"), (9, "NONE")] {
-        let mut story = facts.story("markers").ongoing_at(3).named("open (P,3)");
-        let producer = story.producer.at(epoch);
-        write(&mut story, form, producer, 5, promised);
+        let mut seq = facts.sequence("markers").ongoing_at(3).named("open (P,3)");
+        let producer = seq.producer.at(epoch);
+        write(&mut seq, form, producer, 5, promised);
     }
 }
 
 fn no_open_transaction(facts: &mut Facts, form: (i16, i8)) {
-    let mut story = facts.story("markers").ongoing_at(3);
-    let current = story.producer;
-    write(&mut story, (1, 0), current, 5, "NONE");
-    let mut story = story.named("closed (P,3) coord 5");
-    write(&mut story, form, current.at(2), 5, STALE);
-    write(&mut story, form, current, 5, "NONE");
-    write(&mut story, form, current.at(4), 5, "NONE");
-    write(&mut story, form, current.at(4), 5, "NONE");
-    write(&mut story, form, current.at(3), 5, STALE);
+    let mut seq = facts.sequence("markers").ongoing_at(3);
+    let current = seq.producer;
+    write(&mut seq, (1, 0), current, 5, "NONE");
+    let mut seq = seq.named("closed (P,3) coord 5");
+    write(&mut seq, form, current.at(2), 5, STALE);
+    write(&mut seq, form, current, 5, "NONE");
+    write(&mut seq, form, current.at(4), 5, "NONE");
+    write(&mut seq, form, current.at(4), 5, "NONE");
+    write(&mut seq, form, current.at(3), 5, STALE);
 }
 
 fn unknown_producer(facts: &mut Facts, form: (i16, i8)) {
-    let mut story = facts.story("markers").named("producer unknown here");
+    let mut seq = facts.sequence("markers").named("producer unknown here");
     write(
-        &mut story,
+        &mut seq,
         form,
         Producer {
             id: 77_777,
@@ -94,49 +94,49 @@ fn unknown_producer(facts: &mut Facts, form: (i16, i8)) {
 
 fn coordinator_epoch(facts: &mut Facts) {
     for form in [(1, 0), (2, 2)] {
-        let mut story = facts.story("markers").ongoing_at(3);
-        let current = story.producer;
-        write(&mut story, (1, 0), current, 5, "NONE");
-        let mut story = story.named("closed (P,3) coord 5");
-        write(&mut story, form, current.at(4), 4, FENCED);
-        write(&mut story, form, current.at(4), 5, "NONE");
-        write(&mut story, form, current.at(5), 6, "NONE");
-        write(&mut story, form, current.at(6), 5, FENCED);
-        write(&mut story, form, current.at(2), 1, STALE);
+        let mut seq = facts.sequence("markers").ongoing_at(3);
+        let current = seq.producer;
+        write(&mut seq, (1, 0), current, 5, "NONE");
+        let mut seq = seq.named("closed (P,3) coord 5");
+        write(&mut seq, form, current.at(4), 4, FENCED);
+        write(&mut seq, form, current.at(4), 5, "NONE");
+        write(&mut seq, form, current.at(5), 6, "NONE");
+        write(&mut seq, form, current.at(6), 5, FENCED);
+        write(&mut seq, form, current.at(2), 1, STALE);
     }
 }
 
 fn at_max(facts: &mut Facts) {
     for form in [(1, 0), (2, 2)] {
-        let mut story = facts.story("markers").ongoing_at(3).named("open (P,3)");
-        let max = story.producer.at(i16::MAX);
-        write(&mut story, form, max, 5, "NONE");
-        write(&mut story, form, max, 5, "NONE");
-        write(&mut story, form, max.at(32_766), 5, STALE);
+        let mut seq = facts.sequence("markers").ongoing_at(3).named("open (P,3)");
+        let max = seq.producer.at(i16::MAX);
+        write(&mut seq, form, max, 5, "NONE");
+        write(&mut seq, form, max, 5, "NONE");
+        write(&mut seq, form, max.at(32_766), 5, STALE);
     }
 }
 
 /// The marker alone fences: the coordinator still holds (P,3) Ongoing.
 fn late_produce(facts: &mut Facts) {
-    let mut story = facts.story("markers").ongoing_at(3);
-    let current = story.producer;
-    write(&mut story, (1, 0), current.at(4), 5, "NONE");
-    produce(&mut story, current, 1, STALE);
-    let mut story = facts.story("markers").ongoing_at(3);
-    let current = story.producer;
-    write(&mut story, (1, 0), current, 5, "NONE");
-    produce(&mut story, current, 1, "NONE");
+    let mut seq = facts.sequence("markers").ongoing_at(3);
+    let current = seq.producer;
+    write(&mut seq, (1, 0), current.at(4), 5, "NONE");
+    produce(&mut seq, current, 1, STALE);
+    let mut seq = facts.sequence("markers").ongoing_at(3);
+    let current = seq.producer;
+    write(&mut seq, (1, 0), current, 5, "NONE");
+    produce(&mut seq, current, 1, "NONE");
 }
 
-fn produce(story: &mut Story<'_>, producer: Producer, sequence: i32, promised: &str) {
-    let (id, partition) = (story.id.clone(), story.partition.clone());
+fn produce(seq: &mut RequestSequence<'_>, producer: Producer, sequence: i32, promised: &str) {
+    let (id, partition) = (seq.id.clone(), seq.partition.clone());
     let batch = Batch::transactional(producer, sequence, "late");
-    let answer = story
+    let answer = seq
         .wire()
         .produce(11, Some(&id), &partition, &batch)
         .expect("Produce");
-    let (pair, log) = (story.pair(producer), story.log());
-    story.row_after(
+    let (pair, log) = (seq.pair(producer), seq.log());
+    seq.row_after(
         &format!("Produce v11 {pair} seq {sequence}"),
         promised,
         &answer.error.to_string(),
@@ -145,7 +145,7 @@ fn produce(story: &mut Story<'_>, producer: Producer, sequence: i32, promised: &
 }
 
 fn elsewhere(facts: &mut Facts) {
-    let mut story = facts.story("markers").named("unknown partition");
+    let mut seq = facts.sequence("markers").named("unknown partition");
     let marker = Marker {
         producer: Producer { id: 1, epoch: 0 },
         result: Commit,
@@ -154,12 +154,12 @@ fn elsewhere(facts: &mut Facts) {
         partition: TopicPartition::new("no-such-topic", 0),
     };
     for version in [1, 2] {
-        let error = story
+        let error = seq
             .wire()
             .write_txn_markers(version, &marker)
             .expect("WriteTxnMarkers");
         assert_ne!(error, ErrorCode::NONE);
-        story.row_after(
+        seq.row_after(
             &format!("WriteTxnMarkers v{version} COMMIT"),
             "UNKNOWN_TOPIC_OR_PARTITION",
             &error.to_string(),

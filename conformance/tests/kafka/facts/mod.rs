@@ -4,6 +4,7 @@
 
 mod end;
 mod exhaustion;
+mod format;
 mod harness;
 mod init;
 mod markers;
@@ -14,16 +15,15 @@ mod produce;
 mod recorded;
 mod seed;
 mod seeded;
-mod story;
+mod sequence;
 mod timeout;
 mod two_phase;
 mod visible;
-mod words;
 
 use fencepost_conformance::answers::Answer;
 use fencepost_harness::kafka_server::KafkaConfig;
 
-use crate::cluster::{Turn, started};
+use crate::cluster::{Permit, started};
 pub use harness::Facts;
 
 type Area = fn(&mut Facts);
@@ -51,7 +51,7 @@ fn ask(config: &KafkaConfig, areas: &[Area]) -> Option<Facts> {
 }
 
 fn compare(file: &str, config: &KafkaConfig, areas: &[Area]) {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     if let Some(facts) = ask(config, areas) {
         let lines: Vec<String> = facts.rows.iter().map(Answer::to_string).collect();
         recorded::compare(file, &lines);
@@ -90,6 +90,6 @@ fn two_brokers_at_transaction_version_1() {
 #[test]
 #[ignore = "32,768 requests: the seeded area covers the same cells in a second"]
 fn every_epoch_of_a_producer_id() {
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     ask(&KafkaConfig::one_node(2), &[exhaustion::every_epoch]);
 }

@@ -3,7 +3,7 @@
 use fencepost_wire::{ErrorCode, GroupMember, Producer, TopicPartition, TxnOffsetCommit};
 
 use super::harness::Facts;
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 const GENERATION: &str = "ILLEGAL_GENERATION";
 const UNKNOWN_MEMBER: &str = "UNKNOWN_MEMBER_ID";
@@ -19,7 +19,7 @@ pub fn all(facts: &mut Facts) {
 }
 
 struct Group<'a, 'b> {
-    story: &'a mut Story<'b>,
+    seq: &'a mut RequestSequence<'b>,
     id: String,
 }
 
@@ -32,8 +32,8 @@ impl Group<'_, '_> {
         offset: i64,
         promised: &str,
     ) {
-        let id = self.story.id.clone();
-        let partition = self.story.partition.clone();
+        let id = self.seq.id.clone();
+        let partition = self.seq.partition.clone();
         let commit = TxnOffsetCommit {
             transactional_id: &id,
             producer,
@@ -43,11 +43,11 @@ impl Group<'_, '_> {
             offset,
         };
         let error = self
-            .story
+            .seq
             .wire()
             .txn_offset_commit(version, &commit)
             .expect("TxnOffsetCommit");
-        let pair = self.story.pair(producer);
+        let pair = self.seq.pair(producer);
         let who = match (
             member.generation_id,
             member.member_id.as_str(),
@@ -62,7 +62,7 @@ impl Group<'_, '_> {
             (generation, _, None) => format!(" generation {generation}, member"),
             (generation, _, Some(_)) => format!(" generation {generation}, member, instance"),
         };
-        self.story.row(
+        self.seq.row(
             &format!("TxnOffsetCommit v{version} {pair} offset {offset}{who}"),
             promised,
             &error.to_string(),
@@ -70,14 +70,14 @@ impl Group<'_, '_> {
     }
 
     fn fetch(&mut self, require_stable: bool, promised: &str) {
-        let partition = self.story.partition.clone();
+        let partition = self.seq.partition.clone();
         let found = self
-            .story
+            .seq
             .wire()
             .offset_fetch(&self.id, &partition, require_stable)
             .expect("OffsetFetch");
         let stable = if require_stable { " requireStable" } else { "" };
-        self.story.row_after(
+        self.seq.row_after(
             &format!("OffsetFetch{stable}"),
             promised,
             &format!("{} {}", found.error, found.offset),
@@ -86,9 +86,9 @@ impl Group<'_, '_> {
     }
 
     fn add_offsets(&mut self) {
-        let (id, producer) = (self.story.id.clone(), self.story.producer);
+        let (id, producer) = (self.seq.id.clone(), self.seq.producer);
         let error = self
-            .story
+            .seq
             .facts
             .wire
             .add_offsets_to_txn(3, &id, producer, &self.id)
@@ -98,10 +98,10 @@ impl Group<'_, '_> {
 }
 
 /// The sequence's own group, once the group coordinator is available.
-fn group<'a, 'b>(story: &'a mut Story<'b>) -> Group<'a, 'b> {
-    let id = format!("group-of-{}", story.id);
-    story.facts.await_group(&id);
-    Group { story, id }
+fn group<'a, 'b>(seq: &'a mut RequestSequence<'b>) -> Group<'a, 'b> {
+    let id = format!("group-of-{}", seq.id);
+    seq.facts.await_group(&id);
+    Group { seq, id }
 }
 
 fn nobody() -> GroupMember {
@@ -124,28 +124,28 @@ fn membership_of_the_transaction(facts: &mut Facts) {
         (4, "TRANSACTION_ABORTABLE"),
         (5, "NONE"),
     ] {
-        let mut story = facts.story("offsets").empty_at(1);
-        let current = story.producer;
-        let mut group = group(&mut story);
+        let mut seq = facts.sequence("offsets").empty_at(1);
+        let current = seq.producer;
+        let mut group = group(&mut seq);
         group.commit(version, current, &nobody(), 7, promised);
     }
     for version in [0, 2, 3, 4, 5] {
-        let mut story = facts.story("offsets").empty_at(1);
-        let current = story.producer;
-        let mut group = group(&mut story);
+        let mut seq = facts.sequence("offsets").empty_at(1);
+        let current = seq.producer;
+        let mut group = group(&mut seq);
         group.add_offsets();
-        "Ongoing (P,1), offsets added".clone_into(&mut group.story.start);
+        "Ongoing (P,1), offsets added".clone_into(&mut group.seq.start);
         group.commit(version, current, &nobody(), 7, "NONE");
     }
 }
 
 fn identity(facts: &mut Facts) {
     for version in [3, 4, 5] {
-        let mut story = facts.story("offsets").empty_at(1);
-        let current = story.producer;
-        let mut group = group(&mut story);
+        let mut seq = facts.sequence("offsets").empty_at(1);
+        let current = seq.producer;
+        let mut group = group(&mut seq);
         group.add_offsets();
-        "Ongoing (P,1), offsets added".clone_into(&mut group.story.start);
+        "Ongoing (P,1), offsets added".clone_into(&mut group.seq.start);
         group.commit(version, current.at(0), &nobody(), 7, STALE);
         group.commit(version, current.at(2), &nobody(), 7, STALE);
         let other = Producer {
@@ -155,10 +155,10 @@ fn identity(facts: &mut Facts) {
         group.commit(version, other, &nobody(), 7, "INVALID_PRODUCER_ID_MAPPING");
         group.commit(version, current, &nobody(), 7, "NONE");
         group.commit(version, current.at(0), &nobody(), 7, STALE);
-        let known = group.story.partition.clone();
-        group.story.partition = TopicPartition::new("no-such-topic", 0);
+        let known = group.seq.partition.clone();
+        group.seq.partition = TopicPartition::new("no-such-topic", 0);
         group.commit(version, current, &nobody(), 7, "UNKNOWN_TOPIC_OR_PARTITION");
-        group.story.partition = known;
+        group.seq.partition = known;
         group.id.clear();
         group.commit(version, current, &nobody(), 7, "INVALID_GROUP_ID");
     }
@@ -166,11 +166,11 @@ fn identity(facts: &mut Facts) {
 
 fn simple_group(facts: &mut Facts) {
     for version in [3, 4, 5] {
-        let mut story = facts.story("offsets").empty_at(1);
-        let current = story.producer;
-        let mut group = group(&mut story);
+        let mut seq = facts.sequence("offsets").empty_at(1);
+        let current = seq.producer;
+        let mut group = group(&mut seq);
         group.add_offsets();
-        "group missing, offsets added".clone_into(&mut group.story.start);
+        "group missing, offsets added".clone_into(&mut group.seq.start);
         group.commit(version, current, &member(0, ""), 7, GENERATION);
         group.commit(version, current, &member(1, "nobody"), 7, GENERATION);
         group.commit(version, current, &member(-1, "nobody"), 7, "?");
@@ -183,27 +183,27 @@ fn simple_group(facts: &mut Facts) {
 fn join(group: &mut Group<'_, '_>, instance: Option<&str>) -> GroupMember {
     let id = group.id.clone();
     let mut answer = group
-        .story
+        .seq
         .wire()
         .join_group(&id, "", instance)
         .expect("JoinGroup");
     if answer.error == ErrorCode(79) {
         let member_id = answer.member.member_id.clone();
         answer = group
-            .story
+            .seq
             .wire()
             .join_group(&id, &member_id, instance)
             .expect("JoinGroup");
     }
     assert_eq!(answer.error, ErrorCode::NONE);
     let error = group
-        .story
+        .seq
         .wire()
         .sync_group(&id, &answer.member)
         .expect("SyncGroup");
     assert_eq!(error, ErrorCode::NONE);
     let error = group
-        .story
+        .seq
         .wire()
         .heartbeat(&id, &answer.member)
         .expect("Heartbeat");
@@ -213,13 +213,13 @@ fn join(group: &mut Group<'_, '_>, instance: Option<&str>) -> GroupMember {
 
 fn classic_group(facts: &mut Facts) {
     for version in [2, 3, 4, 5] {
-        let mut story = facts.story("offsets").empty_at(1);
-        let current = story.producer;
-        let mut group = group(&mut story);
+        let mut seq = facts.sequence("offsets").empty_at(1);
+        let current = seq.producer;
+        let mut group = group(&mut seq);
         group.add_offsets();
         let me = join(&mut group, None);
         assert_eq!(me.generation_id, 1);
-        "group Stable, generation 1, one member".clone_into(&mut group.story.start);
+        "group Stable, generation 1, one member".clone_into(&mut group.seq.start);
         group.commit(version, current, &nobody(), 7, "NONE");
         if version >= 3 {
             group.commit(version, current, &me, 7, "NONE");
@@ -230,12 +230,8 @@ fn classic_group(facts: &mut Facts) {
             group.commit(version, current, &member(1, ""), 7, UNKNOWN_MEMBER);
         }
         let id = group.id.clone();
-        group
-            .story
-            .wire()
-            .leave_group(&id, &me)
-            .expect("LeaveGroup");
-        "group Empty again".clone_into(&mut group.story.start);
+        group.seq.wire().leave_group(&id, &me).expect("LeaveGroup");
+        "group Empty again".clone_into(&mut group.seq.start);
         group.commit(version, current, &nobody(), 8, "NONE");
         if version >= 3 {
             group.commit(version, current, &me, 8, UNKNOWN_MEMBER);
@@ -244,12 +240,12 @@ fn classic_group(facts: &mut Facts) {
 }
 
 fn static_member(facts: &mut Facts) {
-    let mut story = facts.story("offsets").empty_at(1);
-    let current = story.producer;
-    let mut group = group(&mut story);
+    let mut seq = facts.sequence("offsets").empty_at(1);
+    let current = seq.producer;
+    let mut group = group(&mut seq);
     group.add_offsets();
     let me = join(&mut group, Some("instance"));
-    "group Stable, generation 1, one static member".clone_into(&mut group.story.start);
+    "group Stable, generation 1, one static member".clone_into(&mut group.seq.start);
     group.commit(3, current, &me, 7, "NONE");
     let mut wrong = me.clone();
     "nobody".clone_into(&mut wrong.member_id);
@@ -261,25 +257,25 @@ fn static_member(facts: &mut Facts) {
 fn visibility(facts: &mut Facts) {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
     for done in [Commit, Abort] {
-        let mut story = facts.story("offsets").empty_at(1);
-        let current = story.producer;
-        let mut group = group(&mut story);
+        let mut seq = facts.sequence("offsets").empty_at(1);
+        let current = seq.producer;
+        let mut group = group(&mut seq);
         let id = group.id.clone();
-        let partition = group.story.partition.clone();
+        let partition = group.seq.partition.clone();
         let error = group
-            .story
+            .seq
             .wire()
             .offset_commit(&id, &nobody(), &partition, 3)
             .expect("OffsetCommit");
         assert_eq!(error, ErrorCode::NONE);
         group.add_offsets();
-        "offset 3 committed before, offsets added".clone_into(&mut group.story.start);
+        "offset 3 committed before, offsets added".clone_into(&mut group.seq.start);
         group.fetch(true, "NONE 3");
         group.commit(3, current, &nobody(), 7, "NONE");
         group.fetch(true, "UNSTABLE_OFFSET_COMMIT -1");
         group.fetch(false, "NONE 3");
         group.commit(3, current, &nobody(), 8, "NONE");
-        group.story.end(
+        group.seq.end(
             end,
             current,
             done,
@@ -290,22 +286,22 @@ fn visibility(facts: &mut Facts) {
         group.fetch(false, seen);
     }
     // A plain commit after the pending transactional one is later in the log, and wins.
-    let mut story = facts.story("offsets").empty_at(1);
-    let current = story.producer;
-    let mut group = group(&mut story);
+    let mut seq = facts.sequence("offsets").empty_at(1);
+    let current = seq.producer;
+    let mut group = group(&mut seq);
     group.add_offsets();
     group.commit(3, current, &nobody(), 7, "NONE");
     let id = group.id.clone();
-    let partition = group.story.partition.clone();
+    let partition = group.seq.partition.clone();
     let error = group
-        .story
+        .seq
         .wire()
         .offset_commit(&id, &nobody(), &partition, 4)
         .expect("OffsetCommit");
     group
-        .story
+        .seq
         .row("OffsetCommit offset 4", "NONE", &error.to_string());
-    group.story.end(
+    group.seq.end(
         end,
         current,
         Commit,

@@ -10,7 +10,7 @@ use fencepost_wire::{
 };
 
 use super::harness::{Facts, TIMEOUT};
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 const CT: &str = "CONCURRENT_TRANSACTIONS";
 
@@ -23,48 +23,47 @@ pub fn all(facts: &mut Facts) {
 }
 
 /// Ongoing (P,1) with a record on broker 2; the coordinator is broker 1.
-fn ongoing<'a>(facts: &'a mut Facts, area: &'static str) -> Story<'a> {
-    let mut story = facts.story(area);
+fn ongoing<'a>(facts: &'a mut Facts, area: &'static str) -> RequestSequence<'a> {
+    let mut seq = facts.sequence(area);
     let mut candidate = 0;
-    while coordinator(&mut story) != 1 {
+    while coordinator(&mut seq) != 1 {
         candidate += 1;
-        story.id = format!("{}-{candidate}", story.id);
+        seq.id = format!("{}-{candidate}", seq.id);
     }
     let topic = TopicSpec {
-        name: format!("{}-on-2", story.partition.topic),
+        name: format!("{}-on-2", seq.partition.topic),
         replicas: vec![2],
         configs: Vec::new(),
     };
-    let error = story.wire().create_topic(&topic).expect("CreateTopics");
+    let error = seq.wire().create_topic(&topic).expect("CreateTopics");
     assert_eq!(error, ErrorCode::NONE);
-    story.partition = TopicPartition::new(&topic.name, 0);
-    let partition = story.partition.clone();
-    let mut leader = await_leader(&mut story);
-    let mut story = story.empty_at(1);
-    story.add_insisting();
-    let batch = Batch::transactional(story.producer, 0, "v");
+    seq.partition = TopicPartition::new(&topic.name, 0);
+    let partition = seq.partition.clone();
+    let mut leader = await_leader(&mut seq);
+    let mut seq = seq.empty_at(1);
+    seq.add_insisting();
+    let batch = Batch::transactional(seq.producer, 0, "v");
     let answer = leader
-        .produce(11, Some(&story.id), &partition, &batch)
+        .produce(11, Some(&seq.id), &partition, &batch)
         .expect("Produce");
     assert_eq!(answer.error, ErrorCode::NONE, "{:?}", answer.message);
-    story
+    seq
 }
 
-fn coordinator(story: &mut Story<'_>) -> i32 {
-    let id = story.id.clone();
-    story
-        .wire()
+fn coordinator(seq: &mut RequestSequence<'_>) -> i32 {
+    let id = seq.id.clone();
+    seq.wire()
         .find_coordinator(CoordinatorKey::Transaction(&id))
         .expect("FindCoordinator")
         .node_id
 }
 
-fn leader(story: &Story<'_>) -> Connection {
-    Connection::open(story.facts.server.address(2), TIMEOUT).expect("broker 2")
+fn leader(seq: &RequestSequence<'_>) -> Connection {
+    Connection::open(seq.facts.server.address(2), TIMEOUT).expect("broker 2")
 }
 
-fn end_version(story: &Story<'_>) -> i16 {
-    if story.facts.transaction_version == 2 {
+fn end_version(seq: &RequestSequence<'_>) -> i16 {
+    if seq.facts.transaction_version == 2 {
         5
     } else {
         4
@@ -72,89 +71,89 @@ fn end_version(story: &Story<'_>) -> i16 {
 }
 
 /// Pauses broker 2, then ends the transaction. The response does not wait for the marker.
-fn end_without_leader(story: &mut Story<'_>, done: TransactionResult) -> Producer {
-    story.facts.server.pause(2).expect("SIGSTOP");
-    story.hold();
-    story.start = "Ongoing (P,1), the partition's broker halted".to_owned();
-    let version = end_version(story);
-    let current = story.producer;
+fn end_without_leader(seq: &mut RequestSequence<'_>, done: TransactionResult) -> Producer {
+    seq.facts.server.pause(2).expect("SIGSTOP");
+    seq.hold();
+    seq.start = "Ongoing (P,1), the partition's broker halted".to_owned();
+    let version = end_version(seq);
+    let current = seq.producer;
     let promised = if version == 5 { "NONE (P,2)" } else { "NONE" };
-    story.end(version, current, done, promised);
+    seq.end(version, current, done, promised);
     current
 }
 
 /// Resumes broker 2, and records the state and the log once the markers are written.
-fn let_go(story: &mut Story<'_>, promised: &str) {
-    story.facts.server.resume(2).expect("SIGCONT");
-    story.let_go();
-    let state = story.state();
-    story.row("broker goes on", promised, &state);
-    let mut leader = leader(story);
-    let (log, producers) = (story.log_at(&mut leader), story.producers_at(&mut leader));
-    story.row_after("read log", "?", &log, &producers);
+fn let_go(seq: &mut RequestSequence<'_>, promised: &str) {
+    seq.facts.server.resume(2).expect("SIGCONT");
+    seq.let_go();
+    let state = seq.state();
+    seq.row("broker goes on", promised, &state);
+    let mut leader = leader(seq);
+    let (log, producers) = (seq.log_at(&mut leader), seq.producers_at(&mut leader));
+    seq.row_after("read log", "?", &log, &producers);
 }
 
 fn held(facts: &mut Facts, done: TransactionResult) {
-    let mut story = ongoing(facts, "prepare");
-    let current = end_without_leader(&mut story, done);
-    let version = end_version(&story);
+    let mut seq = ongoing(facts, "prepare");
+    let current = end_without_leader(&mut seq, done);
+    let version = end_version(&seq);
     for verb in [Commit, Abort] {
-        story.end(version, current, verb, CT);
+        seq.end(version, current, verb, CT);
     }
-    story.init(Producer::NONE, CT);
-    story.init(current, CT);
+    seq.init(Producer::NONE, CT);
+    seq.init(current, CT);
     let stored = current.at(if version == 5 { 2 } else { 1 });
-    story.add(3, stored, CT);
+    seq.add(3, stored, CT);
     let other = Producer {
         id: stored.id + 5000,
         epoch: stored.epoch,
     };
-    story.add(3, other, CT);
+    seq.add(3, other, CT);
     let promised = match (done, version) {
         (Commit, 5) => "CompleteCommit (P,2)",
         (Abort, 5) => "CompleteAbort (P,2)",
         (Commit, _) => "CompleteCommit (P,1)",
         (Abort, _) => "CompleteAbort (P,1)",
     };
-    let_go(&mut story, promised);
+    let_go(&mut seq, promised);
     let promised = if version == 5 { "NONE (P,2)" } else { "NONE" };
-    story.end(version, current, done, promised);
+    seq.end(version, current, done, promised);
 }
 
 /// A deleted topic needs no marker.
 fn topic_deleted(facts: &mut Facts) {
-    let mut story = ongoing(facts, "prepare");
-    end_without_leader(&mut story, Commit);
-    let topic = story.partition.topic.clone();
-    let error = story.wire().delete_topic(&topic).expect("DeleteTopics");
-    story.row("DeleteTopics", "NONE", &error.to_string());
-    story.facts.server.resume(2).expect("SIGCONT");
-    story.let_go();
-    let state = story.state();
-    let promised = match end_version(&story) {
+    let mut seq = ongoing(facts, "prepare");
+    end_without_leader(&mut seq, Commit);
+    let topic = seq.partition.topic.clone();
+    let error = seq.wire().delete_topic(&topic).expect("DeleteTopics");
+    seq.row("DeleteTopics", "NONE", &error.to_string());
+    seq.facts.server.resume(2).expect("SIGCONT");
+    seq.let_go();
+    let state = seq.state();
+    let promised = match end_version(&seq) {
         5 => "CompleteCommit (P,2)",
         _ => "CompleteCommit (P,1)",
     };
-    story.row("broker goes on", promised, &state);
+    seq.row("broker goes on", promised, &state);
 }
 
 /// KAFKA-20734: the coordinator treats a partition without a live leader as deleted, drops its marker and completes. The
 /// transaction stays open on the partition, and takes the outcome of the producer's next one.
 fn leader_gone(facts: &mut Facts) {
-    let mut story = ongoing(facts, "prepare");
-    let topic = story.partition.topic.clone();
-    story.facts.server.kill(2).expect("SIGKILL");
+    let mut seq = ongoing(facts, "prepare");
+    let topic = seq.partition.topic.clone();
+    seq.facts.server.kill(2).expect("SIGKILL");
     wait_until("no leader", TIMEOUT, || {
-        let (_, leaders) = story.wire().leaders(&topic).expect("Metadata");
+        let (_, leaders) = seq.wire().leaders(&topic).expect("Metadata");
         leaders.iter().all(|leader| leader.leader == -1)
     });
-    story.start = "Ongoing (P,1), the partition's broker killed, its leader -1".to_owned();
-    let version = end_version(&story);
-    let current = story.producer;
+    seq.start = "Ongoing (P,1), the partition's broker killed, its leader -1".to_owned();
+    let version = end_version(&seq);
+    let current = seq.producer;
     let promised = if version == 5 { "NONE (P,2)" } else { "NONE" };
-    let answer = story.end_raw(version, current, Commit);
-    let shown = story.with_pair(answer.error, answer.producer);
-    story.row_after(
+    let answer = seq.end_raw(version, current, Commit);
+    let shown = seq.with_pair(answer.error, answer.producer);
+    seq.row_after(
         &format!("EndTxn v{version} Commit (P,1)"),
         promised,
         &shown,
@@ -165,50 +164,50 @@ fn leader_gone(facts: &mut Facts) {
         5 => ("PrepareCommit (P,2) 1 part.", 2),
         _ => ("PrepareCommit (P,1) 1 part.", 1),
     };
-    let state = story.state();
-    story.row("500 ms later", held, &state);
-    story.facts.server.restart(2).expect("restart");
-    let mut leader = await_leader(&mut story);
+    let state = seq.state();
+    seq.row("500 ms later", held, &state);
+    seq.facts.server.restart(2).expect("restart");
+    let mut leader = await_leader(&mut seq);
     std::thread::sleep(std::time::Duration::from_millis(500));
-    let (log, producers) = (story.log_at(&mut leader), story.producers_at(&mut leader));
+    let (log, producers) = (seq.log_at(&mut leader), seq.producers_at(&mut leader));
     let committed = match version {
         5 => "[d1 C2] hw 2 lso 2 aborted 0",
         _ => "[d1 C1] hw 2 lso 2 aborted 0",
     };
-    story.row_after("broker restarted, read log", committed, &log, &producers);
+    seq.row_after("broker restarted, read log", committed, &log, &producers);
 
     let next = current.at(epoch);
     let sequence = if version == 5 { 0 } else { 1 };
-    story.add(3, next, "NONE");
+    seq.add(3, next, "NONE");
     let batch = Batch::transactional(next, sequence, "v");
-    let (id, partition) = (story.id.clone(), story.partition.clone());
+    let (id, partition) = (seq.id.clone(), seq.partition.clone());
     let answer = leader
         .produce(11, Some(&id), &partition, &batch)
         .expect("Produce");
-    let pair = story.pair(next);
-    story.row(
+    let pair = seq.pair(next);
+    seq.row(
         &format!("Produce v11 {pair} seq {sequence}"),
         "NONE",
         &answer.error.to_string(),
     );
-    story.end(
+    seq.end(
         version,
         next,
         Abort,
         if version == 5 { "NONE (P,3)" } else { "NONE" },
     );
-    let (log, producers) = (story.log_at(&mut leader), story.producers_at(&mut leader));
+    let (log, producers) = (seq.log_at(&mut leader), seq.producers_at(&mut leader));
     let promised = match version {
         5 => "[d1 C2 d2 A3] hw 4 lso 4 aborted 1",
         _ => "[d1 C1 d1 A1] hw 4 lso 4 aborted 1",
     };
-    story.row_after("read log", promised, &log, &producers);
+    seq.row_after("read log", promised, &log, &producers);
     let aborted = leader
         .fetch(&partition, 0, IsolationLevel::ReadCommitted)
         .expect("Fetch")
         .aborted;
     let firsts: Vec<i64> = aborted.unwrap_or_default().iter().map(|it| it.1).collect();
-    story.row_after(
+    seq.row_after(
         "Fetch read_committed, aborted from",
         "[2]",
         &format!("{firsts:?}"),
@@ -227,9 +226,9 @@ fn leader_gone(facts: &mut Facts) {
     assert_eq!(found, vec![Flaw::Unmarked(Some(decision)); shown]);
 }
 
-fn await_leader(story: &mut Story<'_>) -> Connection {
-    let mut leader = leader(story);
-    let partition = story.partition.clone();
+fn await_leader(seq: &mut RequestSequence<'_>) -> Connection {
+    let mut leader = leader(seq);
+    let partition = seq.partition.clone();
     wait_until("leader back", TIMEOUT, || {
         let (error, _) = leader
             .latest_offset(&partition, IsolationLevel::ReadUncommitted)

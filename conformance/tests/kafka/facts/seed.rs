@@ -7,9 +7,9 @@ use fencepost_wire::{
     Batch, ErrorCode, Producer, TopicPartition, TransactionLogValue, transaction_log_key,
 };
 
+use super::format::status_name;
 use super::harness::Facts;
-use super::story::Story;
-use super::words::status_name;
+use super::sequence::RequestSequence;
 
 pub const EMPTY: i8 = 0;
 pub const ONGOING: i8 = 1;
@@ -28,14 +28,14 @@ pub struct Seed {
 
 impl Seed {
     /// The seeded ID's request sequence, on the restarted broker.
-    pub fn go_on<'a>(&self, facts: &'a mut Facts) -> Story<'a> {
-        let mut story = facts.story("seeded");
-        story.id.clone_from(&self.id);
-        story.partition.clone_from(&self.partition);
-        story.producer = self.producer;
-        story.name(self.producer.id);
-        story.start.clone_from(&self.start);
-        story
+    pub fn go_on<'a>(&self, facts: &'a mut Facts) -> RequestSequence<'a> {
+        let mut seq = facts.sequence("seeded");
+        seq.id.clone_from(&self.id);
+        seq.partition.clone_from(&self.partition);
+        seq.producer = self.producer;
+        seq.name(self.producer.id);
+        seq.start.clone_from(&self.start);
+        seq
     }
 }
 
@@ -47,11 +47,11 @@ pub fn seed(
     timeout_ms: i32,
     tags: &[(u32, i64)],
 ) -> Seed {
-    let story = facts.story("seed").empty_at(0);
+    let seq = facts.sequence("seed").empty_at(0);
     let seed = Seed {
-        id: story.id.clone(),
-        partition: story.partition.clone(),
-        producer: story.producer.at(epoch),
+        id: seq.id.clone(),
+        partition: seq.partition.clone(),
+        producer: seq.producer.at(epoch),
         start: format!("{} (P,{epoch}) loaded", status_name(status)),
     };
     write(facts, &seed, status, timeout_ms, tags);
@@ -60,11 +60,11 @@ pub fn seed(
 
 /// A data partition with an open transaction of (P,1), and a coordinator that has (P,3) Ongoing.
 pub fn older_open(facts: &mut Facts) -> Seed {
-    let story = facts.story("seed").ongoing_at(1);
+    let seq = facts.sequence("seed").ongoing_at(1);
     let seed = Seed {
-        id: story.id.clone(),
-        partition: story.partition.clone(),
-        producer: story.producer.at(3),
+        id: seq.id.clone(),
+        partition: seq.partition.clone(),
+        producer: seq.producer.at(3),
         start: "Ongoing (P,3) loaded; the partition has (P,1) open".to_owned(),
     };
     write(facts, &seed, ONGOING, 60_000, &[(2, 2)]);

@@ -11,19 +11,19 @@ use super::seed::{
     COMPLETE_ABORT, COMPLETE_COMMIT, EMPTY, ONGOING, PREPARE_ABORT, PREPARE_COMMIT, Seed,
     older_open, seed,
 };
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 const EXH: i16 = 32_766;
 const MAX: i16 = 32_767;
 
-fn read_stored(story: &mut Story<'_>) {
-    let stored = story.stored();
-    story.row_after("read __transaction_state", "?", &stored, "");
+fn read_stored(seq: &mut RequestSequence<'_>) {
+    let stored = seq.stored();
+    seq.row_after("read __transaction_state", "?", &stored, "");
 }
 
-fn read_log(story: &mut Story<'_>, promised: &str) {
-    let log = story.log();
-    story.row_after("read log", promised, &log, "");
+fn read_log(seq: &mut RequestSequence<'_>, promised: &str) {
+    let log = seq.log();
+    seq.row_after("read log", promised, &log, "");
 }
 
 pub fn all(facts: &mut Facts) {
@@ -74,96 +74,96 @@ pub fn all(facts: &mut Facts) {
 }
 
 fn empty_at_exh(facts: &mut Facts, seeds: &[Seed]) {
-    let mut story = seeds[0].go_on(facts);
-    let old = story.producer;
-    story.init(Producer::NONE, "NONE (Q,0)");
-    read_stored(&mut story);
-    story.init(old, "PRODUCER_FENCED");
+    let mut seq = seeds[0].go_on(facts);
+    let old = seq.producer;
+    seq.init(Producer::NONE, "NONE (Q,0)");
+    read_stored(&mut seq);
+    seq.init(old, "PRODUCER_FENCED");
 
-    let mut story = seeds[1].go_on(facts);
-    let old = story.producer;
-    let answer = story.init(old, "NONE (Q,0)");
-    read_stored(&mut story);
-    story.init(old, "NONE (Q,0)");
-    story.init(old.at(EXH - 1), "PRODUCER_FENCED");
-    story.init(answer.producer, "NONE (Q,1)");
-    story.init(old, "PRODUCER_FENCED");
+    let mut seq = seeds[1].go_on(facts);
+    let old = seq.producer;
+    let answer = seq.init(old, "NONE (Q,0)");
+    read_stored(&mut seq);
+    seq.init(old, "NONE (Q,0)");
+    seq.init(old.at(EXH - 1), "PRODUCER_FENCED");
+    seq.init(answer.producer, "NONE (Q,1)");
+    seq.init(old, "PRODUCER_FENCED");
 
-    let mut story = seeds[2].go_on(facts);
-    let old = story.producer;
-    story.init(old.at(EXH - 1), "PRODUCER_FENCED");
-    story.init(old.at(MAX), "PRODUCER_FENCED");
+    let mut seq = seeds[2].go_on(facts);
+    let old = seq.producer;
+    seq.init(old.at(EXH - 1), "PRODUCER_FENCED");
+    seq.init(old.at(MAX), "PRODUCER_FENCED");
 
     // Left for the second restart: rotated with an expected producer ID and epoch.
-    let mut story = seeds[3].go_on(facts);
-    let old = story.producer;
-    story.init(old, "NONE (Q,0)");
+    let mut seq = seeds[3].go_on(facts);
+    let old = seq.producer;
+    seq.init(old, "NONE (Q,0)");
 
     if facts.transaction_version == 2 {
         for (seed, verb) in seeds[4..6].iter().zip([Abort, Commit]) {
-            let mut story = seed.go_on(facts);
-            let old = story.producer;
+            let mut seq = seed.go_on(facts);
+            let old = seq.producer;
             let promised = match verb {
                 Abort => "NONE (Q,0)",
                 Commit => "INVALID_TXN_STATE",
             };
-            story.end(5, old, verb, promised);
-            read_stored(&mut story);
+            seq.end(5, old, verb, promised);
+            read_stored(&mut seq);
             if verb == Abort {
-                story.end(5, old, Abort, "NONE (Q,0)");
+                seq.end(5, old, Abort, "NONE (Q,0)");
             }
         }
     }
-    let mut story = seeds[6].go_on(facts);
-    let old = story.producer;
-    story.add(3, old, "NONE");
-    produce::send(&mut story, 11, old, 0, "NONE at 0");
-    story.end(4, old, Commit, "NONE");
-    read_log(&mut story, "[d32766 C32766] hw 2 lso 2 aborted 0");
-    story.init(Producer::NONE, "NONE (Q,0)");
+    let mut seq = seeds[6].go_on(facts);
+    let old = seq.producer;
+    seq.add(3, old, "NONE");
+    produce::send(&mut seq, 11, old, 0, "NONE at 0");
+    seq.end(4, old, Commit, "NONE");
+    read_log(&mut seq, "[d32766 C32766] hw 2 lso 2 aborted 0");
+    seq.init(Producer::NONE, "NONE (Q,0)");
 }
 
 fn below_exh(facts: &mut Facts, seed: &Seed) {
-    let mut story = seed.go_on(facts);
-    let old = story.producer;
-    story.init(old, "NONE (P,32766)");
-    story.init(old, "NONE (P,32766)");
-    story.init(Producer::NONE, "NONE (Q,0)");
+    let mut seq = seed.go_on(facts);
+    let old = seq.producer;
+    seq.init(old, "NONE (P,32766)");
+    seq.init(old, "NONE (P,32766)");
+    seq.init(Producer::NONE, "NONE (Q,0)");
 }
 
 /// Empty, CompleteCommit and CompleteAbort at 32767, four of each.
 fn stranded_at_max(facts: &mut Facts, seeds: &[Seed]) {
     for of_state in seeds.chunks(4) {
-        let mut story = of_state[0].go_on(facts);
-        story.init(Producer::NONE, "NONE (Q,0)");
-        let mut story = of_state[1].go_on(facts);
-        let old = story.producer;
-        story.init(old, "NONE (Q,0)");
-        let mut story = of_state[2].go_on(facts);
-        let old = story.producer;
-        story.add(3, old, "NONE");
-        let mut story = of_state[3].go_on(facts);
-        let old = story.producer;
-        story.end(5, old, Abort, "?");
-        read_stored(&mut story);
+        let mut seq = of_state[0].go_on(facts);
+        seq.init(Producer::NONE, "NONE (Q,0)");
+        let mut seq = of_state[1].go_on(facts);
+        let old = seq.producer;
+        seq.init(old, "NONE (Q,0)");
+        let mut seq = of_state[2].go_on(facts);
+        let old = seq.producer;
+        seq.add(3, old, "NONE");
+        let mut seq = of_state[3].go_on(facts);
+        let old = seq.producer;
+        seq.end(5, old, Abort, "?");
+        read_stored(&mut seq);
     }
 }
 
 fn ongoing_at_exh(facts: &mut Facts, seeds: &[Seed], expiring: &Seed) {
     for (seed, verb) in seeds[0..2].iter().zip([Commit, Abort]) {
-        let mut story = seed.go_on(facts);
-        let old = story.producer;
-        produce::send(&mut story, 11, old, 0, "NONE at 0");
-        let answer = story.end(5, old, verb, "NONE (Q,0)");
+        let mut seq = seed.go_on(facts);
+        let old = seq.producer;
+        produce::send(&mut seq, 11, old, 0, "NONE at 0");
+        let answer = seq.end(5, old, verb, "NONE (Q,0)");
         let promised = match verb {
             Commit => "[d32766 C32767] hw 2 lso 2 aborted 0",
             Abort => "[d32766 A32767] hw 2 lso 2 aborted 1",
         };
-        read_log(&mut story, promised);
-        read_stored(&mut story);
-        let producers = story.producers();
-        story.row_after("DescribeProducers", "?", &producers, "");
-        story.end(5, old, verb, "NONE (Q,0)");
+        read_log(&mut seq, promised);
+        read_stored(&mut seq);
+        let producers = seq.producers();
+        seq.row_after("DescribeProducers", "?", &producers, "");
+        seq.end(5, old, verb, "NONE (Q,0)");
         let other = match verb {
             Commit => Abort,
             Abort => Commit,
@@ -172,83 +172,83 @@ fn ongoing_at_exh(facts: &mut Facts, seeds: &[Seed], expiring: &Seed) {
             Abort => "INVALID_TXN_STATE",
             Commit => "PRODUCER_FENCED (KAFKA-20785)",
         };
-        story.end(5, old, other, opposite);
-        story.end(5, old.at(MAX), verb, "INVALID_PRODUCER_ID_MAPPING");
-        story.end(5, old.at(EXH - 1), verb, "INVALID_PRODUCER_ID_MAPPING");
-        story.init(old, "NONE (Q,0)");
-        story.add(3, answer.producer, "NONE");
-        story.end(5, old, verb, "INVALID_PRODUCER_ID_MAPPING");
-        story.end(5, answer.producer, verb, "NONE (Q,1)");
-        story.end(5, old, verb, "INVALID_PRODUCER_ID_MAPPING");
-        read_stored(&mut story);
+        seq.end(5, old, other, opposite);
+        seq.end(5, old.at(MAX), verb, "INVALID_PRODUCER_ID_MAPPING");
+        seq.end(5, old.at(EXH - 1), verb, "INVALID_PRODUCER_ID_MAPPING");
+        seq.init(old, "NONE (Q,0)");
+        seq.add(3, answer.producer, "NONE");
+        seq.end(5, old, verb, "INVALID_PRODUCER_ID_MAPPING");
+        seq.end(5, answer.producer, verb, "NONE (Q,1)");
+        seq.end(5, old, verb, "INVALID_PRODUCER_ID_MAPPING");
+        read_stored(&mut seq);
     }
     let tv2 = facts.transaction_version == 2;
     for (seed, expected) in seeds[2..4].iter().zip([false, true]) {
-        let mut story = seed.go_on(facts);
-        let old = story.producer;
-        produce::send(&mut story, 11, old, 0, "NONE at 0");
+        let mut seq = seed.go_on(facts);
+        let old = seq.producer;
+        produce::send(&mut seq, 11, old, 0, "NONE at 0");
         let with = if expected { old } else { Producer::NONE };
-        story.init(with, "CONCURRENT_TRANSACTIONS");
-        read_log(&mut story, "[d32766 A32767] hw 2 lso 2 aborted 1");
-        read_stored(&mut story);
+        seq.init(with, "CONCURRENT_TRANSACTIONS");
+        read_log(&mut seq, "[d32766 A32767] hw 2 lso 2 aborted 1");
+        read_stored(&mut seq);
         let promised = match (tv2, expected) {
             (true, true) => "NONE (Q,0)",
             (true, false) => "NONE (Q,1)",
             (false, false) => "NONE (Q,0)",
             (false, true) => "PRODUCER_FENCED",
         };
-        story.init(with, promised);
+        seq.init(with, promised);
     }
     // Held in PrepareCommit with the rotation pending.
-    let mut story = seeds[4].go_on(facts);
-    let old = story.producer;
-    produce::send(&mut story, 11, old, 0, "NONE at 0");
-    story.hold_markers();
-    let answer = story.end(5, old, Commit, "NONE (Q,0)");
-    read_stored(&mut story);
-    story.end(5, old, Commit, "CONCURRENT_TRANSACTIONS");
-    story.end(5, answer.producer, Commit, "CONCURRENT_TRANSACTIONS");
-    story.add(3, answer.producer, "CONCURRENT_TRANSACTIONS");
-    story.init(Producer::NONE, "CONCURRENT_TRANSACTIONS");
-    story.init(answer.producer, "CONCURRENT_TRANSACTIONS");
+    let mut seq = seeds[4].go_on(facts);
+    let old = seq.producer;
+    produce::send(&mut seq, 11, old, 0, "NONE at 0");
+    seq.hold_markers();
+    let answer = seq.end(5, old, Commit, "NONE (Q,0)");
+    read_stored(&mut seq);
+    seq.end(5, old, Commit, "CONCURRENT_TRANSACTIONS");
+    seq.end(5, answer.producer, Commit, "CONCURRENT_TRANSACTIONS");
+    seq.add(3, answer.producer, "CONCURRENT_TRANSACTIONS");
+    seq.init(Producer::NONE, "CONCURRENT_TRANSACTIONS");
+    seq.init(answer.producer, "CONCURRENT_TRANSACTIONS");
     // Left for the second restart.
-    let mut story = seeds[5].go_on(facts);
-    let old = story.producer;
-    story.end(5, old, Commit, "NONE (Q,0)");
+    let mut seq = seeds[5].go_on(facts);
+    let old = seq.producer;
+    seq.end(5, old, Commit, "NONE (Q,0)");
     // The transaction timeout check.
-    let mut story = expiring.go_on(facts);
-    let old = story.producer;
-    poll_until(TIMEOUT, || story.describe().state == "CompleteAbort");
-    let state = story.state();
+    let mut seq = expiring.go_on(facts);
+    let old = seq.producer;
+    poll_until(TIMEOUT, || seq.describe().state == "CompleteAbort");
+    let state = seq.state();
     let promised = if tv2 {
         "CompleteAbort (Q,0)"
     } else {
         "CompleteAbort (P,32767)"
     };
-    story.row("time-out, sweep", promised, &state);
-    read_log(&mut story, "[A32767] hw 1 lso 1 aborted 0");
-    read_stored(&mut story);
+    seq.row("time-out, sweep", promised, &state);
+    read_log(&mut seq, "[A32767] hw 1 lso 1 aborted 0");
+    read_stored(&mut seq);
     if tv2 {
-        story.end(5, old, Abort, "NONE (Q,0)");
+        seq.end(5, old, Abort, "NONE (Q,0)");
     } else {
-        story.end(4, old, Abort, "PRODUCER_FENCED");
+        seq.end(4, old, Abort, "PRODUCER_FENCED");
     }
-    story.init(
+    seq.init(
         Producer::NONE,
         if tv2 { "NONE (Q,1)" } else { "NONE (Q,0)" },
     );
 }
 
 fn ongoing_above_exh(facts: &mut Facts, seeds: &[Seed]) {
-    let mut story = seeds[0].go_on(facts);
-    story.init(Producer::NONE, "CONCURRENT_TRANSACTIONS");
-    read_log(&mut story, "[A32767] hw 1 lso 1 aborted 0");
-    read_stored(&mut story);
+    let mut seq = seeds[0].go_on(facts);
+    seq.init(Producer::NONE, "CONCURRENT_TRANSACTIONS");
+    read_log(&mut seq, "[A32767] hw 1 lso 1 aborted 0");
+    read_stored(&mut seq);
     for (seed, verb) in seeds[1..3].iter().zip([Commit, Abort]) {
-        let mut story = seed.go_on(facts);
-        let old = story.producer;
-        story.end(5, old, verb, "?");
-        read_stored(&mut story);
+        let mut seq = seed.go_on(facts);
+        let old = seq.producer;
+        seq.end(5, old, verb, "?");
+        read_stored(&mut seq);
     }
 }
 
@@ -259,80 +259,80 @@ fn reloaded(facts: &mut Facts, prepared: &[Seed], rotating: &Seed) {
         "CompleteAbort (P,5)",
         "CompleteCommit (P,5)",
     ]) {
-        let mut story = seed.go_on(facts);
-        story.settle();
-        let state = story.state();
-        story.row("reload", promised, &state);
-        let log = story.log();
-        story.row_after("read log", "?", &log, "");
-        read_stored(&mut story);
+        let mut seq = seed.go_on(facts);
+        seq.settle();
+        let state = seq.state();
+        seq.row("reload", promised, &state);
+        let log = seq.log();
+        seq.row_after("read log", "?", &log, "");
+        read_stored(&mut seq);
     }
-    let mut story = rotating.go_on(facts);
-    let old = story.producer;
-    story.settle();
-    let state = story.state();
-    story.row(
+    let mut seq = rotating.go_on(facts);
+    let old = seq.producer;
+    seq.settle();
+    let state = seq.state();
+    seq.row(
         "reload with next producer id Q",
         "CompleteCommit (Q,0)",
         &state,
     );
-    read_log(&mut story, "[C32767] hw 1 lso 1 aborted 0");
-    read_stored(&mut story);
-    story.end(5, old.at(EXH), Commit, "NONE (Q,0)");
-    story.init(old.at(EXH), "?");
+    read_log(&mut seq, "[C32767] hw 1 lso 1 aborted 0");
+    read_stored(&mut seq);
+    seq.end(5, old.at(EXH), Commit, "NONE (Q,0)");
+    seq.init(old.at(EXH), "?");
 }
 
 fn retries_after_reload(facts: &mut Facts, empties: &[Seed], ongoing: &[Seed]) {
-    let mut story = empties[3]
+    let mut seq = empties[3]
         .go_on(facts)
         .named("Init expecting (P,32766) rotated, then restart");
-    let old = story.producer;
-    story.init(old, "?");
-    let mut story = ongoing[5]
+    let old = seq.producer;
+    seq.init(old, "?");
+    let mut seq = ongoing[5]
         .go_on(facts)
         .named("EndTxn v5 Commit (P,32766) rotated, then restart");
-    let old = story.producer;
-    story.end(5, old, Abort, "INVALID_TXN_STATE");
-    story.end(5, old, Commit, "NONE (Q,0)");
-    story.init(old, "?");
+    let old = seq.producer;
+    seq.end(5, old, Abort, "INVALID_TXN_STATE");
+    seq.end(5, old, Commit, "NONE (Q,0)");
+    seq.init(old, "?");
 }
 
 /// PrepareCommit whose markers the partition rejects.
 fn held(facts: &mut Facts) -> Seed {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
-    let story = facts.story("seed").stuck_from(1, Commit, end);
+    let seq = facts.sequence("seed").stuck_from(1, Commit, end);
     Seed {
-        id: story.id.clone(),
-        partition: story.partition.clone(),
-        producer: story.producer,
-        start: format!("{}, then restart", story.start),
+        id: seq.id.clone(),
+        partition: seq.partition.clone(),
+        producer: seq.producer,
+        start: format!("{}, then restart", seq.start),
     }
 }
 
 /// A reload in Prepare* resends the markers. They are rejected again, and the transition stays pending.
 fn still_held(facts: &mut Facts, seed: &Seed) {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
-    let mut story = seed.go_on(facts);
-    story.hold();
-    let stored = story.producer;
+    let mut seq = seed.go_on(facts);
+    seq.hold();
+    let stored = seq.producer;
     let current = if end == 5 { stored.at(1) } else { stored };
     for verb in [Commit, Abort] {
-        story.end(end, current, verb, "CONCURRENT_TRANSACTIONS");
+        seq.end(end, current, verb, "CONCURRENT_TRANSACTIONS");
     }
-    story.init(Producer::NONE, "CONCURRENT_TRANSACTIONS");
-    story.add(3, stored, "CONCURRENT_TRANSACTIONS");
+    seq.init(Producer::NONE, "CONCURRENT_TRANSACTIONS");
+    seq.add(3, stored, "CONCURRENT_TRANSACTIONS");
 }
 
 fn produce_over_older_open(facts: &mut Facts, seed: &Seed) {
-    let mut story = seed.go_on(facts);
-    let current = story.producer;
-    produce::send(&mut story, 12, current.at(1), 1, "NONE at 1");
-    produce::send(&mut story, 12, current, 1, "OUT_OF_ORDER_SEQUENCE_NUMBER");
-    produce::send(&mut story, 12, current, 0, "?");
-    let producers = story.producers();
-    story.row_after("DescribeProducers", "?", &producers, "");
-    story.end(5, current, Commit, "NONE (P,4)");
-    read_log(&mut story, "?");
-    let producers = story.producers();
-    story.row_after("DescribeProducers", "?", &producers, "");
+    let mut seq = seed.go_on(facts);
+    let current = seq.producer;
+    produce::send(&mut seq, 12, current.at(1), 1, "NONE at 1");
+    produce::send(&mut seq, 12, current, 1, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+    produce::send(&mut seq, 12, current, 0, "?");
+    let producers = seq.producers();
+    seq.row_after("DescribeProducers", "?", &producers, "");
+    seq.end(5, current, Commit, "NONE (P,4)");
+    read_log(&mut seq, "?");
+    let producers = seq.producers();
+    seq.row_after("DescribeProducers", "?", &producers, "");
 }

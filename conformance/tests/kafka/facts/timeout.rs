@@ -5,7 +5,7 @@ use fencepost_wire::{ErrorCode, InitProducerId, TransactionResult};
 
 use super::harness::{Facts, TIMEOUT};
 use super::produce;
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 pub fn all(facts: &mut Facts) {
     for verb in [Abort, Commit] {
@@ -18,18 +18,18 @@ pub fn all(facts: &mut Facts) {
     } else {
         "PRODUCER_FENCED"
     };
-    let mut story = timed_out(facts);
-    let producer = story.producer;
-    story.init(producer, retry);
-    let mut story = timed_out(facts);
-    let producer = story.producer;
-    story.add(3, producer, "PRODUCER_FENCED");
-    produce::send(&mut story, 11, producer, 1, "INVALID_PRODUCER_EPOCH");
-    produce::send(&mut story, 12, producer, 1, "INVALID_PRODUCER_EPOCH");
-    let producers = story.producers();
-    story.row_after("DescribeProducers", "?", &producers, "");
-    let stored = story.stored();
-    story.row_after("read __transaction_state", "?", &stored, "");
+    let mut seq = timed_out(facts);
+    let producer = seq.producer;
+    seq.init(producer, retry);
+    let mut seq = timed_out(facts);
+    let producer = seq.producer;
+    seq.add(3, producer, "PRODUCER_FENCED");
+    produce::send(&mut seq, 11, producer, 1, "INVALID_PRODUCER_EPOCH");
+    produce::send(&mut seq, 12, producer, 1, "INVALID_PRODUCER_EPOCH");
+    let producers = seq.producers();
+    seq.row_after("DescribeProducers", "?", &producers, "");
+    let stored = seq.stored();
+    seq.row_after("read __transaction_state", "?", &stored, "");
 }
 
 fn ending(facts: &mut Facts, version: i16, verb: TransactionResult) {
@@ -41,29 +41,25 @@ fn ending(facts: &mut Facts, version: i16, verb: TransactionResult) {
         // PRODUCER_FENCED is documented for a TV1 client's v4. The response to v5 under TV1 is undocumented.
         (false, _, _) => "?",
     };
-    let mut story = timed_out(facts);
-    let producer = story.producer;
-    story.end(version, producer, verb, promised);
+    let mut seq = timed_out(facts);
+    let producer = seq.producer;
+    seq.end(version, producer, verb, promised);
 }
 
 /// Begun with (P,0) and a timeout of 300 ms, and aborted by the timeout check.
-fn timed_out(facts: &mut Facts) -> Story<'_> {
-    let mut story = facts.story("timeout");
-    let id = story.id.clone();
+fn timed_out(facts: &mut Facts) -> RequestSequence<'_> {
+    let mut seq = facts.sequence("timeout");
+    let id = seq.id.clone();
     let request = InitProducerId {
         timeout_ms: 300,
         ..InitProducerId::plain(&id)
     };
-    let answer = story.wire().init_producer_id(5, request).expect("Init");
+    let answer = seq.wire().init_producer_id(5, request).expect("Init");
     assert_eq!(answer.error, ErrorCode::NONE);
-    story.producer = answer.producer;
-    story.name(answer.producer.id);
-    story.begin();
-    poll_until(TIMEOUT, || story.describe().state == "CompleteAbort");
-    let start = format!(
-        "Ongoing (P,0) timed out: {}, {}",
-        story.state(),
-        story.log()
-    );
-    story.named(&start)
+    seq.producer = answer.producer;
+    seq.name(answer.producer.id);
+    seq.begin();
+    poll_until(TIMEOUT, || seq.describe().state == "CompleteAbort");
+    let start = format!("Ongoing (P,0) timed out: {}, {}", seq.state(), seq.log());
+    seq.named(&start)
 }

@@ -1,9 +1,9 @@
 //! KIP-939: InitProducerId v6, where this Kafka has it.
 
-use fencepost_wire::{InitProducerId, InitProducerIdAnswer, Producer};
+use fencepost_wire::{InitProducerId, InitProducerIdResponse, Producer};
 
 use super::harness::Facts;
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 pub fn all(facts: &mut Facts) {
     flags(facts);
@@ -11,22 +11,22 @@ pub fn all(facts: &mut Facts) {
 }
 
 fn ask(
-    story: &mut Story<'_>,
+    seq: &mut RequestSequence<'_>,
     (enable_2pc, keep_prepared): (bool, bool),
     expected: Producer,
     promised: &str,
-) -> InitProducerIdAnswer {
-    let id = story.id.clone();
+) -> InitProducerIdResponse {
+    let id = seq.id.clone();
     let request = InitProducerId {
         enable_2pc,
         keep_prepared,
         ..InitProducerId::plain(&id).expecting(expected)
     };
-    let answer = story
+    let answer = seq
         .wire()
         .init_producer_id(6, request)
         .expect("InitProducerId v6");
-    let shown = story.init_text(&answer);
+    let shown = seq.init_text(&answer);
     let flags = match (enable_2pc, keep_prepared) {
         (false, false) => "",
         (true, false) => " enable2Pc",
@@ -36,16 +36,16 @@ fn ask(
     let expecting = if expected == Producer::NONE {
         String::new()
     } else {
-        format!(" expecting {}", story.pair(expected))
+        format!(" expecting {}", seq.pair(expected))
     };
-    story.settle_unless_stuck();
-    let described = story.describe();
+    seq.settle_unless_stuck();
+    let described = seq.describe();
     let after = format!(
         "{}, timeout {}",
-        story.state_of(&described),
+        seq.state_of(&described),
         described.timeout_ms
     );
-    story.row_after(
+    seq.row_after(
         &format!("InitProducerId v6{flags}{expecting}"),
         promised,
         &shown,
@@ -56,28 +56,18 @@ fn ask(
 
 fn flags(facts: &mut Facts) {
     for flags in [(false, false), (true, false), (false, true), (true, true)] {
-        let mut story = facts.story("2pc").named("no mapping");
-        ask(
-            &mut story,
-            flags,
-            Producer::NONE,
-            kip(flags.1, "NONE (P,0)"),
-        );
-        let mut story = facts.story("2pc").empty_at(1);
-        let current = story.producer;
+        let mut seq = facts.sequence("2pc").named("no mapping");
+        ask(&mut seq, flags, Producer::NONE, kip(flags.1, "NONE (P,0)"));
+        let mut seq = facts.sequence("2pc").empty_at(1);
+        let current = seq.producer;
         let promised = if flags.1 {
             "KIP-939: INVALID_REQUEST"
         } else {
             "NONE (P,2)"
         };
-        ask(&mut story, flags, current, promised);
-        let mut story = facts.story("2pc").empty_at(1);
-        ask(
-            &mut story,
-            flags,
-            Producer::NONE,
-            kip(flags.1, "NONE (P,2)"),
-        );
+        ask(&mut seq, flags, current, promised);
+        let mut seq = facts.sequence("2pc").empty_at(1);
+        ask(&mut seq, flags, Producer::NONE, kip(flags.1, "NONE (P,2)"));
     }
 }
 
@@ -96,27 +86,27 @@ fn keeping(facts: &mut Facts) {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
     let after_end = if end == 5 { "NONE (P,3)" } else { "NONE (P,2)" };
     for flags in [(false, true), (true, true), (true, false), (false, false)] {
-        let mut story = facts.story("2pc").ongoing_at(1);
-        let current = story.producer;
+        let mut seq = facts.sequence("2pc").ongoing_at(1);
+        let current = seq.producer;
         let promised = if flags.1 {
             "KIP-939: NONE (P,2) ongoing (P,1)"
         } else {
             "CONCURRENT_TRANSACTIONS"
         };
-        let answer = ask(&mut story, flags, Producer::NONE, promised);
-        let stored = story.stored();
-        story.row_after("read __transaction_state", "?", &stored, "");
+        let answer = ask(&mut seq, flags, Producer::NONE, promised);
+        let stored = seq.stored();
+        seq.row_after("read __transaction_state", "?", &stored, "");
         if answer.ongoing != Producer::NONE {
-            story.add(3, current, "NONE");
-            story.add(3, current.at(2), "INVALID_TXN_STATE");
-            story.end(5, current, Abort, "PRODUCER_FENCED");
-            story.end(5, current.at(2), Commit, "NONE (P,3)");
+            seq.add(3, current, "NONE");
+            seq.add(3, current.at(2), "INVALID_TXN_STATE");
+            seq.end(5, current, Abort, "PRODUCER_FENCED");
+            seq.end(5, current.at(2), Commit, "NONE (P,3)");
         }
-        let mut story = facts.story("2pc").complete_from(1, Commit, end);
-        ask(&mut story, flags, Producer::NONE, kip(flags.1, after_end));
-        let mut story = facts.story("2pc").stuck_from(1, Commit, end);
+        let mut seq = facts.sequence("2pc").complete_from(1, Commit, end);
+        ask(&mut seq, flags, Producer::NONE, kip(flags.1, after_end));
+        let mut seq = facts.sequence("2pc").stuck_from(1, Commit, end);
         ask(
-            &mut story,
+            &mut seq,
             flags,
             Producer::NONE,
             kip(flags.1, "CONCURRENT_TRANSACTIONS"),

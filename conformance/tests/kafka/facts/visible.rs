@@ -3,7 +3,7 @@
 use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Producer, TransactionResult};
 
 use super::harness::Facts;
-use super::story::{Abort, Commit, Story};
+use super::sequence::{Abort, Commit, RequestSequence};
 
 pub fn all(facts: &mut Facts) {
     for results in [
@@ -21,33 +21,33 @@ pub fn all(facts: &mut Facts) {
 fn overlapping(facts: &mut Facts, [first, second]: [TransactionResult; 2]) {
     let end = if facts.transaction_version == 2 { 5 } else { 4 };
     let other = {
-        let story = facts.story("visible").empty_at(0);
-        (story.id.clone(), story.producer)
+        let seq = facts.sequence("visible").empty_at(0);
+        (seq.id.clone(), seq.producer)
     };
-    let mut story = facts.story("visible").ongoing_at(0);
-    story.name(other.1.id);
-    let mine = (story.id.clone(), story.producer);
-    produce(&mut story, &other, 0);
-    plain(&mut story);
-    produce(&mut story, &mine, 1);
-    story.start = "P open from 0, Q open from 1, a plain record at 2, P again at 3".to_owned();
-    read(&mut story, "hw 4 lso 0");
+    let mut seq = facts.sequence("visible").ongoing_at(0);
+    seq.name(other.1.id);
+    let mine = (seq.id.clone(), seq.producer);
+    produce(&mut seq, &other, 0);
+    plain(&mut seq);
+    produce(&mut seq, &mine, 1);
+    seq.start = "P open from 0, Q open from 1, a plain record at 2, P again at 3".to_owned();
+    read(&mut seq, "hw 4 lso 0");
     let promised = if end == 5 { "NONE (Q,1)" } else { "NONE" };
-    finish(&mut story, end, &other, first, promised);
-    read(&mut story, "hw 5 lso 0");
+    finish(&mut seq, end, &other, first, promised);
+    read(&mut seq, "hw 5 lso 0");
     let promised = if end == 5 { "NONE (P,1)" } else { "NONE" };
-    finish(&mut story, end, &mine, second, promised);
-    read(&mut story, "?");
+    finish(&mut seq, end, &mine, second, promised);
+    read(&mut seq, "?");
 }
 
-fn produce(story: &mut Story<'_>, (id, producer): &(String, Producer), sequence: i32) {
-    let partition = story.partition.clone();
-    let errors = story
+fn produce(seq: &mut RequestSequence<'_>, (id, producer): &(String, Producer), sequence: i32) {
+    let partition = seq.partition.clone();
+    let errors = seq
         .wire()
         .add_partitions_to_txn(3, id, *producer, std::slice::from_ref(&partition))
         .expect("AddPartitionsToTxn");
     assert_eq!(errors[0].1, ErrorCode::NONE);
-    let answer = story
+    let answer = seq
         .wire()
         .produce(
             11,
@@ -59,11 +59,11 @@ fn produce(story: &mut Story<'_>, (id, producer): &(String, Producer), sequence:
     assert_eq!(answer.error, ErrorCode::NONE);
 }
 
-fn plain(story: &mut Story<'_>) {
+fn plain(seq: &mut RequestSequence<'_>) {
     let mut batch = Batch::transactional(Producer::NONE, -1, "plain");
     batch.transactional = false;
-    let partition = story.partition.clone();
-    let answer = story
+    let partition = seq.partition.clone();
+    let answer = seq
         .wire()
         .produce(11, None, &partition, &batch)
         .expect("Produce");
@@ -71,25 +71,25 @@ fn plain(story: &mut Story<'_>) {
 }
 
 fn finish(
-    story: &mut Story<'_>,
+    seq: &mut RequestSequence<'_>,
     version: i16,
     (id, producer): &(String, Producer),
     result: TransactionResult,
     promised: &str,
 ) {
-    story.id.clone_from(id);
-    story.end(version, *producer, result, promised);
+    seq.id.clone_from(id);
+    seq.end(version, *producer, result, promised);
 }
 
 /// Reads to the end at read_committed: offsets of the aborted entries by producer, and the bounds.
-fn read(story: &mut Story<'_>, promised: &str) {
-    let partition = story.partition.clone();
-    let (error, bound) = story
+fn read(seq: &mut RequestSequence<'_>, promised: &str) {
+    let partition = seq.partition.clone();
+    let (error, bound) = seq
         .wire()
         .latest_offset(&partition, IsolationLevel::ReadCommitted)
         .expect("ListOffsets");
     assert_eq!(error, ErrorCode::NONE);
-    let answer = story
+    let answer = seq
         .wire()
         .fetch(&partition, 0, IsolationLevel::ReadCommitted)
         .expect("Fetch");
@@ -106,11 +106,11 @@ fn read(story: &mut Story<'_>, promised: &str) {
         .aborted
         .unwrap_or_default()
         .iter()
-        .map(|(producer, first)| format!("{} from {first}", story.name(*producer)))
+        .map(|(producer, first)| format!("{} from {first}", seq.name(*producer)))
         .collect();
     let shown = format!("hw {} lso {bound}", answer.high_watermark);
     let list = format!("aborted [{}]", aborted.join(", "));
-    story.row_after(
+    seq.row_after(
         "Fetch and ListOffsets read_committed",
         promised,
         &shown,
@@ -120,29 +120,25 @@ fn read(story: &mut Story<'_>, promised: &str) {
 
 /// DescribeTransactions and ListTransactions.
 fn lists(facts: &mut Facts) {
-    let mut story = facts.story("admin").named("id \"\"");
-    let error = story
-        .wire()
-        .describe_transaction("")
-        .expect("Describe")
-        .error;
-    story.row_after(
+    let mut seq = facts.sequence("admin").named("id \"\"");
+    let error = seq.wire().describe_transaction("").expect("Describe").error;
+    seq.row_after(
         "DescribeTransactions",
         "INVALID_REQUEST",
         &error.to_string(),
         "",
     );
-    let mut story = facts.story("admin").named("no mapping");
-    let state = story.state();
-    story.row_after(
+    let mut seq = facts.sequence("admin").named("no mapping");
+    let state = seq.state();
+    seq.row_after(
         "DescribeTransactions",
         "TRANSACTIONAL_ID_NOT_FOUND",
         &state,
         "",
     );
 
-    let mut story = facts.story("admin").ongoing_at(1);
-    let (id, pid) = (story.id.clone(), story.producer.id);
+    let mut seq = facts.sequence("admin").ongoing_at(1);
+    let (id, pid) = (seq.id.clone(), seq.producer.id);
     for (request, states, pids, duration, listed) in [
         ("of this producer id", &[][..], &[pid][..], -1, true),
         ("state Ongoing", &["Ongoing"], &[pid], -1, true),
@@ -152,7 +148,7 @@ fn lists(facts: &mut Facts) {
         ("open for an hour", &[], &[pid], 3_600_000, false),
         ("of another producer id", &[], &[i64::MAX], -1, false),
     ] {
-        let (error, found) = story
+        let (error, found) = seq
             .wire()
             .list_transactions(states, pids, duration)
             .expect("ListTransactions");
@@ -163,6 +159,6 @@ fn lists(facts: &mut Facts) {
             .collect();
         let promised = if listed { "NONE [Ongoing]" } else { "NONE []" };
         let shown = format!("{error} [{}]", found.join(", "));
-        story.row_after(&format!("ListTransactions {request}"), promised, &shown, "");
+        seq.row_after(&format!("ListTransactions {request}"), promised, &shown, "");
     }
 }

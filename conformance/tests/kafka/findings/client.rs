@@ -5,7 +5,7 @@
 use std::thread;
 
 use fencepost_wire::{
-    Batch, ErrorCode, FetchAnswer, GroupMember, InitProducerId, IsolationLevel, Marker, Producer,
+    Batch, ErrorCode, FetchResponse, GroupMember, InitProducerId, IsolationLevel, Marker, Producer,
     TopicPartition, TransactionResult, TxnOffsetCommit,
 };
 
@@ -239,7 +239,7 @@ impl<'a> Client<'a> {
         println!("  coordinator: {state}");
     }
 
-    pub fn fetch(&self) -> FetchAnswer {
+    pub fn fetch(&self) -> FetchResponse {
         let mut leader = self.kafka.leader();
         let response = leader
             .fetch(&self.partition, 0, IsolationLevel::ReadUncommitted)

@@ -11,7 +11,7 @@ mod wait;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::cluster::{Turn, started};
+use crate::cluster::{Permit, started};
 use client::Client;
 use exemptions::EXEMPTIONS;
 use testbed::Testbed;
@@ -30,7 +30,7 @@ fn reproduce_on_kafka() {
     for name in &selected {
         assert!(names().contains(name), "{name} is not one of {:?}", names());
     }
-    let _turn = Turn::wait();
+    let _permit = Permit::wait();
     let Some(kafka) = started(Testbed::start()) else {
         return;
     };

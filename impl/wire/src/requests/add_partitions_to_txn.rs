@@ -43,8 +43,8 @@ impl Connection {
             .with_v3_and_below_producer_id(ProducerId(producer.id))
             .with_v3_and_below_producer_epoch(producer.epoch)
             .with_v3_and_below_topics(topics(partitions));
-        let answer = self.call(version, &request)?;
-        Ok(errors(answer.results_by_topic_v3_and_below))
+        let response = self.call(version, &request)?;
+        Ok(errors(response.results_by_topic_v3_and_below))
     }
 
     /// The broker form, v4 and v5. Returns the top-level error, then each transaction's results in the broker's order.
@@ -66,8 +66,8 @@ impl Connection {
         });
         let request =
             AddPartitionsToTxnRequest::default().with_transactions(transactions.collect());
-        let answer = self.call(version, &request)?;
-        let results = answer
+        let response = self.call(version, &request)?;
+        let results = response
             .results_by_transaction
             .into_iter()
             .map(|result| {
@@ -77,7 +77,7 @@ impl Connection {
                 )
             })
             .collect();
-        Ok((ErrorCode(answer.error_code), results))
+        Ok((ErrorCode(response.error_code), results))
     }
 }
 

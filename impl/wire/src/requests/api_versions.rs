@@ -21,7 +21,7 @@ pub struct VersionRange {
 
 /// An ApiVersions response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ApiVersionsAnswer {
+pub struct ApiVersionsResponse {
     /// Error code.
     pub error: ErrorCode,
     /// Versions by API key.
@@ -30,7 +30,7 @@ pub struct ApiVersionsAnswer {
     pub finalized: BTreeMap<String, i16>,
 }
 
-impl ApiVersionsAnswer {
+impl ApiVersionsResponse {
     /// The finalized level of `transaction.version`; 0 where it is not listed.
     #[must_use]
     pub fn transaction_version(&self) -> i16 {
@@ -57,19 +57,19 @@ impl Connection {
     ///
     /// # Errors
     /// As [`Connection::call`].
-    pub fn api_versions(&mut self) -> Result<ApiVersionsAnswer, WireError> {
+    pub fn api_versions(&mut self) -> Result<ApiVersionsResponse, WireError> {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(text("fencepost"))
             .with_client_software_version(text("0"));
         let newer = self.ask(3, &request)?;
-        let answer = if newer.starts_with(&UNSUPPORTED_VERSION.to_be_bytes()) {
+        let response = if newer.starts_with(&UNSUPPORTED_VERSION.to_be_bytes()) {
             self.call(0, &ApiVersionsRequest::default())?
         } else {
             read::<ApiVersionsRequest>(3, newer)?
         };
-        Ok(ApiVersionsAnswer {
-            error: ErrorCode(answer.error_code),
-            apis: answer
+        Ok(ApiVersionsResponse {
+            error: ErrorCode(response.error_code),
+            apis: response
                 .api_keys
                 .iter()
                 .map(|api| {
@@ -80,7 +80,7 @@ impl Connection {
                     (api.api_key, range)
                 })
                 .collect(),
-            finalized: answer
+            finalized: response
                 .finalized_features
                 .iter()
                 .map(|feature| (feature.name.to_string(), feature.max_version_level))

@@ -14,11 +14,11 @@ use super::{ErrorCode, WireError, only, text, topic_name};
 use crate::{Connection, Reader, malformed};
 
 /// Partitions by topic ID.
-pub type HeldTopics = BTreeMap<Uuid, Vec<i32>>;
+pub type AssignedPartitions = BTreeMap<Uuid, Vec<i32>>;
 
 /// A heartbeat. `None` is sent as null, which means unchanged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConsumerBeat {
+pub struct ConsumerHeartbeat {
     /// Group.
     pub group_id: String,
     /// Member ID.
@@ -38,12 +38,12 @@ pub struct ConsumerBeat {
     /// The server's assignor.
     pub assignor: Option<String>,
     /// The owned partitions.
-    pub owned: Option<HeldTopics>,
+    pub owned: Option<AssignedPartitions>,
 }
 
 /// The response to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConsumerAnswer {
+pub struct ConsumerHeartbeatResponse {
     /// Error code.
     pub error: ErrorCode,
     /// The member's ID, where the response has one.
@@ -51,7 +51,7 @@ pub struct ConsumerAnswer {
     /// The member's epoch.
     pub epoch: i32,
     /// Its assignment, if the response has one.
-    pub assignment: Option<HeldTopics>,
+    pub assignment: Option<AssignedPartitions>,
 }
 
 /// A consumer group as ConsumerGroupDescribe reports it.
@@ -66,12 +66,12 @@ pub struct ConsumerDescription {
     /// Assignor.
     pub assignor: String,
     /// Members, in the response's order.
-    pub members: Vec<ConsumerMemberLine>,
+    pub members: Vec<ConsumerMemberDescription>,
 }
 
 /// A member as ConsumerGroupDescribe reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConsumerMemberLine {
+pub struct ConsumerMemberDescription {
     /// Member ID.
     pub id: String,
     /// Static member's instance ID.
@@ -83,9 +83,9 @@ pub struct ConsumerMemberLine {
     /// Topics by a regular expression.
     pub topic_regex: Option<String>,
     /// Its current assignment.
-    pub assignment: HeldTopics,
+    pub assignment: AssignedPartitions,
     /// Its target assignment.
-    pub target: HeldTopics,
+    pub target: AssignedPartitions,
     /// 1 for a consumer-protocol member, 0 for a classic member, -1 if unknown (version 0).
     pub kind: i8,
 }
@@ -98,8 +98,8 @@ impl Connection {
     pub fn consumer_heartbeat(
         &mut self,
         version: i16,
-        beat: &ConsumerBeat,
-    ) -> Result<ConsumerAnswer, WireError> {
+        beat: &ConsumerHeartbeat,
+    ) -> Result<ConsumerHeartbeatResponse, WireError> {
         let some_text = |it: &Option<String>| it.as_deref().map(text);
         let topics = beat.topics.as_ref();
         let owned = beat.owned.as_ref().map(|held| {
@@ -147,13 +147,13 @@ impl Connection {
     }
 }
 
-fn line(member: Member) -> ConsumerMemberLine {
+fn line(member: Member) -> ConsumerMemberDescription {
     let some_string = |it: Option<kafka_protocol::protocol::StrBytes>| it.map(|it| it.to_string());
     let held = |it: Assignment| {
         let topics = it.topic_partitions.into_iter();
         topics.map(|it| (it.topic_id, it.partitions)).collect()
     };
-    ConsumerMemberLine {
+    ConsumerMemberDescription {
         id: member.member_id.to_string(),
         instance_id: some_string(member.instance_id),
         epoch: member.member_epoch,
@@ -168,7 +168,7 @@ fn line(member: Member) -> ConsumerMemberLine {
 }
 
 /// Decoded manually, because the length check does not support nullable structs.
-fn read_answer(bytes: Bytes) -> Result<ConsumerAnswer, WireError> {
+fn read_answer(bytes: Bytes) -> Result<ConsumerHeartbeatResponse, WireError> {
     let mut from = Reader::new(bytes);
     from.i32()?;
     let error = ErrorCode(from.i16()?);
@@ -182,7 +182,7 @@ fn read_answer(bytes: Bytes) -> Result<ConsumerAnswer, WireError> {
         _ => return Err(malformed("invalid null marker of an assignment")),
     };
     skip_tags(&mut from)?;
-    Ok(ConsumerAnswer {
+    Ok(ConsumerHeartbeatResponse {
         error,
         member_id,
         epoch,
@@ -190,8 +190,8 @@ fn read_answer(bytes: Bytes) -> Result<ConsumerAnswer, WireError> {
     })
 }
 
-fn read_held(from: &mut Reader) -> Result<HeldTopics, WireError> {
-    let mut held = HeldTopics::new();
+fn read_held(from: &mut Reader) -> Result<AssignedPartitions, WireError> {
+    let mut held = AssignedPartitions::new();
     for _ in 1..from.unsigned_varint()? {
         let mut id = [0; 16];
         id.copy_from_slice(&from.take(16)?);

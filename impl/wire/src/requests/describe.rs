@@ -82,8 +82,8 @@ impl Connection {
             .with_partition_indexes(vec![partition.partition]);
         let request = DescribeProducersRequest::default().with_topics(vec![topic]);
         let topic = only(self.call(0, &request)?.topics, "topics")?;
-        let answer = only(topic.partitions, "partitions")?;
-        let mut producers = answer
+        let response = only(topic.partitions, "partitions")?;
+        let mut producers = response
             .active_producers
             .iter()
             .map(|active| {
@@ -101,7 +101,7 @@ impl Connection {
             })
             .collect::<Result<Vec<_>, WireError>>()?;
         producers.sort_by_key(|active| active.producer);
-        Ok((ErrorCode(answer.error_code), producers))
+        Ok((ErrorCode(response.error_code), producers))
     }
 }
 

@@ -16,7 +16,7 @@ pub enum TransactionResult {
 
 /// The response to EndTxn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct EndTxnAnswer {
+pub struct EndTxnResponse {
     /// Error code.
     pub error: ErrorCode,
     /// The next producer ID and epoch; [`Producer::NONE`] below v5 and after an error.
@@ -34,18 +34,18 @@ impl Connection {
         id: &str,
         producer: Producer,
         result: TransactionResult,
-    ) -> Result<EndTxnAnswer, WireError> {
+    ) -> Result<EndTxnResponse, WireError> {
         let request = EndTxnRequest::default()
             .with_transactional_id(transactional_id(id))
             .with_producer_id(ProducerId(producer.id))
             .with_producer_epoch(producer.epoch)
             .with_committed(result == TransactionResult::Commit);
-        let answer = self.call(version, &request)?;
-        Ok(EndTxnAnswer {
-            error: ErrorCode(answer.error_code),
+        let response = self.call(version, &request)?;
+        Ok(EndTxnResponse {
+            error: ErrorCode(response.error_code),
             producer: Producer {
-                id: answer.producer_id.0,
-                epoch: answer.producer_epoch,
+                id: response.producer_id.0,
+                epoch: response.producer_epoch,
             },
         })
     }

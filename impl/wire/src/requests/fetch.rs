@@ -30,7 +30,7 @@ impl IsolationLevel {
 
 /// The response for the one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FetchAnswer {
+pub struct FetchResponse {
     /// Error code.
     pub error: ErrorCode,
     /// High watermark, -1 after an error.
@@ -55,10 +55,10 @@ impl Connection {
         partition: &TopicPartition,
         offset: i64,
         isolation: IsolationLevel,
-    ) -> Result<FetchAnswer, WireError> {
+    ) -> Result<FetchResponse, WireError> {
         const MAX_BYTES: usize = 8 * 1024 * 1024;
-        let (answer, _) = self.fetch_up_to(partition, offset, isolation, MAX_BYTES)?;
-        Ok(answer)
+        let (response, _) = self.fetch_up_to(partition, offset, isolation, MAX_BYTES)?;
+        Ok(response)
     }
 
     /// The same with a byte limit. Also returns the number of bytes fetched.
@@ -71,10 +71,10 @@ impl Connection {
         offset: i64,
         isolation: IsolationLevel,
         max_bytes: usize,
-    ) -> Result<(FetchAnswer, usize), WireError> {
+    ) -> Result<(FetchResponse, usize), WireError> {
         let data = self.partition_data(partition, offset, isolation, max_bytes)?;
         let records = data.records.unwrap_or_default();
-        let answer = FetchAnswer {
+        let response = FetchResponse {
             error: ErrorCode(data.error_code),
             high_watermark: data.high_watermark,
             last_stable_offset: data.last_stable_offset,
@@ -86,7 +86,7 @@ impl Connection {
             }),
             batches: read_batches(&records)?,
         };
-        Ok((answer, records.len()))
+        Ok((response, records.len()))
     }
 
     /// The raw batches, from the one that contains `offset`.
@@ -128,13 +128,13 @@ impl Connection {
             .with_session_id(0)
             .with_session_epoch(-1)
             .with_topics(vec![topic]);
-        let answer = self.call_within(4..=12, &request)?;
-        if answer.error_code != 0 {
+        let response = self.call_within(4..=12, &request)?;
+        if response.error_code != 0 {
             return Err(WireError::Malformed(format!(
                 "Fetch session error {}",
-                ErrorCode(answer.error_code)
+                ErrorCode(response.error_code)
             )));
         }
-        only(only(answer.responses, "topics")?.partitions, "partitions")
+        only(only(response.responses, "topics")?.partitions, "partitions")
     }
 }

@@ -16,7 +16,7 @@ pub enum CoordinatorKey<'a> {
 
 /// The coordinator, or why there is none yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CoordinatorAnswer {
+pub struct FindCoordinatorResponse {
     /// Error code; COORDINATOR_NOT_AVAILABLE while the internal topic is being created.
     pub error: ErrorCode,
     /// Broker ID, -1 for none.
@@ -35,7 +35,7 @@ impl Connection {
     pub fn find_coordinator(
         &mut self,
         key: CoordinatorKey<'_>,
-    ) -> Result<CoordinatorAnswer, WireError> {
+    ) -> Result<FindCoordinatorResponse, WireError> {
         let (key, key_type) = match key {
             CoordinatorKey::Group(id) => (id, 0),
             CoordinatorKey::Transaction(id) => (id, 1),
@@ -43,12 +43,12 @@ impl Connection {
         let request = FindCoordinatorRequest::default()
             .with_key(text(key))
             .with_key_type(key_type);
-        let answer = self.call_within(1..=3, &request)?;
-        Ok(CoordinatorAnswer {
-            error: ErrorCode(answer.error_code),
-            node_id: answer.node_id.0,
-            host: answer.host.to_string(),
-            port: answer.port,
+        let response = self.call_within(1..=3, &request)?;
+        Ok(FindCoordinatorResponse {
+            error: ErrorCode(response.error_code),
+            node_id: response.node_id.0,
+            host: response.host.to_string(),
+            port: response.port,
         })
     }
 }

@@ -15,7 +15,7 @@ const SESSION_TIMEOUT_MS: i32 = 30_000;
 
 /// The response to JoinGroup.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct JoinGroupAnswer {
+pub struct JoinGroupResponse {
     /// Error code; MEMBER_ID_REQUIRED on the first try without a member ID.
     pub error: ErrorCode,
     /// The member's ID and generation.
@@ -34,7 +34,7 @@ impl Connection {
         group_id: &str,
         member_id: &str,
         instance_id: Option<&str>,
-    ) -> Result<JoinGroupAnswer, WireError> {
+    ) -> Result<JoinGroupResponse, WireError> {
         self.join_group_as(
             group_id,
             member_id,
@@ -53,7 +53,7 @@ impl Connection {
         member_id: &str,
         instance_id: Option<&str>,
         (protocol, session_ms): (&str, i32),
-    ) -> Result<JoinGroupAnswer, WireError> {
+    ) -> Result<JoinGroupResponse, WireError> {
         let protocol = JoinGroupRequestProtocol::default()
             .with_name(text(protocol))
             .with_metadata(Bytes::from_static(&[
@@ -67,15 +67,15 @@ impl Connection {
             .with_group_instance_id(instance_id.map(text))
             .with_protocol_type(text("consumer"))
             .with_protocols(vec![protocol]);
-        let answer = self.call(5, &request)?;
-        Ok(JoinGroupAnswer {
-            error: ErrorCode(answer.error_code),
+        let response = self.call(5, &request)?;
+        Ok(JoinGroupResponse {
+            error: ErrorCode(response.error_code),
             member: GroupMember {
-                generation_id: answer.generation_id,
-                member_id: answer.member_id.to_string(),
+                generation_id: response.generation_id,
+                member_id: response.member_id.to_string(),
                 instance_id: instance_id.map(str::to_owned),
             },
-            leader: answer.leader.to_string(),
+            leader: response.leader.to_string(),
         })
     }
 
@@ -132,12 +132,15 @@ impl Connection {
         let request = LeaveGroupRequest::default()
             .with_group_id(GroupId(text(group_id)))
             .with_members(vec![leaving]);
-        let answer = self.call(3, &request)?;
-        let of_member = answer.members.first().map_or(0, |member| member.error_code);
-        Ok(ErrorCode(if answer.error_code == 0 {
+        let response = self.call(3, &request)?;
+        let of_member = response
+            .members
+            .first()
+            .map_or(0, |member| member.error_code);
+        Ok(ErrorCode(if response.error_code == 0 {
             of_member
         } else {
-            answer.error_code
+            response.error_code
         }))
     }
 }

@@ -11,11 +11,11 @@ impl Connection {
     /// # Errors
     /// As [`Connection::call`].
     pub fn list_groups(&mut self) -> Result<(ErrorCode, Vec<String>), WireError> {
-        let answer = self.call(2, &ListGroupsRequest::default())?;
-        let groups = answer.groups.iter();
+        let response = self.call(2, &ListGroupsRequest::default())?;
+        let groups = response.groups.iter();
         let mut ids: Vec<String> = groups.map(|group| group.group_id.to_string()).collect();
         ids.sort();
-        Ok((ErrorCode(answer.error_code), ids))
+        Ok((ErrorCode(response.error_code), ids))
     }
 
     /// Deletes a group that has no members (DeleteGroups v1).
@@ -25,7 +25,7 @@ impl Connection {
     pub fn delete_group(&mut self, group_id: &str) -> Result<ErrorCode, WireError> {
         let request =
             DeleteGroupsRequest::default().with_groups_names(vec![GroupId(text(group_id))]);
-        let answer = only(self.call(1, &request)?.results, "groups")?;
-        Ok(ErrorCode(answer.error_code))
+        let response = only(self.call(1, &request)?.results, "groups")?;
+        Ok(ErrorCode(response.error_code))
     }
 }

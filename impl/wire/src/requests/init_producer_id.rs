@@ -44,7 +44,7 @@ impl<'a> InitProducerId<'a> {
 
 /// The response to InitProducerId.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct InitProducerIdAnswer {
+pub struct InitProducerIdResponse {
     /// Error code.
     pub error: ErrorCode,
     /// The new producer ID and epoch.
@@ -62,7 +62,7 @@ impl Connection {
         &mut self,
         version: i16,
         request: InitProducerId<'_>,
-    ) -> Result<InitProducerIdAnswer, WireError> {
+    ) -> Result<InitProducerIdResponse, WireError> {
         if version >= 6 {
             return self.init_producer_id_by_hand(version, request);
         }
@@ -74,12 +74,12 @@ impl Connection {
                 .with_producer_id(ProducerId(request.expected.id))
                 .with_producer_epoch(request.expected.epoch);
         }
-        let answer = self.call(version, &encoded)?;
-        Ok(InitProducerIdAnswer {
-            error: ErrorCode(answer.error_code),
+        let response = self.call(version, &encoded)?;
+        Ok(InitProducerIdResponse {
+            error: ErrorCode(response.error_code),
             producer: Producer {
-                id: answer.producer_id.0,
-                epoch: answer.producer_epoch,
+                id: response.producer_id.0,
+                epoch: response.producer_epoch,
             },
             ongoing: Producer::NONE,
         })
@@ -90,7 +90,7 @@ impl Connection {
         &mut self,
         version: i16,
         request: InitProducerId<'_>,
-    ) -> Result<InitProducerIdAnswer, WireError> {
+    ) -> Result<InitProducerIdResponse, WireError> {
         let mut body = BytesMut::new();
         put_compact_nullable(&mut body, request.transactional_id)?;
         body.put_i32(request.timeout_ms);
@@ -105,26 +105,26 @@ impl Connection {
             request_header: 2,
             response_header: 1,
         };
-        let mut answer = self.call_raw(frame, &body)?;
-        if answer.len() < 4 + 2 + 10 + 10 + 1 {
+        let mut response = self.call_raw(frame, &body)?;
+        if response.len() < 4 + 2 + 10 + 10 + 1 {
             return Err(WireError::Malformed(format!(
                 "InitProducerId v{version} response of {} bytes",
-                answer.len()
+                response.len()
             )));
         }
-        answer.advance(4);
-        Ok(InitProducerIdAnswer {
-            error: ErrorCode(answer.get_i16()),
-            producer: get_producer(&mut answer),
-            ongoing: get_producer(&mut answer),
+        response.advance(4);
+        Ok(InitProducerIdResponse {
+            error: ErrorCode(response.get_i16()),
+            producer: get_producer(&mut response),
+            ongoing: get_producer(&mut response),
         })
     }
 }
 
-fn get_producer(answer: &mut impl Buf) -> Producer {
+fn get_producer(response: &mut impl Buf) -> Producer {
     Producer {
-        id: answer.get_i64(),
-        epoch: answer.get_i16(),
+        id: response.get_i64(),
+        epoch: response.get_i16(),
     }
 }
 

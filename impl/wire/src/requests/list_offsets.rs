@@ -50,7 +50,7 @@ impl Connection {
             .with_isolation_level(isolation.code())
             .with_topics(vec![topic]);
         let topic = only(self.call_within(2..=6, &request)?.topics, "topics")?;
-        let answer = only(topic.partitions, "partitions")?;
-        Ok((ErrorCode(answer.error_code), answer.offset))
+        let response = only(topic.partitions, "partitions")?;
+        Ok((ErrorCode(response.error_code), response.offset))
     }
 }

@@ -34,8 +34,8 @@ impl Connection {
             .with_duration_filter(min_duration_ms);
         // The duration filter (KIP-994) came with v1, in Kafka 3.8.
         let oldest = i16::from(min_duration_ms >= 0);
-        let answer = self.call_within(oldest..=1, &request)?;
-        let mut listed: Vec<ListedTransaction> = answer
+        let response = self.call_within(oldest..=1, &request)?;
+        let mut listed: Vec<ListedTransaction> = response
             .transaction_states
             .iter()
             .map(|state| ListedTransaction {
@@ -45,6 +45,6 @@ impl Connection {
             })
             .collect();
         listed.sort();
-        Ok((ErrorCode(answer.error_code), listed))
+        Ok((ErrorCode(response.error_code), listed))
     }
 }

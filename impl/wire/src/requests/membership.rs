@@ -14,7 +14,7 @@ const SYNC_GROUP: i16 = 3;
 
 /// A member's JoinGroup parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Terms {
+pub struct JoinParameters {
     /// Static member's instance ID.
     pub instance_id: Option<&'static str>,
     /// The session timeout.
@@ -27,7 +27,7 @@ pub struct Terms {
 
 /// A JoinGroup response, including the leader's member list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GenerationAnswer {
+pub struct JoinGroupDetails {
     /// Error code.
     pub error: ErrorCode,
     /// The generation, -1 after an error.
@@ -52,7 +52,7 @@ impl Connection {
         group_id: &str,
         member_id: &str,
         name: &str,
-        terms: &Terms,
+        terms: &JoinParameters,
     ) -> Result<(), WireError> {
         let protocols = terms.protocols.iter().map(|protocol| {
             JoinGroupRequestProtocol::default()
@@ -74,20 +74,20 @@ impl Connection {
     ///
     /// # Errors
     /// As [`Connection::receive`].
-    pub fn receive_join_group(&mut self) -> Result<GenerationAnswer, WireError> {
-        let answer = self.take::<JoinGroupRequest>(JOIN_GROUP)?;
-        let members = answer.members.into_iter().map(|it| {
+    pub fn receive_join_group(&mut self) -> Result<JoinGroupDetails, WireError> {
+        let response = self.take::<JoinGroupRequest>(JOIN_GROUP)?;
+        let members = response.members.into_iter().map(|it| {
             let instance_id = it.group_instance_id.map(|id| id.to_string());
             (it.member_id.to_string(), instance_id, it.metadata)
         });
-        Ok(GenerationAnswer {
-            error: ErrorCode(answer.error_code),
-            generation_id: answer.generation_id,
-            protocol: answer
+        Ok(JoinGroupDetails {
+            error: ErrorCode(response.error_code),
+            generation_id: response.generation_id,
+            protocol: response
                 .protocol_name
                 .map_or_else(String::new, |it| it.to_string()),
-            leader: answer.leader.to_string(),
-            member_id: answer.member_id.to_string(),
+            leader: response.leader.to_string(),
+            member_id: response.member_id.to_string(),
             members: members.collect(),
         })
     }
@@ -121,7 +121,7 @@ impl Connection {
     /// # Errors
     /// As [`Connection::receive`].
     pub fn receive_sync_group(&mut self) -> Result<(ErrorCode, Bytes), WireError> {
-        let answer = self.take::<SyncGroupRequest>(SYNC_GROUP)?;
-        Ok((ErrorCode(answer.error_code), answer.assignment))
+        let response = self.take::<SyncGroupRequest>(SYNC_GROUP)?;
+        Ok((ErrorCode(response.error_code), response.assignment))
     }
 }

@@ -4,12 +4,13 @@ mod add_offsets_to_txn;
 mod add_partitions_to_txn;
 mod api_versions;
 mod consumer_group;
+mod consumer_protocol;
 mod describe;
+mod describe_groups;
 mod end_txn;
 mod fetch;
 mod find_coordinator;
 mod group;
-mod group_lines;
 mod groups;
 mod init_producer_id;
 mod list_offsets;
@@ -18,27 +19,27 @@ mod membership;
 mod offset_commit;
 mod offset_fetch;
 mod produce;
-mod reading;
 mod topics;
 mod txn_offset_commit;
 mod write_txn_markers;
 
 pub use add_partitions_to_txn::TransactionToAdd;
-pub use api_versions::{ApiVersionsAnswer, VersionRange};
+pub use api_versions::{ApiVersionsResponse, VersionRange};
 pub use consumer_group::{
-    ConsumerAnswer, ConsumerBeat, ConsumerDescription, ConsumerMemberLine, HeldTopics,
+    AssignedPartitions, ConsumerDescription, ConsumerHeartbeat, ConsumerHeartbeatResponse,
+    ConsumerMemberDescription,
 };
 pub use describe::{ActiveProducer, TransactionDescription};
-pub use end_txn::{EndTxnAnswer, TransactionResult};
-pub use fetch::{FetchAnswer, IsolationLevel};
-pub use find_coordinator::{CoordinatorAnswer, CoordinatorKey};
-pub use group::JoinGroupAnswer;
-pub use group_lines::ListedGroup;
-pub use init_producer_id::{InitProducerId, InitProducerIdAnswer};
+pub use describe_groups::ListedGroup;
+pub use end_txn::{EndTxnResponse, TransactionResult};
+pub use fetch::{FetchResponse, IsolationLevel};
+pub use find_coordinator::{CoordinatorKey, FindCoordinatorResponse};
+pub use group::JoinGroupResponse;
+pub use init_producer_id::{InitProducerId, InitProducerIdResponse};
 pub use list_transactions::ListedTransaction;
-pub use membership::{GenerationAnswer, Terms};
+pub use membership::{JoinGroupDetails, JoinParameters};
 pub use offset_fetch::CommittedOffset;
-pub use produce::ProduceAnswer;
+pub use produce::ProduceResponse;
 pub use topics::{Broker, PartitionLeader, TopicSpec};
 pub use txn_offset_commit::{GroupMember, TxnOffsetCommit};
 pub use write_txn_markers::Marker;

@@ -35,14 +35,14 @@ impl Connection {
             .with_group_id(GroupId(text(group_id)))
             .with_topics(Some(vec![topic]))
             .with_require_stable(require_stable);
-        let answer = self.call(7, &request)?;
-        if answer.error_code != 0 {
+        let response = self.call(7, &request)?;
+        if response.error_code != 0 {
             return Ok(CommittedOffset {
-                error: ErrorCode(answer.error_code),
+                error: ErrorCode(response.error_code),
                 offset: -1,
             });
         }
-        let topic = only(answer.topics, "topics")?;
+        let topic = only(response.topics, "topics")?;
         let found = only(topic.partitions, "partitions")?;
         Ok(CommittedOffset {
             error: ErrorCode(found.error_code),
@@ -96,8 +96,8 @@ impl Connection {
             .with_group_id(GroupId(text(group_id)))
             .with_topics(None)
             .with_require_stable(require_stable);
-        let answer = self.call(7, &request)?;
-        let topics = answer.topics.into_iter().flat_map(|topic| {
+        let response = self.call(7, &request)?;
+        let topics = response.topics.into_iter().flat_map(|topic| {
             let name = topic.name.to_string();
             topic.partitions.into_iter().map(move |found| {
                 let offset = CommittedOffset {

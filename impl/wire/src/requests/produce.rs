@@ -9,7 +9,7 @@ use crate::{Batch, Connection};
 
 /// The response for the one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProduceAnswer {
+pub struct ProduceResponse {
     /// Error code.
     pub error: ErrorCode,
     /// Offset of the first record, -1 after an error.
@@ -29,7 +29,7 @@ impl Connection {
         id: Option<&str>,
         partition: &TopicPartition,
         batch: &Batch,
-    ) -> Result<ProduceAnswer, WireError> {
+    ) -> Result<ProduceResponse, WireError> {
         self.produce_bytes(version, id, partition, batch.encode())
     }
 
@@ -43,7 +43,7 @@ impl Connection {
         id: Option<&str>,
         partition: &TopicPartition,
         records: Bytes,
-    ) -> Result<ProduceAnswer, WireError> {
+    ) -> Result<ProduceResponse, WireError> {
         if version > 12 {
             return Err(WireError::Unencodable("Produce by topic ID".to_owned()));
         }
@@ -59,11 +59,11 @@ impl Connection {
             .with_timeout_ms(10_000)
             .with_topic_data(vec![topic]);
         let topic = only(self.call(version, &request)?.responses, "topics")?;
-        let answer = only(topic.partition_responses, "partitions")?;
-        Ok(ProduceAnswer {
-            error: ErrorCode(answer.error_code),
-            base_offset: answer.base_offset,
-            message: answer.error_message.map(|message| message.to_string()),
+        let response = only(topic.partition_responses, "partitions")?;
+        Ok(ProduceResponse {
+            error: ErrorCode(response.error_code),
+            base_offset: response.base_offset,
+            message: response.error_message.map(|message| message.to_string()),
         })
     }
 }

@@ -69,8 +69,8 @@ impl Connection {
     /// As [`Connection::call`]; [`WireError::Malformed`] on a port outside 0..=65535.
     pub fn brokers(&mut self) -> Result<Vec<Broker>, WireError> {
         let request = MetadataRequest::default().with_topics(Some(Vec::new()));
-        let answer = self.call(12, &request)?;
-        answer
+        let response = self.call(12, &request)?;
+        response
             .brokers
             .iter()
             .map(|broker| {
@@ -92,8 +92,8 @@ impl Connection {
         let request = MetadataRequest::default()
             .with_topics(None)
             .with_allow_auto_topic_creation(false);
-        let answer = self.call(12, &request)?;
-        let names = answer.topics.iter().filter_map(|it| it.name.as_ref());
+        let response = self.call(12, &request)?;
+        let names = response.topics.iter().filter_map(|it| it.name.as_ref());
         let mut names: Vec<String> = names.map(|it| it.as_str().to_owned()).collect();
         names.sort();
         Ok(names)
@@ -124,8 +124,8 @@ impl Connection {
         let request = CreatePartitionsRequest::default()
             .with_topics(vec![grown])
             .with_timeout_ms(TIMEOUT_MS);
-        let answer = only(self.call(3, &request)?.results, "topics")?;
-        Ok(ErrorCode(answer.error_code))
+        let response = only(self.call(3, &request)?.results, "topics")?;
+        Ok(ErrorCode(response.error_code))
     }
 
     /// Sends Metadata v12 for a topic, which creates it if the broker has auto-creation enabled.
@@ -149,8 +149,8 @@ impl Connection {
         let request = MetadataRequest::default()
             .with_topics(Some(vec![wanted]))
             .with_allow_auto_topic_creation(false);
-        let answer = only(self.call(12, &request)?.topics, "topics")?;
-        let leaders = answer
+        let response = only(self.call(12, &request)?.topics, "topics")?;
+        let leaders = response
             .partitions
             .iter()
             .map(|partition| PartitionLeader {
@@ -160,7 +160,7 @@ impl Connection {
                 leader_epoch: partition.leader_epoch,
             })
             .collect();
-        Ok((ErrorCode(answer.error_code), leaders))
+        Ok((ErrorCode(response.error_code), leaders))
     }
 
     /// CreateTopics v5.
@@ -188,8 +188,8 @@ impl Connection {
         let request = CreateTopicsRequest::default()
             .with_topics(vec![topic])
             .with_timeout_ms(TIMEOUT_MS);
-        let answer = only(self.call(5, &request)?.topics, "topics")?;
-        Ok(ErrorCode(answer.error_code))
+        let response = only(self.call(5, &request)?.topics, "topics")?;
+        Ok(ErrorCode(response.error_code))
     }
 
     /// DeleteTopics v4.
@@ -200,7 +200,7 @@ impl Connection {
         let request = DeleteTopicsRequest::default()
             .with_topic_names(vec![topic_name(topic)])
             .with_timeout_ms(TIMEOUT_MS);
-        let answer = only(self.call(4, &request)?.responses, "topics")?;
-        Ok(ErrorCode(answer.error_code))
+        let response = only(self.call(4, &request)?.responses, "topics")?;
+        Ok(ErrorCode(response.error_code))
     }
 }

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{ProducerId, WriteTxnMarkersRequest, WriteTxnMarke
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 use super::{ErrorCode, Producer, TopicPartition, TransactionResult, WireError, only, topic_name};
-use crate::{Connection, Frame, preflight, shapes};
+use crate::{Connection, Frame, preflight, schemas};
 
 /// A marker for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,12 +37,12 @@ impl Connection {
         version: i16,
         marker: &Marker,
     ) -> Result<ErrorCode, WireError> {
-        let answer = if version <= 1 {
+        let response = if version <= 1 {
             self.call(version, &request(marker))?
         } else {
             self.write_txn_markers_by_hand(version, marker)?
         };
-        let marker = only(answer.markers, "markers")?;
+        let marker = only(response.markers, "markers")?;
         let topic = only(marker.topics, "topics")?;
         let result: WritableTxnMarkerPartitionResult = only(topic.partitions, "partitions")?;
         Ok(ErrorCode(result.error_code))
@@ -67,9 +67,9 @@ impl Connection {
             request_header: 2,
             response_header: 1,
         };
-        let mut answer: Bytes = self.call_raw(frame, &body)?;
-        preflight::check(&shapes::WRITE_TXN_MARKERS, 1, &answer)?;
-        WriteTxnMarkersResponse::decode(&mut answer, 1)
+        let mut response: Bytes = self.call_raw(frame, &body)?;
+        preflight::check(&schemas::WRITE_TXN_MARKERS, 1, &response)?;
+        WriteTxnMarkersResponse::decode(&mut response, 1)
             .map_err(|error| WireError::Malformed(error.to_string()))
     }
 }

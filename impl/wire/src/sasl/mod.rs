@@ -14,7 +14,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, Request};
 
 use super::preflight::{self, Shape};
 use super::stream::Stream;
-use super::{ErrorCode, shapes};
+use super::{ErrorCode, schemas};
 pub(super) use oauth::{OAuth, TokenEndpoint, TokenSource};
 pub(super) use scram::{SHA_256, SHA_512};
 
@@ -81,7 +81,7 @@ impl Session {
             Credentials::OAuth(_) => "OAUTHBEARER",
         };
         let request = SaslHandshakeRequest::default().with_mechanism(mechanism.into());
-        let response = call(&mut exchange, &request, &shapes::SASL_HANDSHAKE)?;
+        let response = call(&mut exchange, &request, &schemas::SASL_HANDSHAKE)?;
         if response.error_code != 0 {
             let enabled: Vec<_> = response.mechanisms.iter().map(|it| it.as_str()).collect();
             return Err(rejected(format!(
@@ -92,7 +92,7 @@ impl Session {
         let mut lifetime_ms = 0;
         let mut step = |message: String| {
             let request = SaslAuthenticateRequest::default().with_auth_bytes(message.into());
-            let response = call(&mut exchange, &request, &shapes::SASL_AUTHENTICATE)?;
+            let response = call(&mut exchange, &request, &schemas::SASL_AUTHENTICATE)?;
             lifetime_ms = response.session_lifetime_ms;
             match response.error_code {
                 0 => Ok(String::from_utf8_lossy(&response.auth_bytes).into_owned()),

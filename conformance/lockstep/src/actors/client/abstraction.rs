@@ -1,6 +1,6 @@
 //! The production client as the model's producer.
 
-use super::{Client, Place, Running};
+use super::{Client, Running, StepContext};
 use crate::actors::{Difference, Frame};
 use crate::map::{self, Unmapped};
 use fencepost::client::{Request, State};
@@ -34,8 +34,8 @@ impl Client {
                 ..model.clone()
             }),
             Self::Running(client) => {
-                let place = Place::new(frame, model.index);
-                client.abstract_producer(Place { version, ..place }, model)
+                let context = StepContext::new(frame, model.index);
+                client.abstract_producer(StepContext { version, ..context }, model)
             }
         }
     }
@@ -71,19 +71,19 @@ impl Running {
 
     fn abstract_producer(
         &self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         model: &Producer,
     ) -> Result<Producer, Difference> {
         let phase = self.phase()?;
         let request = self.request();
         let waits = request.is_some();
         let in_flight = self.in_flight().map(|sent| {
-            let (identity, sequence) = self.numbered(place, sent)?;
+            let (identity, sequence) = self.numbered(context, sent)?;
             Ok(InFlight {
                 partition: sent.partition,
                 sequence,
                 identity,
-                payload: self.payload_of(place, sent),
+                payload: self.payload_of(context, sent),
                 attempt: sent.attempt,
                 copies: sent.copies,
                 answered: sent.answered,
@@ -96,15 +96,15 @@ impl Running {
             txn: self.txn,
             version: self.version(),
             item: self.model_item(),
-            registered: self.registered(place, phase, model)?,
+            registered: self.registered(context, phase, model)?,
             request,
             number: self.number,
             // These fields are only read while a request is in flight.
             attempt: if waits { self.attempt } else { model.attempt },
             resent: if waits { self.resent } else { model.resent },
             in_flight: in_flight.collect::<Result<_, Difference>>()?,
-            next_sequence: self.next_sequence(place, model),
-            needs_bump: self.needs_bump(place, phase, model),
+            next_sequence: self.next_sequence(context, model),
+            needs_bump: self.needs_bump(context, phase, model),
             position: self.position,
             generation: self.generation,
             outcome: self.outcome,
@@ -116,7 +116,7 @@ impl Running {
     /// begun.
     fn registered(
         &self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         phase: Phase,
         model: &Producer,
     ) -> Result<PartitionSet, Difference> {
@@ -131,9 +131,9 @@ impl Running {
         }
         let mut registered = PartitionSet::EMPTY;
         for partition in self.core.partitions_in_transaction() {
-            registered = registered.with(place.topics.spec_partition(partition)?);
+            registered = registered.with(context.topics.spec_partition(partition)?);
         }
-        let offsets = PartitionIndex(place.topics.data);
+        let offsets = PartitionIndex(context.topics.data);
         let by_group = registered.is_empty() || model.registered.contains(offsets);
         if self.core.transaction_started() && by_group {
             registered = registered.with(offsets);
@@ -141,10 +141,10 @@ impl Running {
         Ok(registered)
     }
 
-    fn next_sequence(&self, place: Place<'_>, model: &Producer) -> [Sequence; 3] {
+    fn next_sequence(&self, context: StepContext<'_>, model: &Producer) -> [Sequence; 3] {
         let mut next = model.next_sequence;
-        for (at, next) in (0..place.topics.data).zip(&mut next) {
-            let partition = place.topics.partition(PartitionIndex(at));
+        for (at, next) in (0..context.topics.data).zip(&mut next) {
+            let partition = context.topics.partition(PartitionIndex(at));
             let batches = self.core.batches().get(&partition);
             *next = batches.map_or(Sequence::FIRST, |batches| {
                 map::spec_sequence(batches.next_sequence())
@@ -154,10 +154,10 @@ impl Running {
     }
 
     /// The model schedules the epoch bump for an upgrade later than production does, so its flag is used meanwhile.
-    fn needs_bump(&self, place: Place<'_>, phase: Phase, model: &Producer) -> bool {
+    fn needs_bump(&self, context: StepContext<'_>, phase: Phase, model: &Producer) -> bool {
         let ends = matches!(phase, Phase::Ending(_));
         let upgrades = self.version() == TransactionVersion::Tv1
-            && place.version == TransactionVersion::Tv2
+            && context.version == TransactionVersion::Tv2
             && ends;
         if upgrades && self.core.epoch_bump_required() {
             model.needs_bump

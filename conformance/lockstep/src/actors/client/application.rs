@@ -1,7 +1,7 @@
 //! The application: the model's script, as calls of the production client.
 
-use super::shell::{batch_id, partition_of};
-use super::{Ended, Gap, Place, Running, Said, Told};
+use super::driver::{batch_id, partition_of};
+use super::{ClientInput, ClientOutput, Ended, Gap, Running, StepContext};
 use crate::actors::Difference;
 use crate::actors::offsets::membership::member_name;
 use crate::map::{DATA_TOPIC, GROUP};
@@ -15,43 +15,43 @@ use std::collections::BTreeMap;
 impl Running {
     pub(super) fn start(
         &mut self,
-        place: Place<'_>,
-        said: &mut Said,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
-        self.drive(place, Input::Call(Call::InitTransactions), said)?;
-        self.proceed(place, said)
+        self.drive(context, Input::Call(Call::InitTransactions), output)?;
+        self.proceed(context, output)
     }
 
     pub(super) fn take(
         &mut self,
-        place: Place<'_>,
-        told: &Told,
-        said: &mut Said,
+        context: StepContext<'_>,
+        input: &ClientInput,
+        output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
-        match told {
-            Told::Start | Told::TwoPhase => {
+        match input {
+            ClientInput::Start | ClientInput::TwoPhase => {
                 return Err(Difference::Missing("client to start".to_owned()));
             }
-            Told::Crash => return Ok(Some(Ended::Closed(Phase::Crashed))),
-            Told::End(result) => self.end(place, *result, said)?,
-            Told::ResendRequest => self.lose_request(place, said)?,
-            Told::ResendBatch(at) => self.resend_batch(place, usize::from(*at), said)?,
-            Told::GiveUp(at) if usize::from(*at) >= self.in_flight().count() => {
+            ClientInput::Crash => return Ok(Some(Ended::Closed(Phase::Crashed))),
+            ClientInput::End(result) => self.end(context, *result, output)?,
+            ClientInput::ResendRequest => self.lose_request(context, output)?,
+            ClientInput::ResendBatch(at) => self.resend_batch(context, usize::from(*at), output)?,
+            ClientInput::GiveUp(at) if usize::from(*at) >= self.in_flight().count() => {
                 return Ok(Some(Ended::LeftOut(Gap::GivenUpOffsets)));
             }
-            Told::GiveUp(at) => self.expire(place, usize::from(*at), said)?,
-            Told::Answer(answer) => self.answered(place, answer, said)?,
+            ClientInput::GiveUp(at) => self.expire(context, usize::from(*at), output)?,
+            ClientInput::Answer(answer) => self.answered(context, answer, output)?,
         }
-        let ended = self.proceed(place, said)?;
+        let ended = self.proceed(context, output)?;
         self.forget_tries();
         Ok(ended)
     }
 
     fn end(
         &mut self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         result: TransactionResult,
-        said: &mut Said,
+        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let (call, asked) = match result {
             TransactionResult::Commit => (Call::CommitTransaction, Outcome::CommitAsked),
@@ -59,30 +59,31 @@ impl Running {
         };
         self.ending = true;
         self.item = 0;
-        self.told(asked);
-        self.drive(place, Input::Call(call), said)
+        self.report(asked);
+        self.drive(context, Input::Call(call), output)
     }
 
     /// Runs the script until it needs a response. Returns `Some` if the application has finished.
     pub(super) fn proceed(
         &mut self,
-        place: Place<'_>,
-        said: &mut Said,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
         loop {
             let state = self.core.state();
             if self.ending && matches!(state, State::Ready | State::Initializing) {
                 self.ended();
                 // An application that never fetches its offset moves on to the next input, even after an abort.
-                let workload = place.workload;
+                let workload = context.workload;
                 let reads_on = workload.inputs > 0 && !workload.items.contains(&Item::FetchOffset);
                 self.position.0 += u8::from(reads_on);
                 let is_exhausted = reads_on && self.position.0 >= workload.inputs;
                 if is_exhausted || self.txn >= workload.transactions {
                     if state == State::Initializing {
-                        said.messages
+                        output
+                            .messages
                             .retain(|it| !matches!(it, Message::InitProducerId(_)));
-                        said.gaps.push(Gap::LastBump);
+                        output.gaps.push(Gap::LastBump);
                     }
                     return Ok(Some(Ended::Closed(Phase::Done)));
                 }
@@ -90,14 +91,14 @@ impl Running {
             let goes_on = match state {
                 State::Ready => {
                     self.item = 0;
-                    self.drive(place, Input::Call(Call::BeginTransaction), said)?;
+                    self.drive(context, Input::Call(Call::BeginTransaction), output)?;
                     true
                 }
-                State::InTransaction => match self.consumed_all(place.workload) {
+                State::InTransaction => match self.consumed_all(context.workload) {
                     true => return Ok(Some(Ended::Closed(Phase::Done))),
-                    false => self.next_item(place, said)?,
+                    false => self.next_item(context, output)?,
                 },
-                State::AbortableError => self.abort(place, said)?,
+                State::AbortableError => self.abort(context, output)?,
                 State::FatalError => {
                     self.failed();
                     return Ok(Some(Ended::Closed(Phase::Fatal)));
@@ -116,11 +117,11 @@ impl Running {
     /// Records that the transaction ended with the requested result.
     fn ended(&mut self) {
         self.ending = false;
-        let told = match self.outcome.get(usize::from(self.txn)) {
+        let reported = match self.outcome.get(usize::from(self.txn)) {
             Some(Outcome::CommitAsked) => Outcome::CommitTold,
             Some(_) | None => Outcome::AbortTold,
         };
-        self.told(told);
+        self.report(reported);
         self.txn += 1;
     }
 
@@ -128,7 +129,7 @@ impl Running {
     fn failed(&mut self) {
         let asked = self.outcome.get(usize::from(self.txn));
         if self.ending && asked == Some(&Outcome::CommitAsked) {
-            self.told(if self.is_definite() {
+            self.report(if self.is_definite() {
                 Outcome::ErrorTold
             } else {
                 Outcome::Unknown
@@ -136,30 +137,34 @@ impl Running {
         }
     }
 
-    fn told(&mut self, outcome: Outcome) {
+    fn report(&mut self, outcome: Outcome) {
         if let Some(slot) = self.outcome.get_mut(usize::from(self.txn)) {
             *slot = outcome;
         }
     }
 
     /// Runs the next item of the script, unless the client is blocked.
-    fn next_item(&mut self, place: Place<'_>, said: &mut Said) -> Result<bool, Difference> {
-        let most = usize::from(place.workload.max_in_flight);
+    fn next_item(
+        &mut self,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
+    ) -> Result<bool, Difference> {
+        let most = usize::from(context.workload.max_in_flight);
         if self.waits() || self.in_flight().count() >= most {
             return Ok(false);
         }
-        match place.workload.items.get(usize::from(self.item)) {
+        match context.workload.items.get(usize::from(self.item)) {
             None => return Ok(false),
             Some(Item::Send(partition)) => {
                 let call = Call::Send {
-                    partition: place.topics.partition(*partition),
+                    partition: context.topics.partition(*partition),
                     batch: batch_id(self.txn, self.item),
                     count: 1,
                 };
                 self.item += 1;
-                self.drive(place, Input::Call(call), said)?;
+                self.drive(context, Input::Call(call), output)?;
             }
-            Some(Item::FetchOffset) => self.fetch_offset(place, said),
+            Some(Item::FetchOffset) => self.fetch_offset(context, output),
             Some(Item::CommitOffset) => {
                 let next = i64::from(self.position.0) + 1;
                 let offset = OffsetAndMetadata {
@@ -168,10 +173,10 @@ impl Running {
                     metadata: String::new(),
                 };
                 let call = Call::SendOffsetsToTransaction {
-                    member: self.member(place.index),
+                    member: self.member(context.index),
                     offsets: BTreeMap::from([(input(), offset)]),
                 };
-                self.drive(place, Input::Call(call), said)?;
+                self.drive(context, Input::Call(call), output)?;
             }
         }
         Ok(true)
@@ -188,15 +193,19 @@ impl Running {
     }
 
     /// After a failed send the transaction must abort, once no request or batch is in flight.
-    fn abort(&mut self, place: Place<'_>, said: &mut Said) -> Result<bool, Difference> {
+    fn abort(
+        &mut self,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
+    ) -> Result<bool, Difference> {
         while !self.sent.is_empty() {
-            said.gaps.push(Gap::GivenUpTogether);
-            self.expire(place, 0, said)?;
+            output.gaps.push(Gap::GivenUpTogether);
+            self.expire(context, 0, output)?;
         }
         if self.waits() {
             return Ok(false);
         }
-        self.end(place, TransactionResult::Abort, said)?;
+        self.end(context, TransactionResult::Abort, output)?;
         Ok(true)
     }
 
@@ -223,14 +232,19 @@ impl Running {
     }
 
     /// Expires the in-flight batch at index `at`.
-    fn expire(&mut self, place: Place<'_>, at: usize, said: &mut Said) -> Result<(), Difference> {
+    fn expire(
+        &mut self,
+        context: StepContext<'_>,
+        at: usize,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
         let sent = self.in_flight().nth(at).copied();
         let sent = sent.ok_or_else(|| Difference::Missing("batch in flight".to_owned()))?;
         let input = Input::BatchExpired {
-            partition: partition_of(place, sent.partition),
+            partition: partition_of(context, sent.partition),
             batch: sent.batch,
         };
-        self.drive(place, input, said)
+        self.drive(context, input, output)
     }
 }
 

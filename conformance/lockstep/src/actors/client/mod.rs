@@ -5,24 +5,24 @@
 //! copy of a batch a response belongs to. All protocol decisions are left to the transaction manager.
 
 mod abstraction;
-mod answers;
 mod application;
+mod driver;
 mod gap;
 mod outgoing;
 mod probes;
 mod resend;
-mod shell;
+mod responses;
 
 pub use gap::Gap;
 
 use super::{Difference, Frame};
 use crate::map::Topics;
+use driver::Sent;
 use fencepost::client::{Input, ProducerConfig, TransactionManager};
 use fencepost_spec::client::{Outcome, Phase, Producer, Workload};
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Granularity;
 use fencepost_spec::types::*;
-use shell::Sent;
 
 /// A producer instance.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -72,7 +72,7 @@ pub struct Running {
 
 /// The context of a client's step.
 #[derive(Clone, Copy, Debug)]
-struct Place<'a> {
+struct StepContext<'a> {
     index: ProducerIndex,
     workload: &'a Workload,
     topics: Topics,
@@ -82,7 +82,7 @@ struct Place<'a> {
     tagged: bool,
 }
 
-impl<'a> Place<'a> {
+impl<'a> StepContext<'a> {
     fn new(frame: &Frame<'a>, index: ProducerIndex) -> Self {
         Self {
             index,
@@ -98,7 +98,7 @@ impl<'a> Place<'a> {
 
 /// The output of a client's step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Said {
+pub struct ClientOutput {
     /// The messages sent, without ghost variables.
     pub messages: Vec<Message>,
     /// The gaps encountered, one entry per occurrence.
@@ -107,7 +107,7 @@ pub struct Said {
 
 /// An input or action of the model's client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
+pub enum ClientInput {
     /// It starts.
     Start,
     /// Its application ends the transaction.
@@ -153,32 +153,32 @@ impl Client {
         &mut self,
         frame: &Frame<'_>,
         index: ProducerIndex,
-        told: &Told,
-    ) -> Result<Said, Difference> {
-        let place = Place::new(frame, index);
-        let mut said = Said::default();
-        let ended = match (&mut *self, told) {
+        input: &ClientInput,
+    ) -> Result<ClientOutput, Difference> {
+        let context = StepContext::new(frame, index);
+        let mut output = ClientOutput::default();
+        let ended = match (&mut *self, input) {
             (Self::LeftOut(gap), _) => {
-                said.gaps.push(*gap);
-                return Ok(said);
+                output.gaps.push(*gap);
+                return Ok(output);
             }
-            (Self::Unstarted, Told::Start) => {
-                let mut client = Running::new(place.version);
-                let ended = client.start(place, &mut said)?;
+            (Self::Unstarted, ClientInput::Start) => {
+                let mut client = Running::new(context.version);
+                let ended = client.start(context, &mut output)?;
                 *self = Self::Running(Box::new(client));
                 ended
             }
-            (Self::Running(client), told) => client.take(place, told, &mut said)?,
+            (Self::Running(client), input) => client.take(context, input, &mut output)?,
             // No client is running to receive it.
-            (Self::Closed(_) | Self::Unstarted, Told::Answer(_)) => None,
+            (Self::Closed(_) | Self::Unstarted, ClientInput::Answer(_)) => None,
             (Self::Closed(_) | Self::Unstarted, _) => {
                 return Err(Difference::Missing(format!("producer {}", index.0)));
             }
         };
         if let Some(ended) = ended {
-            self.end(ended, &mut said);
+            self.end(ended, &mut output);
         }
-        Ok(said)
+        Ok(output)
     }
 
     /// Notifies the client of a newly finalized transaction version. All clients learn of it immediately.
@@ -206,7 +206,7 @@ impl Client {
         }
     }
 
-    fn end(&mut self, ended: Ended, said: &mut Said) {
+    fn end(&mut self, ended: Ended, output: &mut ClientOutput) {
         *self = match (&*self, ended) {
             (Self::Running(client), Ended::Closed(phase)) => Self::Closed(Closed {
                 phase,
@@ -215,8 +215,8 @@ impl Client {
                 outcome: client.outcome,
             }),
             (_, Ended::LeftOut(gap)) => {
-                said.messages.clear();
-                said.gaps.push(gap);
+                output.messages.clear();
+                output.gaps.push(gap);
                 Self::LeftOut(gap)
             }
             (Self::Unstarted | Self::Closed(_) | Self::LeftOut(_), Ended::Closed(_)) => return,

@@ -1,8 +1,8 @@
 //! Translates the client's requests to the model's messages.
 
 use super::application::input;
-use super::shell::{Early, Sent, partition_of, payload};
-use super::{Place, Running, Said};
+use super::driver::{Early, Sent, partition_of, payload};
+use super::{ClientOutput, Running, StepContext};
 use crate::actors::Difference;
 use crate::actors::offsets::membership::spec_member_of;
 use crate::map;
@@ -13,35 +13,36 @@ use fencepost_spec::types::*;
 
 impl Running {
     /// Starts a new request.
-    pub(super) fn asks(&mut self, place: Place<'_>) {
+    pub(super) fn asks(&mut self, context: StepContext<'_>) {
         self.number += 1;
-        self.attempt = u8::from(place.tagged);
+        self.attempt = u8::from(context.tagged);
         self.resent = false;
     }
 
-    pub(super) fn correlation(&self, place: Place<'_>) -> Correlation {
+    pub(super) fn correlation(&self, context: StepContext<'_>) -> Correlation {
         Correlation {
-            producer: place.index,
+            producer: context.index,
             number: self.number,
             attempt: self.attempt,
         }
     }
 
-    pub(super) fn fetch_offset(&mut self, place: Place<'_>, said: &mut Said) {
+    pub(super) fn fetch_offset(&mut self, context: StepContext<'_>, output: &mut ClientOutput) {
         self.fetching = true;
-        self.asks(place);
-        said.messages
-            .push(Message::OffsetFetch(self.correlation(place)));
+        self.asks(context);
+        output
+            .messages
+            .push(Message::OffsetFetch(self.correlation(context)));
     }
 
     pub(super) fn message(
         &self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         request: &Request,
     ) -> Result<Message, Difference> {
-        let correlation = self.correlation(place);
+        let correlation = self.correlation(context);
         let unmapped = || Difference::effect("client", request);
-        let transactional_id = place.workload.transactional_id.ok_or_else(unmapped)?;
+        let transactional_id = context.workload.transactional_id.ok_or_else(unmapped)?;
         let add = |producer, partition| {
             Ok::<_, Difference>(AddPartitionsToTxn {
                 correlation,
@@ -70,11 +71,11 @@ impl Running {
                 let [partition] = partitions.as_slice() else {
                     return Err(unmapped());
                 };
-                let partition = place.topics.spec_partition(partition)?;
+                let partition = context.topics.spec_partition(partition)?;
                 Message::AddPartitionsToTxn(add(*producer, partition)?)
             }
             Request::AddOffsetsToTxn { producer, .. } => {
-                let offsets = PartitionIndex(place.topics.data);
+                let offsets = PartitionIndex(context.topics.data);
                 Message::AddOffsetsToTxn(add(*producer, offsets)?)
             }
             Request::TxnOffsetCommit {
@@ -113,11 +114,11 @@ impl Running {
     /// Sends or resends a batch. If an early copy was sent, it stands for this send, and its response may already have arrived.
     pub(super) fn produce(
         &mut self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         batch: &ProduceBatch,
-        said: &mut Said,
+        output: &mut ClientOutput,
     ) -> Result<Option<Input>, Difference> {
-        let partition = place.topics.spec_partition(&batch.partition)?;
+        let partition = context.topics.spec_partition(&batch.partition)?;
         let sent = match self.sent.iter_mut().find(|sent| sent.batch == batch.batch) {
             Some(sent) => {
                 let early = std::mem::replace(&mut sent.early, Early::None);
@@ -137,7 +138,7 @@ impl Running {
                 let sent = Sent {
                     batch: batch.batch,
                     partition,
-                    attempt: u8::from(place.tagged),
+                    attempt: u8::from(context.tagged),
                     copies: 1,
                     answered: false,
                     early: Early::None,
@@ -146,8 +147,8 @@ impl Running {
                 sent
             }
         };
-        said.messages.push(self.batch_message(
-            place,
+        output.messages.push(self.batch_message(
+            context,
             &sent,
             (
                 map::spec_identity(batch.producer)?,
@@ -160,23 +161,23 @@ impl Running {
 
     pub(super) fn batch_message(
         &self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         sent: &Sent,
         (identity, sequence, version): (Identity, Sequence, TransactionVersion),
     ) -> Message {
         Message::Produce(Produce {
             correlation: Correlation {
-                producer: place.index,
+                producer: context.index,
                 number: 0,
                 attempt: sent.attempt,
             },
-            transactional_id: place.workload.transactional_id,
+            transactional_id: context.workload.transactional_id,
             identity,
             partition: sent.partition,
             sequence,
             transactional: true,
             version,
-            payload: payload(place.workload, self.position, sent.batch),
+            payload: payload(context.workload, self.position, sent.batch),
             ghost: Ghost::NONE,
         })
     }
@@ -184,13 +185,13 @@ impl Running {
     /// The producer ID, epoch and sequence that a batch was sent with.
     pub(super) fn numbered(
         &self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         sent: &Sent,
     ) -> Result<(Identity, Sequence), Difference> {
         let batches = self
             .core
             .batches()
-            .get(&partition_of(place, sent.partition));
+            .get(&partition_of(context, sent.partition));
         let mut queue = batches.into_iter().flat_map(|batches| batches.queue());
         let number = queue
             .find(|it| it.id == sent.batch)
@@ -204,11 +205,11 @@ impl Running {
     }
 
     /// Whether the production client would also send this batch next: no batch of its partition precedes it.
-    pub(super) fn is_its_turn(&self, place: Place<'_>, sent: &Sent) -> bool {
+    pub(super) fn is_its_turn(&self, context: StepContext<'_>, sent: &Sent) -> bool {
         let batches = self
             .core
             .batches()
-            .get(&partition_of(place, sent.partition));
+            .get(&partition_of(context, sent.partition));
         batches
             .and_then(|batches| batches.queue().first())
             .is_some_and(|first| first.id == sent.batch)

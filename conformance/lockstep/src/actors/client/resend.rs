@@ -1,7 +1,7 @@
 //! Retries after a disconnect, and duplicates in the network.
 
-use super::shell::{Early, Sent, partition_of};
-use super::{Gap, Place, Running, Said};
+use super::driver::{Early, Sent, partition_of};
+use super::{ClientOutput, Gap, Running, StepContext};
 use crate::actors::Difference;
 use crate::map::impl_error;
 use fencepost::client::{Class, Input, Request, State, classify};
@@ -13,20 +13,21 @@ impl Running {
     /// The connection drops before the response arrives.
     pub(super) fn lose_request(
         &mut self,
-        place: Place<'_>,
-        said: &mut Said,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         self.resent = true;
-        self.attempt += u8::from(place.tagged);
+        self.attempt += u8::from(context.tagged);
         if self.fetching {
-            said.messages
-                .push(Message::OffsetFetch(self.correlation(place)));
+            output
+                .messages
+                .push(Message::OffsetFetch(self.correlation(context)));
             return Ok(());
         }
         if self.core.state() == State::AbortableError {
-            return self.ask_in_error(place, said);
+            return self.ask_in_error(context, output);
         }
-        self.drive(place, Input::Disconnected, said)
+        self.drive(context, Input::Disconnected, output)
     }
 
     /// Whether the client would drop the request on this error instead of retrying, because the transaction can only abort.
@@ -48,13 +49,13 @@ impl Running {
     /// response.
     pub(super) fn ask_in_error(
         &mut self,
-        place: Place<'_>,
-        said: &mut Said,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        said.gaps.push(Gap::AskedInError);
+        output.gaps.push(Gap::AskedInError);
         self.resent = true;
         if let Some(request) = self.core.in_flight() {
-            said.messages.push(self.message(place, request)?);
+            output.messages.push(self.message(context, request)?);
         }
         Ok(())
     }
@@ -62,39 +63,41 @@ impl Running {
     /// Resends a batch without having received a response.
     pub(super) fn resend_batch(
         &mut self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         at: usize,
-        said: &mut Said,
+        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         let batch = self.in_flight().nth(at).map(|sent| sent.batch);
         let mut found = self.sent.iter_mut();
         let sent = found.find(|sent| Some(sent.batch) == batch);
         let sent = sent.ok_or_else(|| Difference::Missing("batch in flight".to_owned()))?;
         sent.copies += 1;
-        sent.attempt += u8::from(place.tagged);
+        sent.attempt += u8::from(context.tagged);
         let sent = *sent;
-        if sent.early == Early::None && self.is_its_turn(place, &sent) {
+        if sent.early == Early::None && self.is_its_turn(context, &sent) {
             let input = Input::BatchAnswered {
-                partition: partition_of(place, sent.partition),
+                partition: partition_of(context, sent.partition),
                 batch: sent.batch,
                 code: ImplError::NetworkException,
             };
-            return self.drive(place, input, said);
+            return self.drive(context, input, output);
         }
-        self.copy_early(place, &sent, said)
+        self.copy_early(context, &sent, output)
     }
 
     /// Sends a copy of a batch ahead of the client's own retry.
     pub(super) fn copy_early(
         &self,
-        place: Place<'_>,
+        context: StepContext<'_>,
         sent: &Sent,
-        said: &mut Said,
+        output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        said.gaps.push(Gap::EarlyCopy);
-        let (identity, sequence) = self.numbered(place, sent)?;
+        output.gaps.push(Gap::EarlyCopy);
+        let (identity, sequence) = self.numbered(context, sent)?;
         let number = (identity, sequence, self.version());
-        said.messages.push(self.batch_message(place, sent, number));
+        output
+            .messages
+            .push(self.batch_message(context, sent, number));
         Ok(())
     }
 }

@@ -7,7 +7,7 @@ mod probes;
 
 use super::recovery::Disk;
 use super::{Difference, Outbox, Write};
-use crate::map::{self, Clock, GROUP, PartitionToken, group_answer};
+use crate::map::{self, Clock, GROUP, PartitionToken, group_response};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::group::{
     Answer, Event, GroupConfig, GroupCoordinator, OffsetFetch, Output, Response,
@@ -307,7 +307,13 @@ impl Offsets {
             Some(stopped) => stopped.generation,
             None => self.membership()?.generation,
         };
-        Ok(group_answer(self.index, &key(), token, answer, generation)?)
+        Ok(group_response(
+            self.index,
+            &key(),
+            token,
+            answer,
+            generation,
+        )?)
     }
 
     fn free_copy(&self, token: PartitionToken) -> Result<u8, Difference> {

@@ -1,8 +1,8 @@
 //! Delivers a message to the state machine that it is addressed to.
 
-use super::before::{awaiting, is_current, stored};
-use super::{Excluded, Frame, Production, Took};
-use crate::actors::{Difference, Outbox, Told};
+use super::pre_state::{awaiting, is_current, stored};
+use super::{Excluded, Frame, Production, StepOutput};
+use crate::actors::{ClientInput, Difference, Outbox};
 use crate::map::{Clock, impl_error};
 use fencepost::coordinator::MarkerOutcome;
 use fencepost::error_code::ErrorCode as ImplError;
@@ -17,12 +17,12 @@ impl Production {
         message: &Message,
         broker: Option<BrokerId>,
         mut out: Outbox,
-    ) -> Result<Took, Difference> {
+    ) -> Result<StepOutput, Difference> {
         match message {
             Message::InitProducerId(m)
                 if m.keep_prepared_txn && frame.before.version == TransactionVersion::Tv1 =>
             {
-                return Ok(Took::Excluded(Excluded {
+                return Ok(StepOutput::Excluded(Excluded {
                     what: "keep_prepared_txn under TV1",
                     reason: "production returns UNSUPPORTED_VERSION; the model accepts it",
                 }));
@@ -78,12 +78,12 @@ impl Production {
             | Message::ProduceAnswer { correlation, .. }
             | Message::TxnOffsetCommitAnswer { correlation, .. }
             | Message::OffsetFetchAnswer { correlation, .. } => {
-                let told = Told::Answer(*message);
-                return self.client(frame, correlation.producer, &told);
+                let input = ClientInput::Answer(*message);
+                return self.client(frame, correlation.producer, &input);
             }
-            Message::AppendTxnRecord(_) => return Ok(Took::Own),
+            Message::AppendTxnRecord(_) => return Ok(StepOutput::Own),
         }
-        Ok(Took::Core(out))
+        Ok(StepOutput::Core(out))
     }
 
     /// Takes a client's step. Responses to arbitrary clients have no recipient.
@@ -91,13 +91,13 @@ impl Production {
         &mut self,
         frame: &Frame<'_>,
         producer: ProducerIndex,
-        told: &Told,
-    ) -> Result<Took, Difference> {
+        input: &ClientInput,
+    ) -> Result<StepOutput, Difference> {
         let Some(client) = self.clients.get_mut(usize::from(producer.0)) else {
-            return Ok(Took::Own);
+            return Ok(StepOutput::Own);
         };
-        let said = Arc::make_mut(client).take(frame, producer, told)?;
-        Ok(Took::Client(producer, said))
+        let output = Arc::make_mut(client).take(frame, producer, input)?;
+        Ok(StepOutput::Client(producer, output))
     }
 
     pub(super) fn request(

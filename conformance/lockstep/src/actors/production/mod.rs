@@ -1,12 +1,12 @@
 //! The whole production side of a scenario, and one step of it.
 
-mod before;
 mod deliver;
+mod dispatch;
+mod pre_state;
 mod probes;
-mod take;
 
 use super::replica::seed_batch;
-use super::{Broker, Client, Difference, Offsets, Outbox, Replica, Said};
+use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica};
 use crate::map::Topics;
 use fencepost_search::Fingerprint;
 use fencepost_spec::client::Item;
@@ -43,11 +43,11 @@ pub struct Excluded {
 
 /// How the production side took a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Took {
+pub enum StepOutput {
     /// A broker-side state machine took it.
     Core(Outbox),
     /// A client took it.
-    Client(ProducerIndex, Said),
+    Client(ProducerIndex, ClientOutput),
     /// It affects only what the model owns: the network, the transaction-state log, consumers or fault budgets.
     Own,
     /// It cannot be taken.

@@ -3,7 +3,7 @@
 use super::batch::abstract_batch;
 use super::{Replica, State};
 use crate::actors::Difference;
-use crate::map::{self, PartitionToken, Unmapped, partition_answer};
+use crate::map::{self, PartitionToken, Unmapped, partition_response};
 use fencepost::batch::RecordBatch;
 use fencepost::partition::{Parked as ImplParked, Partition, Snapshot, Stored, TransactionSupport};
 use fencepost::types::{Offset as ImplOffset, RequestId};
@@ -101,7 +101,7 @@ pub(in crate::actors) fn abstract_leading_without_log(
         let token = PartitionToken::unpack(request);
         Ok(s::Waiting {
             offset: map::spec_offset(ImplOffset::new(reached.get() - 1))?,
-            answer: partition_answer(empty.index, token, answer)?,
+            answer: partition_response(empty.index, token, answer)?,
         })
     });
     let unreplicated = core.unreplicated().map(|it| {

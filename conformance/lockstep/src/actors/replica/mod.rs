@@ -10,7 +10,7 @@ pub(super) use batch::{abstract_batch, seed_batch};
 
 use super::recovery::Disk;
 use super::{Difference, Frame, Outbox, Write};
-use crate::map::{self, Clock, PartitionToken, partition_answer};
+use crate::map::{self, Clock, PartitionToken, partition_response};
 use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Snapshot, Stored};
@@ -329,7 +329,7 @@ impl Replica {
                 Effect::Reply { request, .. } if operator::is_operator(request) => {}
                 Effect::Reply { request, answer } => {
                     let token = PartitionToken::unpack(request);
-                    out.push(partition_answer(self.index, token, &answer)?);
+                    out.push(partition_response(self.index, token, &answer)?);
                 }
             }
         }

@@ -13,13 +13,13 @@ const OUT: &str = "out-0";
 type Record = (i64, u64);
 
 #[derive(Default)]
-struct Story(Vec<Event>);
+struct HistoryBuilder(Vec<Event>);
 
 fn polled(key: &str, records: &[Record]) -> Polled {
     [(key.to_owned(), records.to_vec())].into()
 }
 
-impl Story {
+impl HistoryBuilder {
     fn event(mut self, process: u32, kind: Kind, what: What) -> Self {
         self.0.push(Event {
             time: Duration::from_secs(self.0.len() as u64),
@@ -92,8 +92,8 @@ fn sent(key: &str, records: &[Record]) -> Vec<Sent> {
 }
 
 /// Two transactions whose records are read: those at 0 and 1, and at 3; 2 is a marker.
-fn good() -> Story {
-    Story::default()
+fn good() -> HistoryBuilder {
+    HistoryBuilder::default()
         .sends(1, Kind::Ok, &[(0, 10), (1, 11)])
         .sends(1, Kind::Ok, &[(3, 12)])
         .reads(9, IN, &[(0, 10), (1, 11)])

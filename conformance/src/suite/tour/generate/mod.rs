@@ -20,11 +20,11 @@ const MAX_PREFIX: usize = 6;
 const MAX_NODES: usize = 3_000;
 
 /// How a cell is reached, the cell's own request last.
-pub type Ways = BTreeMap<String, Vec<Command>>;
+pub type Paths = BTreeMap<String, Vec<Command>>;
 
 /// The shortest path to each cell under `rules`.
-pub fn generate(rules: &Rules) -> Ways {
-    let mut ways = Ways::new();
+pub fn generate(rules: &Rules) -> Paths {
+    let mut ways = Paths::new();
     let mut seen = HashSet::new();
     let mut level = vec![Node::start(rules)];
     let mut nodes = 0;
@@ -54,7 +54,7 @@ pub fn generate(rules: &Rules) -> Ways {
     ways
 }
 
-fn keep(ways: &mut Ways, cell: &Cell, path: &[Command], probe: &[Command]) {
+fn keep(ways: &mut Paths, cell: &Cell, path: &[Command], probe: &[Command]) {
     let way = [path, probe].concat();
     let cost = |way: &[Command]| (super::trouble(way), way.len());
     let known = ways.entry(cell_id(cell)).or_insert_with(|| way.clone());

@@ -3,7 +3,7 @@
 use fencepost_spec::types::*;
 
 use super::node::Node;
-use crate::suite::tour::command::{Command, Place};
+use crate::suite::tour::command::{Command, Target};
 use crate::suite::tour::{FAR, is_far_marker};
 
 const STRANGER: ProducerId = ProducerId(200);
@@ -30,11 +30,11 @@ impl Node {
         }
         if let Some(me) = self.me() {
             let above = at_epoch(me, 1);
-            let p0 = Place {
+            let p0 = Target {
                 who: me,
                 partition: 0,
             };
-            let p1 = Place {
+            let p1 = Target {
                 who: me,
                 partition: 1,
             };
@@ -51,7 +51,7 @@ impl Node {
             let held = self.path.iter().any(is_far_marker);
             if !held {
                 for who in [me, above] {
-                    let at = Place { who, partition: 0 };
+                    let at = Target { who, partition: 0 };
                     steps.push(Command::Marker(
                         TransactionVersion::Tv1,
                         TransactionResult::Abort,
@@ -89,10 +89,10 @@ impl Node {
             Command::FetchOffset,
         ];
         for who in self.neighbours() {
-            let p0 = Place { who, partition: 0 };
+            let p0 = Target { who, partition: 0 };
             probes.extend([Command::Init(Some(who)), Command::AddOffsets(who)]);
             for partition in [0, 1] {
-                let at = Place { who, partition };
+                let at = Target { who, partition };
                 probes.extend([
                     Command::Add(at),
                     Command::Verify(at),
@@ -129,7 +129,7 @@ impl Node {
             .collect()
     }
 
-    fn produce_probes(&self, at: Place, probes: &mut Vec<Command>) {
+    fn produce_probes(&self, at: Target, probes: &mut Vec<Command>) {
         let next = self.next_sequence(at);
         let mut sequences = vec![0, next, next + 4];
         if next > 0 {

@@ -7,7 +7,7 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::types::*;
 
 use crate::oracle::{Held, Oracle};
-use crate::suite::tour::command::{Command, Place};
+use crate::suite::tour::command::{Command, Target};
 
 /// A search node.
 #[derive(Clone)]
@@ -56,7 +56,7 @@ impl Node {
         )
     }
 
-    pub(super) fn next_sequence(&self, at: Place) -> i32 {
+    pub(super) fn next_sequence(&self, at: Target) -> i32 {
         self.oracle
             .any_state()
             .and_then(|state| {

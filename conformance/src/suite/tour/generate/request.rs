@@ -5,7 +5,7 @@ use fencepost_spec::types::*;
 
 use super::node::Node;
 use crate::oracle::{OFFSETS, OUR_ROUND};
-use crate::suite::tour::command::{Command, Place};
+use crate::suite::tour::command::{Command, Target};
 use crate::suite::tour::drive::OFFSET;
 
 impl Node {
@@ -28,7 +28,7 @@ impl Node {
             partition,
             ghost: Ghost::NONE,
         };
-        let by_broker = |at: Place, verify_only| {
+        let by_broker = |at: Target, verify_only| {
             Message::VerifyPartition(message::VerifyPartition {
                 partition: PartitionIndex(at.partition),
                 transactional_id: id,
@@ -38,7 +38,7 @@ impl Node {
                 ghost: Ghost::NONE,
             })
         };
-        let produce = |version, at: Place, sequence, transactional: bool| {
+        let produce = |version, at: Target, sequence, transactional: bool| {
             Message::Produce(message::Produce {
                 correlation,
                 transactional_id: transactional.then_some(id),

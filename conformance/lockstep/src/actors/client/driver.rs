@@ -1,0 +1,146 @@
+//! The client's driver: it translates requests to the model's messages and correlates responses.
+
+use super::{ClientOutput, Gap, Running, StepContext};
+use crate::actors::Difference;
+use fencepost::client::{BatchId, Cause, Effect, Input, Operation, Request, Response};
+use fencepost::error_code::ErrorCode as ImplError;
+use fencepost::types::TopicPartition;
+use fencepost_spec::client::Workload;
+use fencepost_spec::message::*;
+use fencepost_spec::types::*;
+use std::collections::VecDeque;
+
+/// A batch that was sent and has not completed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Sent {
+    pub(super) batch: BatchId,
+    pub(super) partition: PartitionIndex,
+    pub(super) attempt: u8,
+    /// The number of copies resent without a response, and whether one was resent after a response.
+    pub(super) copies: u8,
+    pub(super) answered: bool,
+    pub(super) early: Early,
+}
+
+/// The state of a copy that was sent ahead of the client's own retry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Early {
+    /// There is no such copy.
+    None,
+    /// The copy is in flight.
+    UnderWay,
+    /// The copy has been acknowledged.
+    Acknowledged,
+}
+
+pub(super) fn partition_of(context: StepContext<'_>, partition: PartitionIndex) -> TopicPartition {
+    context.topics.partition(partition)
+}
+
+impl Running {
+    /// The batches that are waiting for a response.
+    pub(super) fn in_flight(&self) -> impl Iterator<Item = &Sent> {
+        let open = |sent: &&Sent| sent.early != Early::Acknowledged;
+        self.sent.iter().filter(open)
+    }
+
+    /// Whether a request is in flight.
+    pub(super) fn waits(&self) -> bool {
+        self.core.in_flight().is_some() || self.fetching
+    }
+
+    /// The kind of the in-flight request.
+    pub(super) fn request(&self) -> Option<RequestKind> {
+        if self.fetching {
+            return Some(RequestKind::OffsetFetch);
+        }
+        match self.core.in_flight()? {
+            // The harness responds to FindCoordinator immediately.
+            Request::FindCoordinator(_) => None,
+            Request::InitProducerId { .. } => Some(RequestKind::InitProducerId),
+            Request::AddPartitionsToTxn { .. } => Some(RequestKind::AddPartitionsToTxn),
+            Request::AddOffsetsToTxn { .. } => Some(RequestKind::AddOffsetsToTxn),
+            Request::TxnOffsetCommit { .. } => Some(RequestKind::TxnOffsetCommit),
+            Request::EndTxn { .. } => Some(RequestKind::EndTxn),
+        }
+    }
+
+    /// Whether an EndTxn error proves that nothing was committed: the request was never retried, or the error is
+    /// INVALID_TXN_STATE.
+    pub(super) fn is_definite(&self) -> bool {
+        let refused = match self.core.last_error() {
+            Some(Cause::Answered { code, .. }) => code == ImplError::InvalidTxnState,
+            Some(Cause::BatchExpired | Cause::Aborted | Cause::Poisoned) | None => false,
+        };
+        !self.resent || refused
+    }
+
+    /// Delivers one input to the client and executes all resulting effects.
+    pub(super) fn drive(
+        &mut self,
+        context: StepContext<'_>,
+        input: Input,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        let waiting = self.core.in_flight().cloned();
+        let mut inputs = VecDeque::from([input]);
+        while let Some(input) = inputs.pop_front() {
+            for effect in self.core.step(input) {
+                match effect {
+                    Effect::Refused(_) => return Err(Difference::effect("client", effect)),
+                    Effect::Send {
+                        request: Request::FindCoordinator(_),
+                        ..
+                    } => {
+                        output.gaps.push(Gap::Lookup);
+                        inputs.push_back(Input::Answered(Response::Code(ImplError::None)));
+                    }
+                    Effect::Send { request, .. } => {
+                        if waiting.as_ref() != Some(&request) {
+                            self.asks(context);
+                        }
+                        output.messages.push(self.message(context, &request)?);
+                    }
+                    Effect::Produce(batch) => {
+                        inputs.extend(self.produce(context, &batch, output)?);
+                    }
+                    Effect::BatchFinished { batch, .. } => {
+                        self.sent.retain(|sent| sent.batch != batch);
+                    }
+                    Effect::Finished { operation, outcome } => {
+                        let staged = operation == Operation::SendOffsets && outcome.is_ok();
+                        self.item += u8::from(staged);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The item of the script that the model's client would be at.
+    pub(super) fn model_item(&self) -> u8 {
+        let registers = self.request() == Some(RequestKind::AddPartitionsToTxn);
+        // A mutant can end the transaction, which resets the item, while AddPartitionsToTxn is in flight.
+        self.item.saturating_sub(u8::from(registers))
+    }
+
+    /// The payload of an in-flight batch.
+    pub(super) fn payload_of(&self, context: StepContext<'_>, sent: &Sent) -> Payload {
+        payload(context.workload, self.position, sent.batch)
+    }
+}
+
+/// The application's ID for the batch of a script item.
+pub(super) fn batch_id(txn: u8, item: u8) -> BatchId {
+    BatchId(u64::from(txn) << 8 | u64::from(item))
+}
+
+/// The payload of a script item's record.
+pub(super) fn payload(workload: &Workload, position: Payload, batch: BatchId) -> Payload {
+    if workload.inputs > 0 {
+        position
+    } else {
+        // The item index is the low byte of the batch ID.
+        Payload(batch.0 as u8 + 1)
+    }
+}

@@ -1,0 +1,239 @@
+//! Matches responses to requests and delivers them to the client.
+
+use super::application::input;
+use super::driver::{Early, Sent, partition_of};
+use super::{ClientOutput, Running, StepContext};
+use crate::actors::Difference;
+use crate::map::{self, impl_error};
+use fencepost::client::{Api, BatchId, Class, Input, Request, Response, classify};
+use fencepost::error_code::ErrorCode as ImplError;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::*;
+use fencepost_spec::types::*;
+
+impl Running {
+    /// Handles a response, or drops it if no request is waiting for it.
+    pub(super) fn answered(
+        &mut self,
+        context: StepContext<'_>,
+        answer: &Message,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        match answer {
+            Message::CoordinatorAnswer(m) => {
+                if !self.awaits(m.request, m.correlation) {
+                    return Ok(());
+                }
+                if self.is_asked_in_error(m.error)? {
+                    return self.ask_in_error(context, output);
+                }
+                let response = self.response(m)?;
+                self.request_answered(context, response, output)
+            }
+            Message::TxnOffsetCommitAnswer { correlation, error } => {
+                if !self.awaits(RequestKind::TxnOffsetCommit, *correlation) {
+                    return Ok(());
+                }
+                if self.is_asked_in_error(*error)? {
+                    return self.ask_in_error(context, output);
+                }
+                let lines = vec![(input(), impl_error(*error)?)];
+                self.request_answered(context, Response::Partitions(lines), output)
+            }
+            Message::OffsetFetchAnswer {
+                correlation,
+                error,
+                offset,
+                generation,
+            } => {
+                if !self.awaits(RequestKind::OffsetFetch, *correlation) {
+                    return Ok(());
+                }
+                if *error != ErrorCode::None {
+                    self.resent = true;
+                    output
+                        .messages
+                        .push(Message::OffsetFetch(self.correlation(context)));
+                    return Ok(());
+                }
+                self.fetching = false;
+                self.position = *offset;
+                self.generation = Some(*generation);
+                self.item += 1;
+                Ok(())
+            }
+            Message::ProduceAnswer {
+                correlation,
+                identity,
+                partition,
+                sequence,
+                error,
+            } => {
+                let number = (*identity, *sequence);
+                match self.awaiting(context, *partition, number, correlation.attempt)? {
+                    Some(sent) => self.batch_answered(context, sent, *error, output),
+                    None => Ok(()),
+                }
+            }
+            Message::InitProducerId(_)
+            | Message::AddPartitionsToTxn(_)
+            | Message::AddOffsetsToTxn(_)
+            | Message::EndTxn(_)
+            | Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::VerifyPartition(_)
+            | Message::WriteTxnMarkers(_)
+            | Message::AppendTxnRecord(_)
+            | Message::VerifyAnswer { .. }
+            | Message::WriteTxnMarkersAnswer(_)
+            | Message::AppendTxnRecordAnswer(_) => {
+                Err(Difference::Missing("response to a producer".to_owned()))
+            }
+        }
+    }
+
+    /// Resets the retry state if no request is in flight.
+    pub(super) fn forget_tries(&mut self) {
+        if !self.waits() {
+            self.attempt = 0;
+            self.resent = false;
+        }
+    }
+
+    fn awaits(&self, kind: RequestKind, correlation: Correlation) -> bool {
+        self.request() == Some(kind)
+            && self.number == correlation.number
+            && self.attempt == correlation.attempt
+    }
+
+    /// The in-flight batch that this response belongs to.
+    fn awaiting(
+        &self,
+        context: StepContext<'_>,
+        partition: PartitionIndex,
+        number: (Identity, Sequence),
+        attempt: u8,
+    ) -> Result<Option<Sent>, Difference> {
+        for sent in self.in_flight() {
+            if sent.partition == partition
+                && sent.attempt == attempt
+                && self.numbered(context, sent)? == number
+            {
+                return Ok(Some(*sent));
+            }
+        }
+        Ok(None)
+    }
+
+    fn response(&self, answer: &CoordinatorAnswer) -> Result<Response, Difference> {
+        let code = impl_error(answer.error)?;
+        Ok(match (self.core.in_flight(), answer.identity) {
+            (Some(Request::AddPartitionsToTxn { partitions, .. }), _) => {
+                let lines = partitions.iter().map(|it| (it.clone(), code));
+                Response::Partitions(lines.collect())
+            }
+            (_, Some(identity)) if code == ImplError::None => {
+                Response::Identity(map::identity(identity)?)
+            }
+            (_, _) => Response::Code(code),
+        })
+    }
+
+    fn request_answered(
+        &mut self,
+        context: StepContext<'_>,
+        response: Response,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        let number = self.number;
+        let resent = std::mem::replace(&mut self.resent, true);
+        self.drive(context, Input::Answered(response), output)?;
+        // `resent` stays set only if the same request was retried.
+        if self.number == number && !self.waits() {
+            self.resent = resent;
+        }
+        Ok(())
+    }
+
+    fn batch_answered(
+        &mut self,
+        context: StepContext<'_>,
+        sent: Sent,
+        error: ErrorCode,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        if sent.early != Early::None {
+            return self.early_answered(context, sent, error, output);
+        }
+        let said_before = output.messages.len();
+        let partition = partition_of(context, sent.partition);
+        let answer = |code| Input::BatchAnswered {
+            partition: partition.clone(),
+            batch: sent.batch,
+            code,
+        };
+        // The client decides whether to retry. The driver records that a response arrived.
+        self.note_answered(sent.batch);
+        if error == ErrorCode::UnknownTopicOrPartition {
+            // The client retries until the batch expires. The model never recreates a deleted topic, so this is one step.
+            let expired = Input::BatchExpired {
+                partition,
+                batch: sent.batch,
+            };
+            return self.drive(context, expired, output);
+        }
+        self.drive(context, answer(impl_error(error)?), output)?;
+        let waits = self.sent.iter_mut().find(|it| it.batch == sent.batch);
+        let has_gone = output.messages.len() > said_before;
+        if let Some(waits) = waits.filter(|_| !has_gone) {
+            waits.early = Early::UnderWay;
+            let waits = *waits;
+            self.copy_early(context, &waits, output)?;
+        }
+        Ok(())
+    }
+
+    fn note_answered(&mut self, batch: BatchId) {
+        for sent in &mut self.sent {
+            if sent.batch == batch {
+                sent.answered = true;
+            }
+        }
+    }
+
+    /// Handles the response to a copy that was sent ahead of the client's own retry.
+    fn early_answered(
+        &mut self,
+        context: StepContext<'_>,
+        sent: Sent,
+        error: ErrorCode,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        if error == ErrorCode::None {
+            for it in &mut self.sent {
+                if it.batch == sent.batch {
+                    it.early = Early::Acknowledged;
+                }
+            }
+            return Ok(());
+        }
+        self.note_answered(sent.batch);
+        match classify(Api::Produce, impl_error(error)?) {
+            Class::Retry | Class::FindAndRetry | Class::OutOfOrder => {
+                self.copy_early(context, &sent, output)
+            }
+            // The client has not sent its own retry yet, so it sees the batch expire.
+            Class::Abortable => {
+                let expired = Input::BatchExpired {
+                    partition: partition_of(context, sent.partition),
+                    batch: sent.batch,
+                };
+                self.drive(context, expired, output)
+            }
+            Class::Success | Class::AbortableWithBump | Class::Fatal => {
+                Err(Difference::effect("client", (error, sent)))
+            }
+        }
+    }
+}

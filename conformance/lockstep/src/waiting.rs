@@ -1,0 +1,114 @@
+//! Requests that the model leaves waiting: production must return the response that the model would.
+
+use super::compare::refused;
+use super::edge::{new_messages, same_messages};
+use super::known_differences::known_difference;
+use super::walk::without_strangers;
+use super::{Counters, Exclusion, Lockstep, Mismatch};
+use crate::actors::{Frame, Production, StepOutput};
+use crate::map::is_to_coordinator;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::Message;
+use fencepost_spec::types::Payload;
+use fencepost_spec::world::{Action, State};
+use stateright::Model;
+
+impl Lockstep {
+    /// Checks every request that is in the network but not enabled, because its response would be a retriable error. Returns
+    /// how many there are.
+    ///
+    /// # Errors
+    /// The action and the [`Mismatch`], if production responds differently or changes state.
+    pub fn refusals(
+        &self,
+        state: &State,
+        production: &Production,
+        tally: &mut Counters,
+    ) -> Result<u64, (Action, Mismatch)> {
+        let mut count = 0;
+        if !self.compares {
+            return Ok(count);
+        }
+        let mut candidates = Vec::new();
+        self.answering
+            .actions(&without_strangers(state), &mut candidates);
+        for action in candidates {
+            if is_request(&action) && self.world.take(state, &action).is_none() {
+                let answered = self.refusal(state, &action, production, tally);
+                count += u64::from(answered.map_err(|mismatch| (action, mismatch))?);
+            }
+        }
+        Ok(count)
+    }
+
+    /// Returns whether the model has a response to the request. If so, production must return the same one.
+    fn refusal(
+        &self,
+        state: &State,
+        action: &Action,
+        production: &Production,
+        tally: &mut Counters,
+    ) -> Result<bool, Mismatch> {
+        let Some(answered) = self.answering.take(state, action) else {
+            // The network disables this delivery, not the protocol.
+            return Ok(false);
+        };
+        if production.is_ahead() && is_offset_fetch(action) {
+            tally.exclusions.meet(Exclusion::MarkerAhead);
+            return Ok(false);
+        }
+        let frame = Frame {
+            blocking: false,
+            ..self.frame(state)
+        };
+        let mut asked = production.clone();
+        let sent = match asked.take(&frame, action).map_err(refused)? {
+            StepOutput::Core(out) => out.messages,
+            StepOutput::Client(..) | StepOutput::Own | StepOutput::Excluded(_) => return Ok(false),
+        };
+        let mut expected = new_messages(state, action, &answered);
+        expected.iter_mut().for_each(clear_offset_of_error);
+        let known = known_difference(state, action, &expected, &sent);
+        match (same_messages(expected, sent), known) {
+            (Ok(()), _) => {}
+            (Err(_), Some(exclusion)) => {
+                tally.exclusions.meet(exclusion);
+                return Ok(false);
+            }
+            (Err(mismatch), None) => return Err(mismatch),
+        }
+        if asked == *production {
+            Ok(true)
+        } else {
+            Err(Mismatch::Refused(
+                "a rejected request changed the state".to_owned(),
+            ))
+        }
+    }
+}
+
+/// An OffsetFetch error has no offset on the wire. The model fills in the field, and its client ignores it.
+fn clear_offset_of_error(response: &mut Message) {
+    if let Message::OffsetFetchAnswer { error, offset, .. } = response
+        && *error != ErrorCode::None
+    {
+        *offset = Payload(0);
+    }
+}
+
+fn is_request(action: &Action) -> bool {
+    match action {
+        Action::Deliver { message, .. } => is_to_coordinator(message) || is_offset_fetch(action),
+        _ => false,
+    }
+}
+
+fn is_offset_fetch(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::Deliver {
+            message: Message::OffsetFetch(_),
+            ..
+        }
+    )
+}

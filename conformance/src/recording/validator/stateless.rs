@@ -1,0 +1,56 @@
+//! Names and stateless checks of requests and responses.
+
+use fencepost_wire::ErrorCode;
+
+use super::Part;
+use crate::recording::event::{RecordedRequest, Verdict};
+use crate::recording::track::Said;
+
+/// An InitProducerId with an empty ID, or with only one of producer ID and epoch.
+pub(super) fn is_malformed(asked: &RecordedRequest) -> bool {
+    match asked {
+        RecordedRequest::InitProducerId { id, expected, .. } => {
+            let half = expected.is_some_and(|it| (it.0 < 0) != (it.1 < 0));
+            id.as_deref() == Some("") || half
+        }
+        _ => false,
+    }
+}
+
+/// The error code for one part of a request.
+pub(super) fn verdict_of(verdicts: &[Verdict], part: &Part) -> i16 {
+    let found = part.of.as_ref().and_then(|(of, place)| {
+        let mut verdicts = verdicts.iter();
+        verdicts.find(|it| it.of == *of && it.at == *place)
+    });
+    // A missing entry counts as NETWORK_EXCEPTION, as in clients.
+    found.map_or(13, |it| it.error)
+}
+
+pub(super) const fn name(asked: &RecordedRequest) -> &'static str {
+    match asked {
+        RecordedRequest::InitProducerId { .. } => "InitProducerId",
+        RecordedRequest::AddPartitions { .. } | RecordedRequest::BrokerAdditions { .. } => {
+            "AddPartitionsToTxn"
+        }
+        RecordedRequest::AddOffsets { .. } => "AddOffsetsToTxn",
+        RecordedRequest::EndTxn { .. } => "EndTxn",
+        RecordedRequest::Produce { .. } => "Produce",
+        RecordedRequest::TxnOffsetCommit { .. } => "TxnOffsetCommit",
+        RecordedRequest::OffsetCommit { .. } => "OffsetCommit",
+        RecordedRequest::OffsetFetch { .. } => "OffsetFetch",
+        RecordedRequest::ForgetOffsets { .. } => "OffsetDelete",
+        RecordedRequest::ConsumerGroup { .. } => "ConsumerGroupHeartbeat",
+        RecordedRequest::WriteTxnMarkers { .. } => "WriteTxnMarkers",
+        RecordedRequest::DeleteTopics { .. } => "DeleteTopics",
+        RecordedRequest::Fetch { .. } => "Fetch",
+    }
+}
+
+pub(super) fn answer_text(said: Said) -> String {
+    let error = ErrorCode(said.error);
+    match said.identity.filter(|it| it.0 >= 0) {
+        Some((producer, epoch)) => format!("{error} ({producer},{epoch})"),
+        None => error.to_string(),
+    }
+}

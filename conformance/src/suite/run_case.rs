@@ -1,0 +1,84 @@
+//! Runs one case on its own thread, with a time limit.
+
+use std::sync::mpsc;
+use std::time::Duration;
+
+use super::case::{Case, Level};
+use super::context::{Exchange, RunConfig, Stop, TestContext};
+use super::steps::{cleanup, setup};
+
+/// The result of running a case.
+pub(super) struct CaseRun {
+    pub(super) stop: Option<Stop>,
+    pub(super) exchanges: Vec<Exchange>,
+    pub(super) left: Vec<String>,
+}
+
+impl CaseRun {
+    /// A case that did not run.
+    pub(super) fn not(stop: Stop) -> Self {
+        Self {
+            stop: Some(stop),
+            exchanges: Vec::new(),
+            left: Vec::new(),
+        }
+    }
+
+    /// A case whose outcome is unknown.
+    fn lost(setting: &RunConfig, case: &Case, why: String) -> Self {
+        Self {
+            left: vec![format!(
+                "resources created by {}: {why}",
+                setting.name(case.id)
+            )],
+            ..Self::not(Stop::Unclear(why))
+        }
+    }
+}
+
+/// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
+pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseRun {
+    let patience = match case.level {
+        // 32,766 sequential epoch bumps, each with an fsync.
+        Level::Slow => 20,
+        // A restart can take half a minute on a loaded machine.
+        Level::Fault if setting.judge.is_some() => 4,
+        Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => 1,
+    };
+    let case_limit = (setting.case_limit * patience).min(time);
+    let config = RunConfig {
+        case_limit,
+        ..setting.clone()
+    };
+    // The context's own deadline comes first; this one is for a broker that drips bytes.
+    let grace = case_limit + setting.timeout * 4;
+    let (sender, receiver) = mpsc::channel();
+    let thread = std::thread::Builder::new()
+        .name(case.id.to_owned())
+        .spawn(move || {
+            let mut s = TestContext::new(&config, case.id);
+            let outcome = setup::create_topic(&mut s).and_then(|()| case.body.play(&mut s));
+            let stop = s.transcript.finish(outcome, &s.router);
+            let left = cleanup::remove_resources(&mut s);
+            // The receiver is gone if the case timed out.
+            let _ = sender.send(CaseRun {
+                stop,
+                exchanges: s.transcript.into_exchanges(),
+                left,
+            });
+        });
+    if let Err(error) = thread {
+        return CaseRun::not(Stop::Unclear(format!("cannot start a thread: {error}")));
+    }
+    match receiver.recv_timeout(grace) {
+        Ok(played) => played,
+        Err(mpsc::RecvTimeoutError::Timeout) => {
+            let why = format!("not finished within {} s", grace.as_secs());
+            CaseRun::lost(setting, &case, why)
+        }
+        Err(mpsc::RecvTimeoutError::Disconnected) => {
+            let why = "internal error: the case's thread ended without a verdict";
+            CaseRun::lost(setting, &case, why.to_owned())
+        }
+    }
+}
