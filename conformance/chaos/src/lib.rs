@@ -12,6 +12,8 @@
 //! # Ok::<(), fencepost_chaos::Error>(())
 //! ```
 
+#![warn(unreachable_pub)]
+
 mod baseline;
 mod campaign;
 mod cluster;

@@ -8,7 +8,7 @@ use crate::table::Edit;
 
 /// The line numbers of a function in a source file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Function {
+pub(crate) struct Function {
     /// The line with `fn`.
     pub head: usize,
     /// The line that ends with the opening brace.
@@ -19,7 +19,7 @@ pub struct Function {
 
 impl Function {
     /// The lines between its braces.
-    pub const fn body(self) -> Range<usize> {
+    pub(crate) const fn body(self) -> Range<usize> {
         self.opens + 1..self.closes
     }
 }
@@ -28,7 +28,7 @@ impl Function {
 ///
 /// # Errors
 /// If the edit's lines do not occur exactly once in the file, or are outside any function.
-pub fn place(lines: &[&str], edit: &Edit) -> Result<(Function, Range<usize>), String> {
+pub(crate) fn place(lines: &[&str], edit: &Edit) -> Result<(Function, Range<usize>), String> {
     let shown = || format!("impl/{}:\n{}", edit.file, edit.before.join("\n"));
     let found: Vec<usize> = (0..lines.len())
         .filter(|at| stands_at(&lines[*at..], &edit.before))

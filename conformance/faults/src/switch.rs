@@ -18,7 +18,7 @@ type Changed<'a> = BTreeMap<Function, BTreeMap<&'a str, Vec<Change<'a>>>>;
 ///
 /// # Errors
 /// As [`place`].
-pub fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<String, String> {
+pub(crate) fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<String, String> {
     let lines: Vec<&str> = text.lines().collect();
     // All other crates depend on the state machines' crate and import the switch from it.
     let switch = match file.starts_with(CORES) {
@@ -87,7 +87,7 @@ fn body<'a>(lines: &[&'a str], body: Range<usize>, mut changes: Vec<Change<'a>>)
 }
 
 /// Generates the copy's `fault` module: the enum of faults and the thread-local switch.
-pub fn module(faults: &[Fault]) -> String {
+pub(crate) fn module(faults: &[Fault]) -> String {
     let mut out = String::from(
         "//! Faults that are switched on by a value of the thread.\n\n\
          use std::cell::Cell;\n\n\

@@ -17,7 +17,7 @@ const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
 const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
 
 /// The state machines' directory, relative to `impl`.
-pub const CORES: &str = "src/";
+pub(crate) const CORES: &str = "src/";
 
 /// State-machine code outside the model, which covers a group's offsets but not partition assignment.
 const UNMODELLED: &str = "src/group/consumer/";
@@ -26,7 +26,7 @@ const UNMODELLED: &str = "src/group/consumer/";
 ///
 /// # Errors
 /// As [`read`].
-pub fn all() -> Result<Vec<Fault>, String> {
+pub(crate) fn all() -> Result<Vec<Fault>, String> {
     let mut faults = read(CORES_TABLE, CORES)?;
     faults.extend(read(NODE_TABLE, "")?);
     faults.extend(read(CLUSTER_TABLE, "")?.into_iter().map(|fault| Fault {
@@ -42,7 +42,7 @@ pub fn all() -> Result<Vec<Fault>, String> {
 
 /// A bug, expressed as source edits.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Fault {
+pub(crate) struct Fault {
     /// The category.
     pub kind: String,
     /// The identifier.
@@ -61,7 +61,7 @@ pub struct Fault {
 
 /// A replacement of whole lines in a file. Indentation is ignored.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Edit {
+pub(crate) struct Edit {
     /// The path, relative to `impl`.
     pub file: String,
     /// The original lines.
@@ -72,7 +72,7 @@ pub struct Edit {
 
 impl Fault {
     /// Whether the fault is confined to state-machine code that lockstep compares with the model.
-    pub fn is_in_cores(&self) -> bool {
+    pub(crate) fn is_in_cores(&self) -> bool {
         let is_modelled =
             |edit: &Edit| edit.file.starts_with(CORES) && !edit.file.starts_with(UNMODELLED);
         self.edits.iter().all(is_modelled)
@@ -83,7 +83,7 @@ impl Fault {
 ///
 /// # Errors
 /// The first malformed or misplaced line.
-pub fn read(text: &str, below: &str) -> Result<Vec<Fault>, String> {
+pub(crate) fn read(text: &str, below: &str) -> Result<Vec<Fault>, String> {
     let mut faults: Vec<Fault> = Vec::new();
     let mut kind = "";
     for (number, line) in (1..).zip(text.lines()) {

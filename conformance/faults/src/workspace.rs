@@ -14,7 +14,7 @@ use crate::table::Fault;
 
 /// The test packages that must detect every fault: one for the state machines, one for the surrounding code. The second does
 /// not depend on the model.
-pub const TESTS: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simulated"];
+pub(crate) const TESTS: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simulated"];
 
 /// The packages that get faults, and the directories of their copies. These directories must never have been symlinks, because
 /// writing through one would change the real sources.
@@ -98,7 +98,7 @@ fencepost-simulation.workspace = true
 
 /// The location of the copy.
 #[derive(Clone, Debug)]
-pub struct Workspace {
+pub(crate) struct Workspace {
     root: PathBuf,
     /// The root of the copied workspace.
     pub folder: PathBuf,
@@ -108,7 +108,7 @@ pub struct Workspace {
 
 impl Workspace {
     /// For the repository at `root`.
-    pub fn new(root: &Path) -> Self {
+    pub(crate) fn new(root: &Path) -> Self {
         let target = match std::env::var_os("CARGO_TARGET_DIR") {
             Some(folder) => root.join(folder),
             None => root.join("target"),
@@ -124,7 +124,7 @@ impl Workspace {
     ///
     /// # Errors
     /// If an edit does not apply, or a file cannot be read or written.
-    pub fn write(&self, faults: &[Fault]) -> Result<(), String> {
+    pub(crate) fn write(&self, faults: &[Fault]) -> Result<(), String> {
         for (package, copy) in COPIES {
             self.write_copy(package, copy, faults)?;
         }

@@ -10,6 +10,8 @@
 //! assert!(outcome.counts.commits_acknowledged > 0);
 //! ```
 
+#![warn(unreachable_pub)]
+
 mod broker;
 mod client;
 pub mod cluster;

@@ -49,7 +49,7 @@ pub(super) struct Broker {
 }
 
 impl Broker {
-    pub fn start(
+    pub(super) fn start(
         disk: &SimDisk,
         options: Options,
         config: NodeConfig,
@@ -67,7 +67,11 @@ impl Broker {
     }
 
     /// The leader of a new term.
-    pub fn lead(state: LeaderState, config: NodeConfig, clock: Clock) -> Result<Self, String> {
+    pub(super) fn lead(
+        state: LeaderState,
+        config: NodeConfig,
+        clock: Clock,
+    ) -> Result<Self, String> {
         let ends = (state.journal, state.reader);
         let node =
             Node::open(config, clock, Box::new(Unwatched), ends, state.recovered).map_err(text)?;
@@ -91,7 +95,11 @@ impl Broker {
     }
 
     /// Returns the node's response, whether or not the gate releases it.
-    pub fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, String> {
+    pub(super) fn call<R: Request>(
+        &mut self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, String> {
         let frame = Encoder("").encode(version, request).map_err(text)?;
         self.connection.0 += 1;
         let (connection, host, request) =
@@ -126,7 +134,7 @@ impl Broker {
         decode::<R>(version, frame.slice(size_of::<i32>()..)).map_err(text)
     }
 
-    pub fn pass(&mut self, time: Duration) -> Vec<Outgoing> {
+    pub(super) fn pass(&mut self, time: Duration) -> Vec<Outgoing> {
         self.clock.now = self.clock.now.plus_millis(time.as_millis() as i64);
         self.clock.elapsed += time;
         self.step(Event::Wake)
@@ -147,7 +155,7 @@ impl Broker {
     }
 
     /// Commits a group and reports it to the gate. A quorum round may have none.
-    pub fn commit(&mut self, group: impl Into<Option<Group>>) -> Result<(), String> {
+    pub(super) fn commit(&mut self, group: impl Into<Option<Group>>) -> Result<(), String> {
         let released = match &mut self.log {
             Log::Local(gate, writer) => {
                 gate.propose(|| group.into());
@@ -165,7 +173,7 @@ impl Broker {
     }
 
     /// The groups that other replicas have not received yet.
-    pub fn take_committed(&mut self) -> Vec<Group> {
+    pub(super) fn take_committed(&mut self) -> Vec<Group> {
         match &mut self.log {
             Log::Local(..) => Vec::new(),
             Log::Replicated(_, _, groups) => std::mem::take(groups),

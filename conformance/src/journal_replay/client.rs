@@ -49,7 +49,7 @@ pub(super) struct Client {
 
 impl Client {
     /// Sends a request and compares its response. Returns the producer ID in it, to be adopted if it is released.
-    pub fn exchange(
+    pub(super) fn exchange(
         &self,
         broker: &mut Broker,
         request: &Message,
@@ -75,7 +75,7 @@ impl Client {
     }
 
     /// Returns the response's error code, producer ID and epoch, and committed offset.
-    pub fn send(
+    pub(super) fn send(
         &self,
         broker: &mut Broker,
         request: &Message,
@@ -157,7 +157,10 @@ impl Client {
     }
 
     /// Checks that the two sides' producer IDs correspond one to one.
-    pub fn adopt(&mut self, (model, broker): (model::ProducerId, i64)) -> Result<(), String> {
+    pub(super) fn adopt(
+        &mut self,
+        (model, broker): (model::ProducerId, i64),
+    ) -> Result<(), String> {
         same(
             "producer ID",
             *self.producer_ids.entry(model).or_insert(broker),
@@ -197,7 +200,11 @@ impl Client {
     }
 
     /// Takes the group to its next generation.
-    pub fn rebalance(&mut self, broker: &mut Broker, expected: &State) -> Result<(), String> {
+    pub(super) fn rebalance(
+        &mut self,
+        broker: &mut Broker,
+        expected: &State,
+    ) -> Result<(), String> {
         let Some(expected) = &expected.group else {
             return Ok(());
         };

@@ -43,7 +43,7 @@ pub(super) struct ClusterPath<'a> {
 }
 
 impl<'a> ClusterPath<'a> {
-    pub fn new(model: &'a Cluster, seed: u64) -> Result<Self, String> {
+    pub(super) fn new(model: &'a Cluster, seed: u64) -> Result<Self, String> {
         let mut leader = Replica::new().map_err(text)?;
         Ok(Self {
             path: Path::new(&model.leader, seed, Some(leader.lead(1).map_err(text)?))?,

@@ -47,7 +47,11 @@ pub(super) struct Path<'a> {
 
 impl<'a> Path<'a> {
     /// On a single node, unless `leader` is given.
-    pub fn new(model: &'a Node, seed: u64, leader: Option<LeaderState>) -> Result<Self, String> {
+    pub(super) fn new(
+        model: &'a Node,
+        seed: u64,
+        leader: Option<LeaderState>,
+    ) -> Result<Self, String> {
         let (state, disk) = (model.initial(), SimDisk::new(seed));
         let options = Options {
             fsync: match model.scenario.fsync {
@@ -92,7 +96,7 @@ impl<'a> Path<'a> {
     }
 
     /// Whether a group ends after this many of the model's unsynced records.
-    pub fn is_boundary(&self, records: u8) -> bool {
+    pub(super) fn is_boundary(&self, records: u8) -> bool {
         records == 0 || self.ends().any(|end| end == records)
     }
 
@@ -105,7 +109,7 @@ impl<'a> Path<'a> {
     }
 
     /// As [`Self::take`], for a step that the cluster model has taken. A quorum round follows if nothing is uncommitted.
-    pub fn take_replicated(&mut self, action: Action, next: State) -> Result<(), String> {
+    pub(super) fn take_replicated(&mut self, action: Action, next: State) -> Result<(), String> {
         let before = std::mem::replace(&mut self.state, next);
         self.follow(action, before)?;
         if self.state.journal.unflushed.is_empty() {
@@ -118,7 +122,7 @@ impl<'a> Path<'a> {
     }
 
     /// Removes the unsynced groups, and returns them except for those with the model's last `lost` records.
-    pub fn take_uncommitted(&mut self, lost: u8) -> Vec<Group> {
+    pub(super) fn take_uncommitted(&mut self, lost: u8) -> Vec<Group> {
         let kept = self.ends().last().unwrap_or(0) - lost;
         let count = self.ends().take_while(|end| *end <= kept).count();
         self.unsynced
@@ -129,12 +133,12 @@ impl<'a> Path<'a> {
     }
 
     /// The groups that the leader has committed since the last call.
-    pub fn take_committed(&mut self) -> Vec<Group> {
+    pub(super) fn take_committed(&mut self) -> Vec<Group> {
         self.broker.take_committed()
     }
 
     /// Continues on a new leader, and returns the old one. Responses that it has released may still arrive.
-    pub fn fail_over(&mut self, leader: LeaderState, next: State) -> Result<Broker, String> {
+    pub(super) fn fail_over(&mut self, leader: LeaderState, next: State) -> Result<Broker, String> {
         self.config.seed += 1;
         let new = Broker::lead(leader, self.config.clone(), self.broker.clock)?;
         let old = std::mem::replace(&mut self.broker, new);
@@ -147,7 +151,7 @@ impl<'a> Path<'a> {
     }
 
     /// A deposed leader completes no quorum round, so it must hold even a response that appends nothing.
-    pub fn send_to_deposed(
+    pub(super) fn send_to_deposed(
         &mut self,
         deposed: &mut Broker,
         request: &Message,

@@ -21,7 +21,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    pub fn new() -> io::Result<Self> {
+    pub(super) fn new() -> io::Result<Self> {
         let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
         // Every path creates replicas, and each preallocates journal files.
         let options = Options {
@@ -39,17 +39,17 @@ impl Replica {
     }
 
     /// Applies what it lacks of the committed log.
-    pub fn apply(&mut self, log: &[EncodedGroup]) -> io::Result<()> {
+    pub(super) fn apply(&mut self, log: &[EncodedGroup]) -> io::Result<()> {
         log.iter()
             .try_for_each(|it| self.applier.apply(it, |_| ()))
             .map_err(io::Error::other)
     }
 
-    pub fn checkpoint(&mut self) -> io::Result<()> {
+    pub(super) fn checkpoint(&mut self) -> io::Result<()> {
         self.store.background().checkpoint(START.now).map(drop)
     }
 
-    pub fn install_snapshot(mut self, sender: &mut Self) -> io::Result<Self> {
+    pub(super) fn install_snapshot(mut self, sender: &mut Self) -> io::Result<Self> {
         sender.checkpoint()?;
         let mut export = sender.store.export()?;
         self.store.begin_import()?;
@@ -62,7 +62,7 @@ impl Replica {
         Self::following(self.store)
     }
 
-    pub fn lead(&mut self, term: i32) -> io::Result<LeaderState> {
+    pub(super) fn lead(&mut self, term: i32) -> io::Result<LeaderState> {
         self.store.lead(LeaderEpoch::new(term))
     }
 }

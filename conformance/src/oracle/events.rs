@@ -10,7 +10,7 @@ use super::{DATA_PARTITIONS, Oracle};
 
 /// A clock step that exceeds the transaction timeout, the producer expiration or the transactional ID expiration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Elapsed {
+pub(crate) enum Elapsed {
     /// Just over a minute.
     Minute,
     /// Just over a day.
@@ -21,7 +21,7 @@ pub enum Elapsed {
 
 impl Oracle {
     /// The broker restarts: the coordinator loads its log, the partitions their producer state.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         let partitions = self
             .states
             .first()
@@ -48,7 +48,7 @@ impl Oracle {
     }
 
     /// Sets every ID to this epoch, in the log and in memory.
-    pub fn raise_epochs(&mut self, epoch: i16) {
+    pub(crate) fn raise_epochs(&mut self, epoch: i16) {
         let epoch = ProducerEpoch(epoch);
         for state in &mut self.states {
             let logged = state.log.committed.iter_mut().flatten();
@@ -63,7 +63,7 @@ impl Oracle {
     }
 
     /// Times out the open transaction of `id`.
-    pub fn time_out(&mut self, id: TransactionalId) {
+    pub(crate) fn time_out(&mut self, id: TransactionalId) {
         let action = Action::Timeout(BrokerId(0), id);
         self.states = self
             .reachable()
@@ -77,7 +77,7 @@ impl Oracle {
     }
 
     /// Fires every timeout that is due after this time, in each state.
-    pub fn pass(&mut self, elapsed: Elapsed) {
+    pub(crate) fn pass(&mut self, elapsed: Elapsed) {
         let world = &self.world;
         let passed = self.reachable().into_iter().map(|state| {
             let due = overdue(&state, elapsed);
@@ -95,7 +95,7 @@ impl Oracle {
     }
 
     /// The topic is deleted.
-    pub fn delete_topic(&mut self) {
+    pub(crate) fn delete_topic(&mut self) {
         for state in &mut self.states {
             for partition in state
                 .partitions
@@ -110,7 +110,7 @@ impl Oracle {
     }
 
     /// A second member joins, and the group waits for the first one.
-    pub fn begin_rebalance(&mut self) {
+    pub(crate) fn begin_rebalance(&mut self) {
         for state in &mut self.states {
             if let Some(group) = state.group.as_mut() {
                 group.prepare_rebalance();
@@ -119,7 +119,7 @@ impl Oracle {
     }
 
     /// A plain OffsetCommit of the group, which the model has no message for.
-    pub fn commit_plainly(&mut self, offset: u8) {
+    pub(crate) fn commit_plainly(&mut self, offset: u8) {
         for state in &mut self.states {
             if let Some(group) = state.group.as_mut() {
                 group.committed = Payload(offset);
@@ -128,7 +128,7 @@ impl Oracle {
     }
 
     /// Sets the generation that the member received.
-    pub fn set_generation(&mut self, generation: u8) {
+    pub(crate) fn set_generation(&mut self, generation: u8) {
         for state in &mut self.states {
             if let Some(group) = state.group.as_mut() {
                 group.generation = Generation(generation);

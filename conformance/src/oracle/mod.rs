@@ -7,8 +7,8 @@ mod events;
 mod marker_race;
 mod response;
 
-pub use events::Elapsed;
-pub use response::{ModelResponse, take_answer};
+pub(crate) use events::Elapsed;
+pub(crate) use response::{ModelResponse, take_answer};
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -21,19 +21,19 @@ use fencepost_spec::types::*;
 use fencepost_spec::world::{Action, State, World};
 
 /// Data partitions of a case.
-pub const DATA_PARTITIONS: u8 = 2;
+pub(crate) const DATA_PARTITIONS: u8 = 2;
 /// The offsets partition of a case.
-pub const OFFSETS: PartitionIndex = PartitionIndex(DATA_PARTITIONS);
+pub(crate) const OFFSETS: PartitionIndex = PartitionIndex(DATA_PARTITIONS);
 /// Transactional IDs of a case.
 const IDS: usize = 2;
 /// A request of the case itself, never of the model's own coordinator.
-pub const OUR_ROUND: u8 = u8::MAX;
+pub(crate) const OUR_ROUND: u8 = u8::MAX;
 /// Bounds memory use. No case comes close.
 const MAX_STATES: usize = 20_000;
 
 /// A response that the model allows, and the state that it leaves.
 #[derive(Clone, Debug)]
-pub struct Allowed {
+pub(crate) struct Allowed {
     /// The response.
     pub answer: ModelResponse,
     /// The decision-table cell behind it.
@@ -43,7 +43,7 @@ pub struct Allowed {
 
 /// Internal steps that are blocked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Held {
+pub(crate) enum Held {
     /// None.
     Nothing,
     /// No record of the transaction-state log is replicated.
@@ -54,7 +54,7 @@ pub enum Held {
 
 /// The states that a broker may be in.
 #[derive(Clone, Debug)]
-pub struct Oracle {
+pub(crate) struct Oracle {
     world: World,
     states: Vec<State>,
     bound: BTreeMap<ProducerId, i64>,
@@ -64,7 +64,7 @@ pub struct Oracle {
 
 impl Oracle {
     /// A fresh broker under `rules`.
-    pub fn new(rules: Rules) -> Self {
+    pub(crate) fn new(rules: Rules) -> Self {
         let scenario = Scenario {
             ids: IDS,
             offsets: true,
@@ -83,7 +83,7 @@ impl Oracle {
     }
 
     /// The next request's correlation.
-    pub fn correlation(&mut self) -> Correlation {
+    pub(crate) fn correlation(&mut self) -> Correlation {
         self.number = self.number.wrapping_add(1);
         Correlation {
             producer: ProducerIndex(3),
@@ -93,23 +93,23 @@ impl Oracle {
     }
 
     /// The broker's producer ID for `id`, if known.
-    pub fn real(&self, id: ProducerId) -> Option<i64> {
+    pub(crate) fn real(&self, id: ProducerId) -> Option<i64> {
         self.bound.get(&id).copied()
     }
 
     /// The model's name of a broker's producer ID.
-    pub fn named(&self, real: i64) -> Option<ProducerId> {
+    pub(crate) fn named(&self, real: i64) -> Option<ProducerId> {
         let found = self.bound.iter().find(|(_, bound)| **bound == real)?;
         Some(*found.0)
     }
 
     /// Maps a producer ID that no coordinator assigned.
-    pub fn name(&mut self, id: ProducerId, real: i64) {
+    pub(crate) fn name(&mut self, id: ProducerId, real: i64) {
         self.bound.insert(id, real);
     }
 
     /// Whether the broker's producer ID can match the model's: they are mapped, or both are new.
-    pub fn agrees(&self, id: ProducerId, real: i64) -> bool {
+    pub(crate) fn agrees(&self, id: ProducerId, real: i64) -> bool {
         match self.bound.get(&id) {
             Some(bound) => *bound == real,
             None => self.named(real).is_none(),
@@ -117,7 +117,7 @@ impl Oracle {
     }
 
     /// Every response that the model allows to `request`, with the state after it.
-    pub fn ask(&self, request: &Message) -> Vec<Allowed> {
+    pub(crate) fn ask(&self, request: &Message) -> Vec<Allowed> {
         let mut allowed: Vec<Allowed> = Vec::new();
         let mut seen = HashSet::new();
         let mut open = self.delivered(request);
@@ -142,7 +142,7 @@ impl Oracle {
     }
 
     /// The allowed responses from a broker that is not the coordinator. No state changes.
-    pub fn ask_elsewhere(&self, request: &Message) -> Vec<Allowed> {
+    pub(crate) fn ask_elsewhere(&self, request: &Message) -> Vec<Allowed> {
         let mut follower = self.clone();
         for state in &mut follower.states {
             state.coordinators[0].role = Role::Follower;
@@ -155,7 +155,7 @@ impl Oracle {
     }
 
     /// Delivers `request` without awaiting its response.
-    pub fn leave_unanswered(&mut self, request: &Message) {
+    pub(crate) fn leave_unanswered(&mut self, request: &Message) {
         let mut seen = HashSet::new();
         self.states = self
             .delivered(request)
@@ -166,19 +166,19 @@ impl Oracle {
     }
 
     /// Blocks these internal steps.
-    pub fn hold(&mut self, held: Held) {
+    pub(crate) fn hold(&mut self, held: Held) {
         self.held = held;
     }
 
     /// Whether no possible state has an internal step left.
-    pub fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.states
             .iter()
             .all(|state| self.background(state).is_empty())
     }
 
     /// One of the states.
-    pub fn any_state(&self) -> Option<&State> {
+    pub(crate) fn any_state(&self) -> Option<&State> {
         self.states.first()
     }
 
@@ -197,7 +197,7 @@ impl Oracle {
     }
 
     /// Keeps the states that could have given a response.
-    pub fn observe<'a>(&mut self, matching: impl Iterator<Item = &'a Allowed>) {
+    pub(crate) fn observe<'a>(&mut self, matching: impl Iterator<Item = &'a Allowed>) {
         let mut seen = HashSet::new();
         self.states = matching
             .map(|allowed| allowed.after.clone())
@@ -206,7 +206,7 @@ impl Oracle {
     }
 
     /// Every state reachable by internal steps.
-    pub fn reachable(&self) -> Vec<State> {
+    pub(crate) fn reachable(&self) -> Vec<State> {
         let mut seen: HashSet<State> = HashSet::new();
         let mut open = self.states.clone();
         while let Some(state) = open.pop() {
@@ -219,7 +219,7 @@ impl Oracle {
     }
 
     /// Keeps the states that satisfy `fits`. If none does, returns false and changes nothing.
-    pub fn keep(&mut self, fits: impl Fn(&State) -> bool) -> bool {
+    pub(crate) fn keep(&mut self, fits: impl Fn(&State) -> bool) -> bool {
         let kept: Vec<State> = self.reachable().into_iter().filter(fits).collect();
         if kept.is_empty() {
             return false;
@@ -229,7 +229,7 @@ impl Oracle {
     }
 
     /// Keeps the states with no internal step left.
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         self.states = self
             .reachable()
             .into_iter()
@@ -271,7 +271,7 @@ impl Oracle {
 }
 
 /// Whether the request goes to the coordinator.
-pub fn is_to_coordinator(request: &Message) -> bool {
+pub(crate) fn is_to_coordinator(request: &Message) -> bool {
     matches!(
         request,
         Message::InitProducerId(_)

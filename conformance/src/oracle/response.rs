@@ -9,7 +9,7 @@ use super::OUR_ROUND;
 
 /// A response in the model's terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ModelResponse {
+pub(crate) struct ModelResponse {
     /// The error code.
     pub error: ErrorCode,
     /// InitProducerId and EndTxn v5: the new producer ID and epoch.
@@ -21,7 +21,7 @@ pub struct ModelResponse {
 }
 
 /// Takes the response to `request` out of the network, if it is there.
-pub fn take_answer(state: &mut State, request: &Message) -> Option<ModelResponse> {
+pub(crate) fn take_answer(state: &mut State, request: &Message) -> Option<ModelResponse> {
     let at = state.network.iter().position(|m| answers(m, request))?;
     let answer = state.network.remove(at);
     let plain = |error| ModelResponse {

@@ -9,7 +9,7 @@ const REMEMBERED: usize = 5_000;
 
 /// What is known of a log.
 #[derive(Debug, Default)]
-pub struct Log {
+pub(super) struct Log {
     batches: BTreeMap<i64, Stored>,
     /// Everything from the first known batch to here is known.
     known_to: Option<i64>,
@@ -32,12 +32,12 @@ struct Decided {
 
 impl Log {
     /// The last stable offset that every later response must reach.
-    pub const fn stable_floor(&self) -> i64 {
+    pub(super) const fn stable_floor(&self) -> i64 {
         self.last_stable_offset
     }
 
     /// Adds a batch. Returns the newly known deciding markers, in order.
-    pub fn insert(&mut self, batch: &Stored) -> Result<Vec<Stored>, String> {
+    pub(super) fn insert(&mut self, batch: &Stored) -> Result<Vec<Stored>, String> {
         if let Some(known) = self.batches.get(&batch.offset) {
             return if known == batch {
                 Ok(Vec::new())
@@ -122,7 +122,7 @@ impl Log {
 
     /// Checks one partition of a Fetch response, and returns the newly known deciding markers. `floor` is the last stable offset
     /// returned before the request.
-    pub fn fetched(
+    pub(super) fn fetched(
         &mut self,
         committed: bool,
         from: i64,

@@ -24,7 +24,7 @@ struct Committed {
 
 /// The groups of a run.
 #[derive(Debug, Default)]
-pub struct Groups {
+pub(super) struct Groups {
     offsets: HashMap<String, HashMap<PartitionId, Committed>>,
     /// Groups whose offsets may have been deleted.
     unsure: Vec<String>,
@@ -34,12 +34,12 @@ pub struct Groups {
 
 impl Groups {
     /// The run begins on an empty broker.
-    pub fn begin_empty(&mut self) {
+    pub(super) fn begin_empty(&mut self) {
         self.from_empty = true;
     }
 
     /// Records a transactional or plain commit request.
-    pub fn commit(&mut self, group: &str, by: Option<&str>, offsets: &[(PartitionId, i64)]) {
+    pub(super) fn commit(&mut self, group: &str, by: Option<&str>, offsets: &[(PartitionId, i64)]) {
         for (place, offset) in offsets {
             let committed = self.at(group, place);
             match by {
@@ -59,7 +59,7 @@ impl Groups {
     }
 
     /// Offsets of the group may be gone.
-    pub fn forget(&mut self, group: &str) {
+    pub(super) fn forget(&mut self, group: &str) {
         self.offsets.remove(group);
         if !self.unsure.iter().any(|it| it == group) {
             self.unsure.push(group.to_owned());
@@ -67,7 +67,7 @@ impl Groups {
     }
 
     /// The IDs that submitted offsets for these partitions; `None` means all.
-    pub fn stagers(&self, group: &str, places: Option<&[PartitionId]>) -> Vec<String> {
+    pub(super) fn stagers(&self, group: &str, places: Option<&[PartitionId]>) -> Vec<String> {
         let mut found: Vec<String> = Vec::new();
         for (place, committed) in self.offsets.get(group).into_iter().flatten() {
             if places.is_none_or(|it| it.contains(place)) {
@@ -80,14 +80,14 @@ impl Groups {
     }
 
     /// Whether one ID alone ever committed offsets there.
-    pub fn is_alone(&self, group: &str, place: &PartitionId) -> bool {
+    pub(super) fn is_alone(&self, group: &str, place: &PartitionId) -> bool {
         let committed = self.offsets.get(group).and_then(|it| it.get(place));
         let sure = !self.unsure.iter().any(|it| it == group);
         sure && committed.is_some_and(|it| it.stagers.len() == 1 && !it.plainly)
     }
 
     /// Marks the outcomes of an ID's transactions as unknown.
-    pub fn lose(&mut self, id: &str) {
+    pub(super) fn lose(&mut self, id: &str) {
         let all = self.offsets.values_mut().flat_map(HashMap::values_mut);
         for committed in all.filter(|it| it.stagers.iter().any(|it| it == id)) {
             committed.is_lost = true;
@@ -95,13 +95,18 @@ impl Groups {
     }
 
     /// The offset if no validated transaction has committed, when known.
-    pub fn before(&self, group: &str, place: &PartitionId) -> Option<i64> {
+    pub(super) fn before(&self, group: &str, place: &PartitionId) -> Option<i64> {
         let committed = self.offsets.get(group)?.get(place)?;
         committed.before.filter(|_| !committed.is_lost)
     }
 
     /// Checks that a fetched offset was committed.
-    pub fn given(&mut self, group: &str, place: &PartitionId, offset: i64) -> Result<(), String> {
+    pub(super) fn given(
+        &mut self,
+        group: &str,
+        place: &PartitionId,
+        offset: i64,
+    ) -> Result<(), String> {
         if self.unsure.iter().any(|it| it == group) {
             return Ok(());
         }

@@ -44,7 +44,7 @@ const MAX_VERSIONS: [(ApiKey, i16); 18] = [
 ///
 /// # Errors
 /// If a response that may carry addresses cannot be rewritten: forwarding it would let the client bypass the recording.
-pub fn response(
+pub(super) fn response(
     api_key: i16,
     version: i16,
     frame: Bytes,

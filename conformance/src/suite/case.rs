@@ -120,14 +120,14 @@ impl std::fmt::Display for Need {
 }
 
 /// Steps that are held as data.
-pub trait Script: std::fmt::Debug + Sync + RefUnwindSafe {
+pub(super) trait Script: std::fmt::Debug + Sync + RefUnwindSafe {
     /// Runs the steps.
     fn play(&self, s: &mut TestContext) -> Outcome;
 }
 
 /// The steps of a case.
 #[derive(Clone, Copy, Debug)]
-pub enum Body {
+pub(super) enum Body {
     /// A Rust function.
     Written(fn(&mut TestContext) -> Outcome),
     /// A random walk, and its seed.

@@ -1,7 +1,7 @@
 //! Patterns for case IDs: `*` is any run of characters, `?` any one.
 
 /// Whether `pattern` matches the whole of `text`. A pattern without a slash names an area.
-pub fn matches(pattern: &str, text: &str) -> bool {
+pub(super) fn matches(pattern: &str, text: &str) -> bool {
     if !pattern.contains(['/', '*', '?']) {
         return text.split('/').next() == Some(pattern);
     }

@@ -228,7 +228,7 @@ fn lacks_request(answer: &ApiVersionsResponse, key: i16, version: i16) -> bool {
 }
 
 /// ApiVersions of a broker.
-pub fn api_versions(
+pub(super) fn api_versions(
     bootstrap: &Endpoint,
     timeout: Duration,
 ) -> Result<ApiVersionsResponse, SuiteError> {
@@ -248,7 +248,7 @@ pub fn api_versions(
 }
 
 /// The first need of a case that a broker does not meet.
-pub fn lacks(
+pub(super) fn lacks(
     case: &Case,
     answer: &ApiVersionsResponse,
     judge: Option<Configuration>,

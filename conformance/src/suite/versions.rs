@@ -3,7 +3,7 @@
 use fencepost_wire::VersionRange;
 
 /// The highest version in `range`, up to `version`, that has the same semantics apart from error codes.
-pub fn negotiate(key: i16, version: i16, range: VersionRange) -> Option<i16> {
+pub(super) fn negotiate(key: i16, version: i16, range: VersionRange) -> Option<i16> {
     let lowest_alike = match (key, version) {
         // Produce, until it adds its partition by itself.
         (0, 3..=11) => 3,

@@ -73,7 +73,7 @@ const NEEDS: &[Need] = &[
 ];
 
 /// The walk of a seed.
-pub fn case(seed: u64) -> Case {
+pub(super) fn case(seed: u64) -> Case {
     Case {
         // Leaks one short string per walk.
         id: Box::leak(format!("walk/{seed}").into_boxed_str()),
@@ -88,7 +88,7 @@ pub fn case(seed: u64) -> Case {
 }
 
 /// The walk that an ID names.
-pub fn named(id: &str) -> Option<Case> {
+pub(super) fn named(id: &str) -> Option<Case> {
     let seed = id.strip_prefix("walk/")?.parse().ok()?;
     Some(case(seed))
 }

@@ -33,7 +33,7 @@ fn at(level: Level) -> Options {
 const AT_ONCE: usize = 4;
 
 /// Runs the cases, none of which may fail or be inconclusive.
-pub fn all_pass(bootstrap: SocketAddr, options: &Options) -> Report {
+pub(crate) fn all_pass(bootstrap: SocketAddr, options: &Options) -> Report {
     let report = run_concurrently(bootstrap, options, AT_ONCE, |_| {});
     settled(report.expect("a broker"))
 }

@@ -12,11 +12,11 @@ static RUNNING: Mutex<u32> = Mutex::new(0);
 static ENDED: Condvar = Condvar::new();
 
 /// A permit to run one cluster, released on drop.
-pub struct Permit(());
+pub(crate) struct Permit(());
 
 impl Permit {
     /// Waits for a free permit.
-    pub fn wait() -> Self {
+    pub(crate) fn wait() -> Self {
         let running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
         let free = ENDED.wait_while(running, |running| *running >= AT_ONCE);
         *free.unwrap_or_else(PoisonError::into_inner) += 1;
@@ -32,7 +32,7 @@ impl Drop for Permit {
 }
 
 /// The started cluster. `None` without java or mvn, which panics with `FENCEPOST_REQUIRE_ALL=1`.
-pub fn started<T>(found: Result<T, StartError>) -> Option<T> {
+pub(crate) fn started<T>(found: Result<T, StartError>) -> Option<T> {
     match found {
         Ok(found) => Some(found),
         Err(StartError::Missing(what)) => {

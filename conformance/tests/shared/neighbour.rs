@@ -28,7 +28,7 @@ const AGAIN: [i16; 7] = [14, 15, 16, 51, 3, 5, 6];
 
 /// The tenant's observable state, and the names of all resources that are not the run's.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Seen {
+pub(crate) struct Seen {
     transactions: [TransactionDescription; 2],
     producers: Vec<ActiveProducer>,
     ends: [(ErrorCode, i64); 2],
@@ -39,7 +39,7 @@ pub struct Seen {
 }
 
 /// The other tenant.
-pub struct Neighbour {
+pub(crate) struct Neighbour {
     wire: Connection,
     at: TopicPartition,
     open: Producer,
@@ -68,7 +68,7 @@ fn done<T>(ask: impl FnMut() -> Result<(ErrorCode, T), WireError>, what: &str) -
 
 impl Neighbour {
     /// Commits an offset and a transaction, and begins another transaction.
-    pub fn begin(bootstrap: SocketAddr) -> Self {
+    pub(crate) fn begin(bootstrap: SocketAddr) -> Self {
         let wire = Connection::open(bootstrap, TIMEOUT).expect("a broker");
         let mut it = Self {
             wire,
@@ -161,7 +161,7 @@ impl Neighbour {
     }
 
     /// The observable state, without names that begin with `prefix`.
-    pub fn sees(&mut self, prefix: &str) -> Seen {
+    pub(crate) fn sees(&mut self, prefix: &str) -> Seen {
         let transactions = [self.described(OPEN), self.described(DONE)];
         let (wire, at) = (&mut self.wire, &self.at);
         let ends = [
@@ -195,7 +195,7 @@ impl Neighbour {
     }
 
     /// Commits the open transaction, and checks that its record and offset become visible.
-    pub fn commit(mut self) {
+    pub(crate) fn commit(mut self) {
         let (before, stable) = self.ends_and_offset();
         assert!(before.1 < before.0 && stable == -1, "{before:?} {stable}");
         self.end(OPEN, self.open, TransactionResult::Commit);
@@ -221,7 +221,7 @@ impl Neighbour {
 
     /// Asserts that the run left no topic, no deletable group and no unfinished transaction, and that the report names the
     /// rest.
-    pub fn finds_nothing_of(&mut self, report: &Report) {
+    pub(crate) fn finds_nothing_of(&mut self, report: &Report) {
         let prefix = &report.prefix;
         assert!(prefix.len() > 12, "{prefix:?} is too short to be unique");
         // Topic deletion reaches the broker's metadata asynchronously.

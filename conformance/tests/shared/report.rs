@@ -3,7 +3,7 @@
 use fencepost_conformance::suite::{Report, Verdict};
 
 /// Asserts that no case failed or was inconclusive, and returns the report.
-pub fn settled(report: Report) -> Report {
+pub(crate) fn settled(report: Report) -> Report {
     println!("{}", report.summary());
     let bad: Vec<String> = report
         .cases

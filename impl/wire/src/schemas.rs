@@ -13,7 +13,7 @@ const TEXT: Field = Field::always(Text);
 const BLOB: Field = Field::always(Blob);
 
 /// The response schema for an API key; `None` if this client does not support it.
-pub fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
+pub(crate) fn response_shape(api_key: i16, version: i16) -> Option<&'static Shape> {
     Some(match api_key {
         0 => &PRODUCE,
         1 => &FETCH,
@@ -331,7 +331,7 @@ static END_TXN: Shape = Shape {
     ],
 };
 
-pub static WRITE_TXN_MARKERS: Shape = Shape {
+pub(crate) static WRITE_TXN_MARKERS: Shape = Shape {
     flexible_from: 1,
     fields: &[Field::always(Array(&[INT64, PARTITION_ERRORS]))],
 };

@@ -45,7 +45,7 @@ impl Brokers for Injector {
 }
 
 impl Injector {
-    pub fn new(nodes: Nodes) -> Self {
+    pub(super) fn new(nodes: Nodes) -> Self {
         Self {
             nodes,
             armed: Vec::new(),
@@ -53,7 +53,7 @@ impl Injector {
         }
     }
 
-    pub fn start(&self) {
+    pub(super) fn start(&self) {
         for (index, fault) in self.nodes.plan.faults.iter().enumerate() {
             self.nodes
                 .shared
@@ -64,7 +64,7 @@ impl Injector {
     }
 
     /// Injects nothing more. Faults in progress run out, and all clocks move to the latest time that any has shown.
-    pub fn stop(&mut self) {
+    pub(super) fn stop(&mut self) {
         self.armed.clear();
         for machine in &mut self.nodes.machines {
             machine.clock_offset_ms = self.latest_clock_ms;

@@ -41,7 +41,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    pub fn new(node: i32, disk: SimDisk, joins: bool) -> Self {
+    pub(super) fn new(node: i32, disk: SimDisk, joins: bool) -> Self {
         Self {
             node,
             disk,
@@ -61,19 +61,19 @@ impl Machine {
         }
     }
 
-    pub fn clock(&self, now: Duration) -> Clock {
+    pub(super) fn clock(&self, now: Duration) -> Clock {
         Clock {
             now: BEGIN.plus_millis(now.as_millis() as i64 + self.clock_offset_ms),
             elapsed: now,
         }
     }
 
-    pub fn process_number(&self) -> Option<u64> {
+    pub(super) fn process_number(&self) -> Option<u64> {
         self.process.as_ref().map(|it| it.number)
     }
 
     /// Starts a process, after `cluster init` if that has not completed on this disk.
-    pub fn start(&mut self, plan: &Plan, number: u64, now: Duration) -> Result<(), Fatal> {
+    pub(super) fn start(&mut self, plan: &Plan, number: u64, now: Duration) -> Result<(), Fatal> {
         self.has_disk_fault = self.is_full || self.fails_at > self.disk.operations();
         let disk: Arc<dyn Disk> = Arc::new(self.disk.clone());
         if !is_replica(disk.as_ref())? {
@@ -92,7 +92,7 @@ impl Machine {
         Ok(())
     }
 
-    pub fn stop(&mut self, how: Ending) {
+    pub(super) fn stop(&mut self, how: Ending) {
         match how {
             Ending::Killed => self.disk.kill_instead(),
             Ending::PowerLoss => self.disk.lose_power(),
@@ -100,19 +100,19 @@ impl Machine {
         (self.process, self.paused, self.proposed) = (None, None, None);
     }
 
-    pub fn crash_during(&mut self, operation: u64, how: Ending, downtime: Duration) {
+    pub(super) fn crash_during(&mut self, operation: u64, how: Ending, downtime: Duration) {
         self.armed = (how, downtime);
         self.disk.cut_power_at(self.disk.operations() + operation);
     }
 
-    pub fn fail(&mut self, operation: u64) {
+    pub(super) fn fail(&mut self, operation: u64) {
         self.fails_at = self.disk.operations() + operation;
         self.disk.fail_at(self.fails_at);
         self.has_disk_fault = true;
     }
 
     /// Limits the disk's free space, or lifts the limit.
-    pub fn limit_space(&mut self, free: Option<u64>) {
+    pub(super) fn limit_space(&mut self, free: Option<u64>) {
         let used: u64 = self.disk.files().iter().map(|(_, length)| length).sum();
         self.disk
             .set_capacity(free.map_or(u64::MAX, |it| used + it));
@@ -121,7 +121,7 @@ impl Machine {
     }
 
     /// Changes a random byte, and returns where.
-    pub fn corrupt(&mut self, random: &mut Random) -> String {
+    pub(super) fn corrupt(&mut self, random: &mut Random) -> String {
         let mut files = self.disk.files();
         files.retain(|(_, length)| *length > 0);
         let (path, length) = pick(random, &files);

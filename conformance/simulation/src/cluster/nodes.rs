@@ -54,7 +54,11 @@ pub(super) struct Nodes {
 
 impl Nodes {
     /// Founds a cluster, on empty disks or from a single broker's.
-    pub fn new(plan: &Plan, shared: Rc<RefCell<Shared>>, mut migrated: Option<SimDisk>) -> Self {
+    pub(super) fn new(
+        plan: &Plan,
+        shared: Rc<RefCell<Shared>>,
+        mut migrated: Option<SimDisk>,
+    ) -> Self {
         shared.borrow_mut().leaders = Some(Leaders::new(plan.nodes));
         let mut nodes = Self {
             plan: plan.clone(),
@@ -87,21 +91,21 @@ impl Nodes {
         nodes
     }
 
-    pub fn now(&self) -> Duration {
+    pub(super) fn now(&self) -> Duration {
         self.shared.borrow().queue.now()
     }
 
-    pub fn machine(&mut self, node: i32) -> &mut Machine {
+    pub(super) fn machine(&mut self, node: i32) -> &mut Machine {
         &mut self.machines[node as usize - 1]
     }
 
-    pub fn leaders(&self) -> RefMut<'_, Leaders> {
+    pub(super) fn leaders(&self) -> RefMut<'_, Leaders> {
         RefMut::map(self.shared.borrow_mut(), |it| {
             it.leaders.as_mut().expect("set by Nodes::new")
         })
     }
 
-    pub fn record(&self, node: i32, what: &str) {
+    pub(super) fn record(&self, node: i32, what: &str) {
         self.shared.borrow_mut().record(
             None,
             Kind::Info,
@@ -109,7 +113,7 @@ impl Nodes {
         );
     }
 
-    pub fn schedule(&mut self, at: Duration, node: i32, event: Event) {
+    pub(super) fn schedule(&mut self, at: Duration, node: i32, event: Event) {
         self.last_event += 1;
         self.events.insert(self.last_event, (node, event));
         self.shared
@@ -118,7 +122,7 @@ impl Nodes {
             .at(at, ScheduledEvent::Cluster(self.last_event));
     }
 
-    pub fn happen(&mut self, what: ScheduledEvent) {
+    pub(super) fn happen(&mut self, what: ScheduledEvent) {
         match what {
             ScheduledEvent::Opened(connection) => self.client_event(
                 connection,
@@ -216,7 +220,7 @@ impl Nodes {
     }
 
     /// Ends the node's process, if it has one, and schedules the next start.
-    pub fn stop(&mut self, node: i32, how: Ending, downtime: Duration) {
+    pub(super) fn stop(&mut self, node: i32, how: Ending, downtime: Duration) {
         self.close_connections(node);
         let (until, machine) = (self.now() + downtime, self.machine(node));
         let torn = machine.disk.torn();
@@ -226,7 +230,7 @@ impl Nodes {
         self.schedule(until, node, Event::Start);
     }
 
-    pub fn crash(&mut self, node: i32, how: Ending, downtime: Duration) {
+    pub(super) fn crash(&mut self, node: i32, how: Ending, downtime: Duration) {
         let (what, count) = match how {
             Ending::Killed => ("is killed", &mut self.outcome.counts.crashes),
             Ending::PowerLoss => ("loses power", &mut self.outcome.counts.power_losses),
@@ -237,7 +241,7 @@ impl Nodes {
     }
 
     /// Returns whether a process ended cleanly.
-    pub fn shut_down(&mut self, node: i32, downtime: Duration) -> bool {
+    pub(super) fn shut_down(&mut self, node: i32, downtime: Duration) -> bool {
         self.close_connections(node);
         let process = self.machine(node).process.take();
         let is_clean = process.is_some_and(|it| it.engine.shut_down().is_ok());
@@ -253,7 +257,7 @@ impl Nodes {
         }
     }
 
-    pub fn replace_disk(&mut self, node: i32, downtime: Duration) {
+    pub(super) fn replace_disk(&mut self, node: i32, downtime: Duration) {
         self.record(node, "gets an empty disk");
         self.stop(node, Ending::Killed, downtime);
         // A start-up script may well repeat the founders' `cluster init`.
@@ -287,7 +291,7 @@ impl Nodes {
         None
     }
 
-    pub fn turn(&mut self, node: i32, turn: Turn) {
+    pub(super) fn turn(&mut self, node: i32, turn: Turn) {
         let (now, machine) = (self.now(), self.machine(node));
         let clock = machine.clock(now);
         let Some(process) = &mut machine.process else {

@@ -18,19 +18,24 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    pub fn add(&mut self, node: i32) {
+    pub(super) fn add(&mut self, node: i32) {
         self.missing.insert(node);
         // Earlier results say nothing about a new directory.
         self.sent.clear();
     }
 
     /// Whether every node is a voter, so that the cluster can afford to lose one.
-    pub fn has_all_voters(&self) -> bool {
+    pub(super) fn has_all_voters(&self) -> bool {
         self.missing.is_empty() && self.removing.is_none()
     }
 
     /// The next command for the leader, to be sent under this number.
-    pub fn command(&mut self, number: u64, leader: i32, machines: &[Machine]) -> Option<Command> {
+    pub(super) fn command(
+        &mut self,
+        number: u64,
+        leader: i32,
+        machines: &[Machine],
+    ) -> Option<Command> {
         self.preferred_leader.take_if(|it| *it == leader);
         let mut running = machines
             .iter()
@@ -56,7 +61,11 @@ impl Operator {
     }
 
     /// Returns the membership change that a result completes.
-    pub fn completed(&mut self, number: u64, result: &Result<(), CommandError>) -> Option<String> {
+    pub(super) fn completed(
+        &mut self,
+        number: u64,
+        result: &Result<(), CommandError>,
+    ) -> Option<String> {
         match (self.sent.remove(&number)?, result) {
             (Command::Add { node, .. }, Ok(())) => self
                 .missing

@@ -24,7 +24,7 @@ pub(super) struct Peers {
 }
 
 impl Peers {
-    pub fn block(
+    pub(super) fn block(
         &mut self,
         nodes: i32,
         until: Duration,
@@ -39,7 +39,12 @@ impl Peers {
     }
 
     /// The arrival time of each copy of a message.
-    pub fn arrivals(&self, link: (i32, i32), now: Duration, random: &mut Random) -> Vec<Duration> {
+    pub(super) fn arrivals(
+        &self,
+        link: (i32, i32),
+        now: Duration,
+        random: &mut Random,
+    ) -> Vec<Duration> {
         if self.blocked.get(&link).is_some_and(|until| now < *until) {
             return Vec::new();
         }

@@ -77,7 +77,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub fn start(
+    pub(super) fn start(
         plan: &Plan,
         node: i32,
         disk: Arc<dyn Disk>,
@@ -108,7 +108,7 @@ impl Process {
         })
     }
 
-    pub fn turn(&mut self, turn: Turn, clock: Clock) -> Result<Vec<Effect>, Fatal> {
+    pub(super) fn turn(&mut self, turn: Turn, clock: Clock) -> Result<Vec<Effect>, Fatal> {
         let now = clock.elapsed;
         Ok(match turn {
             Turn::Engine(input) => self.step_engine(input, now)?,

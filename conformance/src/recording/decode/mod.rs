@@ -3,8 +3,8 @@
 mod request;
 mod response;
 
-pub use request::{is_unanswered, request};
-pub use response::{response, stored};
+pub(super) use request::{is_unanswered, request};
+pub(super) use response::{response, stored};
 
 use fencepost_wire::BatchView;
 

@@ -22,7 +22,7 @@ fn body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<
 }
 
 /// The request in a frame, if the model knows it.
-pub fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRequest> {
+pub(crate) fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRequest> {
     match key {
         0 => produce(version, &body(version, frame)?),
         1 => fetch(&body(version, frame)?),
@@ -223,7 +223,7 @@ fn offset_fetch(request: &OffsetFetchRequest) -> RecordedRequest {
 }
 
 /// Whether this is a Produce with `acks=0`.
-pub fn is_unanswered(key: i16, version: i16, frame: Bytes) -> bool {
+pub(crate) fn is_unanswered(key: i16, version: i16, frame: Bytes) -> bool {
     let produce = || body::<ProduceRequest>(version, frame);
     key == 0 && produce().is_some_and(|it| it.acks == 0)
 }
@@ -312,7 +312,7 @@ mod tests {
         let frame = frame.freeze();
         assert!(!is_unanswered(0, 11, frame.clone()));
         assert_eq!(
-            asked(0, 11, frame),
+            super::request(0, 11, frame),
             Some(RecordedRequest::Produce {
                 version: 11,
                 id: None,

@@ -21,7 +21,7 @@ fn answer_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> 
 }
 
 /// The response in a frame.
-pub fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedResponse> {
+pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedResponse> {
     match key {
         0 => {
             let answer: ProduceResponse = answer_body(version, frame)?;
@@ -242,7 +242,7 @@ fn fetched(answer: &FetchResponse) -> Option<RecordedResponse> {
 }
 
 /// A batch as a log holds it.
-pub fn stored(batch: &BatchView) -> Stored {
+pub(crate) fn stored(batch: &BatchView) -> Stored {
     Stored {
         offset: batch.base_offset,
         last: batch.last_offset,

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// Why an event does not fit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Mismatch {
+pub(crate) enum Mismatch {
     /// No state of the model gives it.
     Refused(String),
     /// The result is inconclusive.
@@ -13,7 +13,7 @@ pub enum Mismatch {
 
 /// Why validation of an ID was abandoned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
+pub(crate) enum Cause {
     /// The internal steps between two events exceed this many states.
     Orders(usize),
     /// Too many requests were left without a response.

@@ -29,16 +29,16 @@ use compare::{
     AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_of_storage, is_transient,
     same_error,
 };
-pub use fetches::OffsetQuery;
+pub(super) use fetches::OffsetQuery;
 use messages::{Sequences, sequence_after};
-pub use mismatch::{Cause, Mismatch};
+pub(super) use mismatch::{Cause, Mismatch};
 use offset_commits::OffsetCommits;
-pub use search::Options;
+pub(super) use search::Options;
 use search::{Did, Reached, Unseen};
 use truncation::{Marker, deciding_markers};
 
 /// The number of distinct data partitions; further ones are merged.
-pub const DATA_PARTITIONS: u8 = 4;
+pub(super) const DATA_PARTITIONS: u8 = 4;
 const OFFSETS: PartitionIndex = PartitionIndex(DATA_PARTITIONS);
 const ID: TransactionalId = TransactionalId(0);
 /// The state limit for leaving another request unresolved, which can double the states.
@@ -55,7 +55,7 @@ const NO_MEMBER: GroupMember = GroupMember {
 
 /// A response, in the broker's numbers.
 #[derive(Clone, Copy, Debug)]
-pub struct Said {
+pub(super) struct Said {
     /// Error code, 0 for none.
     pub error: i16,
     /// The new producer ID and epoch, if the response has them.
@@ -66,7 +66,7 @@ pub struct Said {
 
 impl Said {
     /// A response with only an error code.
-    pub const fn error(error: i16) -> Self {
+    pub(super) const fn error(error: i16) -> Self {
         Self {
             error,
             identity: None,
@@ -77,7 +77,7 @@ impl Said {
 
 /// A transactional ID.
 #[derive(Debug)]
-pub struct Track {
+pub(super) struct Track {
     states: Vec<State>,
     /// The broker's producer IDs, in the order of the model's, from 1.
     producer_ids: Vec<i64>,
@@ -102,7 +102,7 @@ pub struct Track {
 
 impl Track {
     /// A transactional ID that has never been used.
-    pub fn fresh(world: &World, shown: &[InternalEventKind], options: Options) -> Self {
+    pub(super) fn fresh(world: &World, shown: &[InternalEventKind], options: Options) -> Self {
         let mut state = world.initial();
         if let Some(group) = state.group.as_mut() {
             group.member = CLIENT;
@@ -126,7 +126,7 @@ impl Track {
     }
 
     /// A transactional ID just after InitProducerId.
-    pub fn adopted(
+    pub(super) fn adopted(
         world: &World,
         shown: &[InternalEventKind],
         options: Options,
@@ -149,7 +149,7 @@ impl Track {
     }
 
     /// Whether the ID has this producer ID.
-    pub fn has(&self, producer_id: i64) -> bool {
+    pub(super) fn has(&self, producer_id: i64) -> bool {
         self.producer_ids.contains(&producer_id)
     }
 
@@ -163,7 +163,7 @@ impl Track {
     }
 
     /// Sends a request as model messages, one per operation.
-    pub fn ask(&mut self, asked: &RecordedRequest) -> Vec<Message> {
+    pub(super) fn ask(&mut self, asked: &RecordedRequest) -> Vec<Message> {
         if matches!(
             asked,
             RecordedRequest::EndTxn { .. } | RecordedRequest::InitProducerId { .. }
@@ -175,13 +175,13 @@ impl Track {
     }
 
     /// Sends a broker's AddPartitionsToTxn.
-    pub fn ask_additions(&mut self, asked: &Addition) -> Vec<Message> {
+    pub(super) fn ask_additions(&mut self, asked: &Addition) -> Vec<Message> {
         let messages = self.verifications(asked);
         self.send(messages)
     }
 
     /// Sends markers that are not the coordinator's.
-    pub fn ask_markers(&mut self, asked: &RecordedMarker) -> Vec<Message> {
+    pub(super) fn ask_markers(&mut self, asked: &RecordedMarker) -> Vec<Message> {
         let messages = self.markers_asked(asked);
         self.send(messages)
     }
@@ -208,7 +208,7 @@ impl Track {
     }
 
     /// The response to one message has come.
-    pub fn answered(
+    pub(super) fn answered(
         &mut self,
         world: &World,
         message: &Message,
@@ -298,7 +298,11 @@ impl Track {
     }
 
     /// A record of the ID is durable in the transaction log.
-    pub fn logged(&mut self, world: &World, record: Option<&Logged>) -> Result<(), Mismatch> {
+    pub(super) fn logged(
+        &mut self,
+        world: &World,
+        record: Option<&Logged>,
+    ) -> Result<(), Mismatch> {
         let mut partitions = PartitionSet::EMPTY;
         for place in record.iter().flat_map(|it| &it.partitions) {
             partitions = partitions.with(PartitionIndex(self.place(place) as u8));
@@ -335,7 +339,7 @@ impl Track {
     }
 
     /// A partition has appended a batch of the ID.
-    pub fn appended(
+    pub(super) fn appended(
         &mut self,
         world: &World,
         place: &PartitionId,
@@ -380,7 +384,7 @@ impl Track {
     }
 
     /// Checks a fetched marker against the coordinator's decision.
-    pub fn marker(
+    pub(super) fn marker(
         &mut self,
         world: &World,
         place: &PartitionId,
@@ -434,7 +438,7 @@ impl Track {
     ///
     /// # Errors
     /// If too many requests are unresolved.
-    pub fn forget(&mut self, message: &Message) -> Result<(), Mismatch> {
+    pub(super) fn forget(&mut self, message: &Message) -> Result<(), Mismatch> {
         if self.states.len() > MOST_OPEN {
             return Err(Mismatch::Abandoned(Cause::Unanswered));
         }
@@ -489,7 +493,7 @@ impl Track {
     }
 
     /// A topic was deleted. Without internal events, the exact time is unknown.
-    pub fn deleted(&mut self, topic: &str) {
+    pub(super) fn deleted(&mut self, topic: &str) {
         let exact = self.shown.contains(&InternalEventKind::Partitions);
         for at in 0..usize::from(DATA_PARTITIONS) {
             let gone = self.places.get(at).is_some_and(|it| it.0 == topic);

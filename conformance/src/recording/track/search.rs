@@ -14,7 +14,7 @@ use crate::oracle::{OUR_ROUND, is_to_coordinator};
 
 /// The bounds of the search.
 #[derive(Clone, Copy, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// States per event; beyond it the result for the ID is inconclusive.
     pub max_states: usize,
     /// Whether idle transactional IDs, committed offsets and compacted batches may disappear unobserved.
@@ -22,7 +22,7 @@ pub struct Options {
 }
 
 impl Options {
-    pub const DEFAULT: Self = Self {
+    pub(crate) const DEFAULT: Self = Self {
         max_states: 100_000,
         expiry: false,
     };

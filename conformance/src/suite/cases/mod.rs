@@ -21,7 +21,7 @@ use super::context::{Outcome, TestContext};
 
 /// Every case, in the order of the areas and of the IDs.
 #[must_use]
-pub fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<Case> {
     [
         init::CASES,
         seq::CASES,

@@ -11,7 +11,7 @@ use crate::suite::managed_broker::ManagedBroker;
 
 /// What every case of a run has in common.
 #[derive(Clone, Debug)]
-pub struct RunConfig {
+pub(crate) struct RunConfig {
     /// The bootstrap broker.
     pub bootstrap: Endpoint,
     /// For each read and write.
@@ -32,13 +32,13 @@ pub struct RunConfig {
 
 impl RunConfig {
     /// The prefix of resource names.
-    pub fn name(&self, case: &str) -> String {
+    pub(crate) fn name(&self, case: &str) -> String {
         format!("{}-{}", self.prefix, case.replace('/', "-"))
     }
 }
 
 /// Kafka's rules at a finalized `transaction.version`.
-pub fn rules_of(transaction_version: i16) -> Rules {
+pub(crate) fn rules_of(transaction_version: i16) -> Rules {
     Rules::kafka(if transaction_version >= 2 {
         TransactionVersion::Tv2
     } else {

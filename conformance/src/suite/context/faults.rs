@@ -9,7 +9,7 @@ use crate::suite::managed_broker::{Configuration, ManagedBroker};
 
 /// Controls a broker that the suite started, and remembers what [`Self::heal`] must undo.
 #[derive(Debug)]
-pub struct Faults {
+pub(crate) struct Faults {
     /// `None` for an external broker.
     broker: Option<ManagedBroker>,
     is_second_broker_paused: bool,
@@ -33,19 +33,19 @@ impl Faults {
     }
 
     /// The topology, if the suite started the broker.
-    pub fn configuration(&self) -> Option<Configuration> {
+    pub(crate) fn configuration(&self) -> Option<Configuration> {
         self.broker.as_ref().map(ManagedBroker::configuration)
     }
 
     /// Whether the broker runs in this process, and so accepts every command.
-    pub fn is_in_process(&self) -> bool {
+    pub(crate) fn is_in_process(&self) -> bool {
         self.broker
             .as_ref()
             .is_some_and(ManagedBroker::takes_orders)
     }
 
     /// The broker. Skips the case unless it has this topology.
-    pub fn require(&self, configuration: Configuration) -> Result<ManagedBroker, Stop> {
+    pub(crate) fn require(&self, configuration: Configuration) -> Result<ManagedBroker, Stop> {
         match &self.broker {
             Some(broker) if broker.configuration() == configuration => Ok(broker.clone()),
             Some(_) | None => Err(Stop::Skip(format!(
@@ -56,7 +56,7 @@ impl Faults {
     }
 
     /// Applies a command to the in-process broker. On any other broker the case is skipped.
-    pub fn apply(&self, command: Order) -> Outcome {
+    pub(crate) fn apply(&self, command: Order) -> Outcome {
         let done = self.broker.as_ref().map(|broker| broker.operate(command));
         match done.transpose().map_err(Stop::broker_control)? {
             Some(true) => Ok(()),
@@ -67,14 +67,14 @@ impl Faults {
     }
 
     /// The number of pending requests, if the broker reports it. Skips the case on an external broker.
-    pub fn pending_requests(&self) -> Result<Option<usize>, Stop> {
+    pub(crate) fn pending_requests(&self) -> Result<Option<usize>, Stop> {
         let external = || Stop::Skip("needs a broker that the suite started".to_owned());
         let broker = self.broker.as_ref().ok_or_else(external)?;
         broker.unanswered().map_err(Stop::broker_control)
     }
 
     /// Pauses the second broker of this topology.
-    pub fn pause_second_broker(&mut self, configuration: Configuration) -> Outcome {
+    pub(crate) fn pause_second_broker(&mut self, configuration: Configuration) -> Outcome {
         self.require(configuration)?
             .halt()
             .map_err(Stop::broker_control)?;
@@ -83,7 +83,7 @@ impl Faults {
     }
 
     /// Unloads the only broker's transaction coordinator. Returns false if that is not possible.
-    pub fn unload_coordinator(&mut self) -> Result<bool, Stop> {
+    pub(crate) fn unload_coordinator(&mut self) -> Result<bool, Stop> {
         let unloaded = self.broker.as_ref().map(|broker| broker.coordinate(false));
         self.is_coordinator_unloaded = unloaded
             .transpose()
@@ -97,22 +97,22 @@ impl Faults {
     }
 
     /// Records whether decided transactions stay in Prepare*.
-    pub const fn set_markers_blocked(&mut self, are_blocked: bool) {
+    pub(crate) const fn set_markers_blocked(&mut self, are_blocked: bool) {
         self.are_markers_blocked = are_blocked;
     }
 
     /// Whether decided transactions stay in Prepare*.
-    pub const fn are_markers_blocked(&self) -> bool {
+    pub(crate) const fn are_markers_blocked(&self) -> bool {
         self.are_markers_blocked
     }
 
     /// Records a marker of a later coordinator or of the last epoch, after which the real coordinator's may be rejected.
-    pub const fn set_coordinator_fenced(&mut self) {
+    pub(crate) const fn set_coordinator_fenced(&mut self) {
         self.is_coordinator_fenced = true;
     }
 
     /// Whether such a marker was sent.
-    pub const fn is_coordinator_fenced(&self) -> bool {
+    pub(crate) const fn is_coordinator_fenced(&self) -> bool {
         self.is_coordinator_fenced
     }
 
@@ -121,7 +121,7 @@ impl Faults {
     }
 
     /// Reloads the coordinator, resumes the second broker, and waits for the requests that it blocked.
-    pub fn heal(&mut self, oracle: &mut Oracle) -> Outcome {
+    pub(crate) fn heal(&mut self, oracle: &mut Oracle) -> Outcome {
         let Some(broker) = &self.broker else {
             return Ok(());
         };

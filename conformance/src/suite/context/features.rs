@@ -9,7 +9,7 @@ use crate::suite::versions::negotiate;
 
 /// The broker's API versions and the cluster's finalized `transaction.version`.
 #[derive(Debug)]
-pub struct Features {
+pub(crate) struct Features {
     apis: BTreeMap<i16, VersionRange>,
     transaction_version: i16,
 }
@@ -24,24 +24,24 @@ impl Features {
 
     /// True on a cluster whose finalized `transaction.version` is 2.
     #[must_use]
-    pub const fn is_tv2(&self) -> bool {
+    pub(crate) const fn is_tv2(&self) -> bool {
         self.transaction_version >= 2
     }
 
     /// The EndTxn version that a client of this cluster sends.
     #[must_use]
-    pub const fn end_version(&self) -> i16 {
+    pub(crate) const fn end_version(&self) -> i16 {
         if self.is_tv2() { 5 } else { 4 }
     }
 
     /// Whether the cluster supports TV2 requests.
     #[must_use]
-    pub const fn accepts_tv2(&self) -> bool {
+    pub(crate) const fn accepts_tv2(&self) -> bool {
         self.transaction_version >= 1
     }
 
     /// The version to send; stops the case where the broker speaks none with the same rules.
-    pub fn require(&self, key: i16, name: &str, version: i16) -> Result<i16, Stop> {
+    pub(crate) fn require(&self, key: i16, name: &str, version: i16) -> Result<i16, Stop> {
         let Some(range) = self.apis.get(&key) else {
             return Err(Stop::Skip(format!("the broker does not support {name}")));
         };

@@ -8,7 +8,7 @@ use super::transcript::Exchange;
 use crate::oracle::{Allowed, ModelResponse, Oracle};
 
 /// A pair on the wire: (P,1), or the number where no letter stands for it yet.
-pub fn producer_text(oracle: &Oracle, producer: Producer) -> String {
+pub(crate) fn producer_text(oracle: &Oracle, producer: Producer) -> String {
     match oracle.named(producer.id) {
         Some(id) => format!("({},{})", letter(id), producer.epoch),
         None => format!("({},{})", producer.id, producer.epoch),
@@ -43,7 +43,7 @@ pub(super) fn exchange(
 }
 
 /// P, Q, R for producer IDs in the order in which they are given.
-pub fn letter(id: ProducerId) -> String {
+pub(crate) fn letter(id: ProducerId) -> String {
     const LETTERS: [&str; 6] = ["P", "Q", "R", "S", "T", "U"];
     match LETTERS.get(usize::from(id.0).wrapping_sub(1)) {
         Some(letter) => (*letter).to_owned(),
@@ -52,7 +52,7 @@ pub fn letter(id: ProducerId) -> String {
 }
 
 /// A producer ID and epoch: (P,1).
-pub fn pair(identity: Identity) -> String {
+pub(crate) fn pair(identity: Identity) -> String {
     format!(
         "({},{})",
         letter(identity.producer_id),

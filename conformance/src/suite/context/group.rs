@@ -9,7 +9,7 @@ type ConsumerName = (&'static str, Option<&'static str>);
 
 /// The group's ID, and its members, which cleanup removes.
 #[derive(Debug)]
-pub struct Group {
+pub(crate) struct Group {
     id: String,
     /// The classic member that the model knows.
     member: Option<GroupMember>,
@@ -36,37 +36,40 @@ impl Group {
     }
 
     /// The group ID.
-    pub fn id(&self) -> String {
+    pub(crate) fn id(&self) -> String {
         self.id.clone()
     }
 
     /// The member that the model knows.
-    pub const fn member(&self) -> Option<&GroupMember> {
+    pub(crate) const fn member(&self) -> Option<&GroupMember> {
         self.member.as_ref()
     }
 
     /// Replaces the member that the model knows, and returns the previous one.
-    pub const fn replace_member(&mut self, member: Option<GroupMember>) -> Option<GroupMember> {
+    pub(crate) const fn replace_member(
+        &mut self,
+        member: Option<GroupMember>,
+    ) -> Option<GroupMember> {
         std::mem::replace(&mut self.member, member)
     }
 
     /// Records the member that is about to begin a rebalance.
-    pub fn set_joining(&mut self, member: GroupMember) {
+    pub(crate) fn set_joining(&mut self, member: GroupMember) {
         self.joining = Some(member);
     }
 
     /// Keeps the connection of a pending JoinGroup open until the case ends.
-    pub fn keep_open(&mut self, router: Router) {
+    pub(crate) fn keep_open(&mut self, router: Router) {
         self.waiting.push(router);
     }
 
     /// Records another classic member.
-    pub fn add_classic(&mut self, member_id: String, name: &'static str) {
+    pub(crate) fn add_classic(&mut self, member_id: String, name: &'static str) {
         self.classic_names.insert(member_id, name);
     }
 
     /// A classic member's name in reports.
-    pub fn classic_name(&self, member_id: &str) -> &'static str {
+    pub(crate) fn classic_name(&self, member_id: &str) -> &'static str {
         self.classic_names
             .get(member_id)
             .copied()
@@ -74,7 +77,7 @@ impl Group {
     }
 
     /// Returns all classic members, and no longer tracks them.
-    pub fn take_classic(&mut self) -> Vec<GroupMember> {
+    pub(crate) fn take_classic(&mut self) -> Vec<GroupMember> {
         let others = std::mem::take(&mut self.classic_names).into_keys();
         let others = others.map(|member_id| GroupMember {
             member_id,
@@ -85,22 +88,22 @@ impl Group {
     }
 
     /// Records a KIP-848 member.
-    pub fn add_consumer(&mut self, member_id: String, name: ConsumerName) {
+    pub(crate) fn add_consumer(&mut self, member_id: String, name: ConsumerName) {
         self.consumers.insert(member_id, name);
     }
 
     /// A KIP-848 member's name in reports.
-    pub fn consumer_name(&self, member_id: &str) -> &'static str {
+    pub(crate) fn consumer_name(&self, member_id: &str) -> &'static str {
         self.consumers.get(member_id).map_or("?", |it| it.0)
     }
 
     /// Whether a KIP-848 member has joined.
-    pub fn has_consumers(&self) -> bool {
+    pub(crate) fn has_consumers(&self) -> bool {
         !self.consumers.is_empty()
     }
 
     /// Returns all KIP-848 members, and no longer tracks them.
-    pub fn take_consumers(&mut self) -> BTreeMap<String, ConsumerName> {
+    pub(crate) fn take_consumers(&mut self) -> BTreeMap<String, ConsumerName> {
         std::mem::take(&mut self.consumers)
     }
 }

@@ -6,7 +6,7 @@
 mod config;
 mod faults;
 mod features;
-pub mod format;
+pub(super) mod format;
 mod group;
 mod observed;
 mod outcome;
@@ -33,25 +33,25 @@ use producers::{Producers, UNASSIGNED};
 use topics::Topics;
 use transcript::Transcript;
 
-pub use config::{RunConfig, rules_of};
-pub use fencepost_spec::types::TransactionResult::{Abort, Commit};
-pub use observed::Observed;
-pub use outcome::{Outcome, Stop};
+pub(super) use config::{RunConfig, rules_of};
+pub(super) use fencepost_spec::types::TransactionResult::{Abort, Commit};
+pub(super) use observed::Observed;
+pub(super) use outcome::{Outcome, Stop};
 pub use transcript::Exchange;
 
 /// The wire value of [`UNASSIGNED`], far above any block of producer IDs.
 const UNASSIGNED_ON_THE_WIRE: i64 = i64::MAX / 2;
 /// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER: a correct broker may return
 /// these at any time, and the client retries.
-pub const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
+pub(super) const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
 /// The delay before a request is repeated.
-pub const RETRY_DELAY: Duration = Duration::from_millis(5);
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(5);
 /// The time allowed for a blocked request to reach the broker.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The context of one case. The functions of `steps` act on it.
 #[derive(Debug)]
-pub struct TestContext {
+pub(super) struct TestContext {
     pub router: Router,
     pub oracle: Oracle,
     pub features: Features,
@@ -66,7 +66,7 @@ pub struct TestContext {
 
 /// How requests are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SendMode {
+pub(super) enum SendMode {
     /// To the right broker, retrying retriable errors while another response is possible.
     Retrying,
     /// Once, accepting any allowed response.
@@ -79,7 +79,7 @@ pub enum SendMode {
 
 impl TestContext {
     /// A context with unique names. Nothing is created yet.
-    pub fn new(config: &RunConfig, case: &str) -> Self {
+    pub(super) fn new(config: &RunConfig, case: &str) -> Self {
         let name = config.name(case);
         let deadline = Instant::now() + config.case_limit;
         let mut oracle = Oracle::new(config.rules.clone());
@@ -99,7 +99,7 @@ impl TestContext {
     }
 
     /// Sets how later requests are sent.
-    pub fn set_mode(&mut self, mode: SendMode) {
+    pub(super) fn set_mode(&mut self, mode: SendMode) {
         self.mode = mode;
         let has_coordinator = !self.faults.is_coordinator_unloaded();
         self.router
@@ -108,19 +108,19 @@ impl TestContext {
 
     /// The cells that the last request of the model may have taken.
     #[must_use]
-    pub const fn cells(&self) -> &BTreeSet<Cell> {
+    pub(super) const fn cells(&self) -> &BTreeSet<Cell> {
         &self.cells
     }
 
     /// The producer ID and epoch that the active ID's client holds.
     #[must_use]
-    pub fn me(&self) -> Identity {
+    pub(super) fn me(&self) -> Identity {
         self.producers.identity()
     }
 
     /// The producer ID and epoch that the active ID's coordinator holds, as far as the model knows.
     #[must_use]
-    pub fn stored(&self) -> Identity {
+    pub(super) fn stored(&self) -> Identity {
         let stored = self.oracle.any_state().and_then(|state| {
             state.coordinators[0].slots[usize::from(self.producers.model_id().0)].metadata
         });
@@ -129,18 +129,18 @@ impl TestContext {
 
     /// The client's producer ID at another epoch.
     #[must_use]
-    pub fn at(&self, epoch: i16) -> Identity {
+    pub(super) fn at(&self, epoch: i16) -> Identity {
         Identity::new(self.me().producer_id, ProducerEpoch(epoch))
     }
 
     /// An unassigned producer ID, at the client's epoch.
     #[must_use]
-    pub fn unassigned(&self) -> Identity {
+    pub(super) fn unassigned(&self) -> Identity {
         Identity::new(UNASSIGNED, self.me().producer_epoch)
     }
 
     /// The wire values of a model producer ID and epoch.
-    pub fn wire(&self, identity: Identity) -> Producer {
+    pub(super) fn wire(&self, identity: Identity) -> Producer {
         Producer {
             id: self
                 .oracle
@@ -152,7 +152,7 @@ impl TestContext {
 
     /// Sends `message` to the oracle and, through `send`, to the broker, retrying retriable errors. `to_wire` maps the model's errors
     /// to this version's codes.
-    pub fn check(
+    pub(super) fn check(
         &mut self,
         request: &str,
         message: &Message,
@@ -269,7 +269,7 @@ impl TestContext {
     }
 
     /// Compares a response with what each state of the oracle would show.
-    pub fn compare(
+    pub(super) fn compare(
         &mut self,
         request: &str,
         answer: &str,
@@ -291,7 +291,7 @@ impl TestContext {
     }
 
     /// A step that the model has no cell for: the response is one of those written in the case.
-    pub fn expect(
+    pub(super) fn expect(
         &mut self,
         request: &str,
         answer: &str,

@@ -8,14 +8,14 @@ use crate::oracle::{ModelResponse, Oracle};
 
 /// A response, with the wire's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Observed {
+pub(crate) struct Observed {
     pub error: ErrorCode,
     pub producer: Producer,
     pub offset: i64,
 }
 
 impl Observed {
-    pub const fn error(error: ErrorCode) -> Self {
+    pub(crate) const fn error(error: ErrorCode) -> Self {
         Self {
             error,
             producer: Producer::NONE,

@@ -8,7 +8,7 @@ use fencepost_wire::WireError;
 
 /// How a case ends before its last step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub(crate) enum Stop {
     /// A response that the oracle does not allow.
     Wrong(String),
     /// The broker lacks what the case needs.
@@ -20,18 +20,18 @@ pub enum Stop {
 }
 
 /// The result of a step.
-pub type Outcome = Result<(), Stop>;
+pub(crate) type Outcome = Result<(), Stop>;
 
 impl Stop {
     /// A broker that the suite started could not be controlled.
-    pub fn broker_control(error: impl fmt::Display) -> Self {
+    pub(crate) fn broker_control(error: impl fmt::Display) -> Self {
         Self::Unclear(format!("broker control: {error}"))
     }
 }
 
 /// A missing or malformed response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ResponseFailure {
+pub(crate) struct ResponseFailure {
     kind: Kind,
     /// The failure, with its request once that is known.
     text: String,
@@ -51,7 +51,7 @@ enum Kind {
 
 impl ResponseFailure {
     /// Whether the broker was unresponsive, so that the next case may time out too.
-    pub fn is_unresponsive(&self) -> bool {
+    pub(crate) fn is_unresponsive(&self) -> bool {
         matches!(self.kind, Kind::Timeout | Kind::Unreachable)
     }
 
@@ -68,7 +68,7 @@ impl ResponseFailure {
     }
 
     /// Converts the failure to a verdict.
-    pub fn into_verdict(self) -> Stop {
+    pub(crate) fn into_verdict(self) -> Stop {
         match self.kind {
             Kind::Malformed => Stop::Wrong(self.text),
             Kind::Timeout | Kind::Unreachable | Kind::Unencodable => Stop::Unclear(self.text),

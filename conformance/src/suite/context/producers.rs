@@ -9,7 +9,7 @@ pub(super) const UNASSIGNED: ProducerId = ProducerId(200);
 
 /// Two transactional IDs. Requests name the active one.
 #[derive(Debug)]
-pub struct Producers {
+pub(crate) struct Producers {
     ids: [String; 2],
     /// What each ID's client holds, after its first InitProducerId.
     identities: [Option<Identity>; 2],
@@ -28,12 +28,12 @@ impl Producers {
     }
 
     /// The active transactional ID.
-    pub fn id(&self) -> String {
+    pub(crate) fn id(&self) -> String {
         self.ids[self.active].clone()
     }
 
     /// The active ID in the model.
-    pub const fn model_id(&self) -> TransactionalId {
+    pub(crate) const fn model_id(&self) -> TransactionalId {
         TransactionalId(self.active as u8)
     }
 
@@ -43,37 +43,40 @@ impl Producers {
     }
 
     /// The transactional IDs that have been initialized.
-    pub fn initialized(&self) -> Vec<String> {
+    pub(crate) fn initialized(&self) -> Vec<String> {
         let ids = self.ids.iter().zip(self.identities);
         ids.filter_map(|(id, identity)| identity.map(|_| id.clone()))
             .collect()
     }
 
     /// Switches to the other transactional ID.
-    pub const fn switch(&mut self) {
+    pub(crate) const fn switch(&mut self) {
         self.active = 1 - self.active;
     }
 
     /// Sets the active client's producer ID and epoch.
-    pub const fn adopt(&mut self, identity: Identity) {
+    pub(crate) const fn adopt(&mut self, identity: Identity) {
         self.identities[self.active] = Some(identity);
     }
 
     /// Sets the epoch of both clients.
-    pub fn set_epochs(&mut self, epoch: i16) {
+    pub(crate) fn set_epochs(&mut self, epoch: i16) {
         for identity in self.identities.iter_mut().flatten() {
             identity.producer_epoch.0 = epoch;
         }
     }
 
     /// A record value that differs from the previous ones.
-    pub const fn next_payload(&mut self) -> u8 {
+    pub(crate) const fn next_payload(&mut self) -> u8 {
         self.payload = self.payload.wrapping_add(1);
         self.payload
     }
 
     /// Replaces each transactional ID with what `rename` returns for it.
-    pub fn rename(&mut self, mut rename: impl FnMut(&str) -> Result<String, Stop>) -> Outcome {
+    pub(crate) fn rename(
+        &mut self,
+        mut rename: impl FnMut(&str) -> Result<String, Stop>,
+    ) -> Outcome {
         for id in &mut self.ids {
             *id = rename(id)?;
         }

@@ -9,7 +9,7 @@ use super::outcome::Stop;
 
 /// The case's own topic of two partitions, and any others that it creates.
 #[derive(Debug)]
-pub struct Topics {
+pub(crate) struct Topics {
     name: String,
     /// The partition that requests name, 0 or 1.
     partition: u8,
@@ -31,44 +31,44 @@ impl Topics {
     }
 
     /// The case's own topic. The names of the others begin with it.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
     /// Selects the partition that later requests name.
-    pub const fn select(&mut self, partition: u8) {
+    pub(crate) const fn select(&mut self, partition: u8) {
         self.partition = partition;
     }
 
     /// The index of the selected partition.
-    pub const fn index(&self) -> u8 {
+    pub(crate) const fn index(&self) -> u8 {
         self.partition
     }
 
     /// The selected partition.
-    pub fn partition(&self) -> TopicPartition {
+    pub(crate) fn partition(&self) -> TopicPartition {
         TopicPartition::new(&self.name, i32::from(self.partition))
     }
 
     /// Records a created topic, and whether the next heartbeat must wait until the group coordinator knows it.
-    pub fn add(&mut self, name: String, must_propagate: bool) {
+    pub(crate) fn add(&mut self, name: String, must_propagate: bool) {
         self.unpropagated
             .extend(must_propagate.then(|| name.clone()));
         self.others.push(name);
     }
 
     /// The topics that the group coordinator may not know yet. The caller waits for them.
-    pub fn take_unpropagated(&mut self) -> Vec<String> {
+    pub(crate) fn take_unpropagated(&mut self) -> Vec<String> {
         std::mem::take(&mut self.unpropagated)
     }
 
     /// Every topic, the case's own last.
-    pub fn all(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = &String> {
         self.others.iter().chain([&self.name])
     }
 
     /// Formats partitions, with a topic suffix unless they are of the case's topic.
-    pub fn format_assignment(
+    pub(crate) fn format_assignment(
         &mut self,
         router: &mut Router,
         held: &AssignedPartitions,

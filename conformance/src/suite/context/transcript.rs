@@ -20,7 +20,7 @@ pub struct Exchange {
 
 /// The exchanges of one case, in order.
 #[derive(Debug, Default)]
-pub struct Transcript {
+pub(crate) struct Transcript {
     exchanges: Vec<Exchange>,
     /// The exchange whose response was missing or malformed.
     failed: Option<Exchange>,
@@ -37,7 +37,7 @@ impl Transcript {
     }
 
     /// The case's outcome. A request without a readable response becomes its last exchange.
-    pub fn finish(&mut self, outcome: Outcome, router: &Router) -> Option<Stop> {
+    pub(crate) fn finish(&mut self, outcome: Outcome, router: &Router) -> Option<Stop> {
         let mut failure = match outcome {
             Ok(()) => return None,
             Err(Stop::ResponseFailure(failure)) => failure,
@@ -66,7 +66,7 @@ impl Transcript {
     }
 
     /// The exchanges so far.
-    pub fn into_exchanges(self) -> Vec<Exchange> {
+    pub(crate) fn into_exchanges(self) -> Vec<Exchange> {
         self.exchanges
     }
 }

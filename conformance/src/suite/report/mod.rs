@@ -12,7 +12,7 @@ use super::junit::escape;
 use super::result::Report;
 
 /// Version of the JSON fields.
-pub const SCHEMA_VERSION: u32 = 1;
+pub(super) const SCHEMA_VERSION: u32 = 1;
 
 /// A report format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -12,7 +12,7 @@ use crate::suite::managed_broker::Configuration;
 
 /// Why the broker reloaded its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RestartKind {
+pub(crate) enum RestartKind {
     /// It was killed.
     Killed,
     /// It shut down cleanly.
@@ -23,18 +23,18 @@ pub enum RestartKind {
 
 impl RestartKind {
     /// Each of them.
-    pub const ALL: [Self; 3] = [Self::Killed, Self::Stopped, Self::FailedOver];
+    pub(crate) const ALL: [Self; 3] = [Self::Killed, Self::Stopped, Self::FailedOver];
 }
 
 /// Blocks replication of the transaction log, so every transition stays pending.
-pub fn hold_log(s: &mut TestContext) -> Outcome {
+pub(crate) fn hold_log(s: &mut TestContext) -> Outcome {
     s.faults.pause_second_broker(Configuration::ReplicatedLog)?;
     s.oracle.hold(Held::Log);
     Ok(())
 }
 
 /// Pauses the partition leader, so that a transaction stays in Prepare*.
-pub fn hold_leader(s: &mut TestContext) -> Outcome {
+pub(crate) fn hold_leader(s: &mut TestContext) -> Outcome {
     s.faults.pause_second_broker(Configuration::TwoBrokers)?;
     s.oracle.hold(Held::Markers);
     s.faults.set_markers_blocked(true);
@@ -42,12 +42,12 @@ pub fn hold_leader(s: &mut TestContext) -> Outcome {
 }
 
 /// Resumes what was paused.
-pub fn resume(s: &mut TestContext) -> Outcome {
+pub(crate) fn resume(s: &mut TestContext) -> Outcome {
     s.faults.heal(&mut s.oracle)
 }
 
 /// Restarts the broker, cleanly or not. The coordinator reloads its log, and partitions rebuild their producer state.
-pub fn restart(s: &mut TestContext, gently: bool) -> Outcome {
+pub(crate) fn restart(s: &mut TestContext, gently: bool) -> Outcome {
     let broker = s.faults.require(Configuration::OneNode)?;
     setup::settle(s)?;
     broker.restart(gently).map_err(Stop::broker_control)?;
@@ -57,7 +57,7 @@ pub fn restart(s: &mut TestContext, gently: bool) -> Outcome {
 }
 
 /// Advances the clock and runs all periodic tasks.
-pub fn advance(s: &mut TestContext, elapsed: Elapsed) -> Outcome {
+pub(crate) fn advance(s: &mut TestContext, elapsed: Elapsed) -> Outcome {
     const SECOND: u64 = 1000;
     let limit = match elapsed {
         Elapsed::Minute => 60 * SECOND,
@@ -72,12 +72,12 @@ pub fn advance(s: &mut TestContext, elapsed: Elapsed) -> Outcome {
 }
 
 /// The same in milliseconds, leaving the expected effects to the case.
-pub fn advance_ms(s: &mut TestContext, millis: u64) -> Outcome {
+pub(crate) fn advance_ms(s: &mut TestContext, millis: u64) -> Outcome {
     s.faults.apply(Order::Pass(Duration::from_millis(millis)))
 }
 
 /// Advances our broker's clock, or sleeps for any other broker.
-pub fn advance_or_sleep_ms(s: &mut TestContext, millis: u64) -> Outcome {
+pub(crate) fn advance_or_sleep_ms(s: &mut TestContext, millis: u64) -> Outcome {
     match advance_ms(s, millis) {
         Err(Stop::Skip(_)) => {
             s.router.pause(Duration::from_millis(millis));
@@ -88,12 +88,12 @@ pub fn advance_or_sleep_ms(s: &mut TestContext, millis: u64) -> Outcome {
 }
 
 /// Advances the clock by less than any timeout.
-pub fn advance_half_a_minute(s: &mut TestContext) -> Outcome {
+pub(crate) fn advance_half_a_minute(s: &mut TestContext) -> Outcome {
     s.faults.apply(Order::Pass(Duration::from_secs(30)))
 }
 
 /// Fails over every partition to a follower.
-pub fn fail_over(s: &mut TestContext) -> Outcome {
+pub(crate) fn fail_over(s: &mut TestContext) -> Outcome {
     setup::settle(s)?;
     s.faults.apply(Order::FailOver)?;
     s.router.reset();
@@ -102,7 +102,7 @@ pub fn fail_over(s: &mut TestContext) -> Outcome {
 }
 
 /// The broker restarts on a transaction log to which a later version has written.
-pub fn restart_beside_foreign_records(s: &mut TestContext) -> Outcome {
+pub(crate) fn restart_beside_foreign_records(s: &mut TestContext) -> Outcome {
     setup::settle(s)?;
     s.faults.apply(Order::ForeignRecords)?;
     s.router.reset();
@@ -111,7 +111,7 @@ pub fn restart_beside_foreign_records(s: &mut TestContext) -> Outcome {
 }
 
 /// Restarts the coordinator with all IDs and clients at this epoch.
-pub fn raise_epochs(s: &mut TestContext, epoch: i16) -> Outcome {
+pub(crate) fn raise_epochs(s: &mut TestContext, epoch: i16) -> Outcome {
     setup::settle(s)?;
     s.faults.apply(Order::RaiseEpochs(epoch))?;
     s.router.reset();
@@ -121,12 +121,12 @@ pub fn raise_epochs(s: &mut TestContext, epoch: i16) -> Outcome {
 }
 
 /// Whether restarts are immediate.
-pub fn restarts_at_once(s: &TestContext) -> bool {
+pub(crate) fn restarts_at_once(s: &TestContext) -> bool {
     s.faults.is_in_process() && s.faults.configuration() == Some(Configuration::OneNode)
 }
 
 /// Restarts without changing the model's group, for cases without transactions.
-pub fn restart_for_members(s: &mut TestContext, how: RestartKind) -> Outcome {
+pub(crate) fn restart_for_members(s: &mut TestContext, how: RestartKind) -> Outcome {
     s.faults.apply(match how {
         RestartKind::Killed => Order::Restart { gently: false },
         RestartKind::Stopped => Order::Restart { gently: true },

@@ -6,7 +6,12 @@ use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember};
 const CLASSIC: &str = "the classic group protocol";
 
 /// OffsetCommit of a member.
-pub fn commit_as(s: &mut TestContext, member: &GroupMember, offset: u8, allowed: &str) -> Outcome {
+pub(crate) fn commit_as(
+    s: &mut TestContext,
+    member: &GroupMember,
+    offset: u8,
+    allowed: &str,
+) -> Outcome {
     let (group, partition) = (s.group.id(), s.topics.partition());
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let error = coordinator.offset_commit(&group, member, &partition, i64::from(offset))?;
@@ -19,7 +24,7 @@ pub fn commit_as(s: &mut TestContext, member: &GroupMember, offset: u8, allowed:
 }
 
 /// A static member joins as the group's only member.
-pub fn join_as(s: &mut TestContext, instance: Option<&str>) -> Result<GroupMember, Stop> {
+pub(crate) fn join_as(s: &mut TestContext, instance: Option<&str>) -> Result<GroupMember, Stop> {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let mut answer = coordinator.join_group(&group, "", instance)?;
@@ -36,7 +41,7 @@ pub fn join_as(s: &mut TestContext, instance: Option<&str>) -> Result<GroupMembe
 }
 
 /// JoinGroup with any member ID.
-pub fn try_join(
+pub(crate) fn try_join(
     s: &mut TestContext,
     member_id: &str,
     instance: Option<&str>,
@@ -52,7 +57,7 @@ pub fn try_join(
 }
 
 /// SyncGroup of a member.
-pub fn sync(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome {
+pub(crate) fn sync(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let error = coordinator.sync_group(&group, member)?.to_string();
@@ -65,7 +70,7 @@ pub fn sync(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome
 }
 
 /// LeaveGroup of a member.
-pub fn leave_as(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome {
+pub(crate) fn leave_as(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let error = coordinator.leave_group(&group, member)?.to_string();
@@ -78,7 +83,7 @@ pub fn leave_as(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Out
 }
 
 /// OffsetCommit with metadata of this length.
-pub fn commit_with_metadata(
+pub(crate) fn commit_with_metadata(
     s: &mut TestContext,
     letters: usize,
     offset: u8,
@@ -97,7 +102,7 @@ pub fn commit_with_metadata(
 }
 
 /// Heartbeat.
-pub fn heartbeat(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome {
+pub(crate) fn heartbeat(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let error = coordinator.heartbeat(&group, member)?.to_string();
@@ -106,7 +111,11 @@ pub fn heartbeat(s: &mut TestContext, member: &GroupMember, allowed: &str) -> Ou
 }
 
 /// OffsetFetch without naming partitions.
-pub fn fetch_every_offset(s: &mut TestContext, require_stable: bool, allowed: &str) -> Outcome {
+pub(crate) fn fetch_every_offset(
+    s: &mut TestContext,
+    require_stable: bool,
+    allowed: &str,
+) -> Outcome {
     let (group, topic) = (s.group.id(), s.topics.name().to_owned());
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let found = coordinator.offset_fetch_all(&group, require_stable)?;

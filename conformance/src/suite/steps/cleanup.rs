@@ -20,7 +20,7 @@ const GROUP_ID_NOT_FOUND: ErrorCode = ErrorCode(69);
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Aborts open transactions and deletes the group and topic. Failures are reported, but do not change the verdict.
-pub fn remove_resources(s: &mut TestContext) -> Vec<String> {
+pub(crate) fn remove_resources(s: &mut TestContext) -> Vec<String> {
     // If resuming fails, the next case shows it.
     let _ = broker::resume(s);
     s.set_mode(SendMode::Retrying);

@@ -17,7 +17,7 @@ const MAX_FETCHES: usize = 200;
 
 /// Fetches the active partition at both levels and compares the log, its bounds, the aborted
 /// list and what a read_committed consumer delivers.
-pub fn log(s: &mut TestContext) -> Outcome {
+pub(crate) fn log(s: &mut TestContext) -> Outcome {
     let partition = s.topics.partition();
     let leader = s.router.leader(&partition)?;
     let (_, stable) = leader.latest_offset(&partition, IsolationLevel::ReadCommitted)?;
@@ -42,7 +42,7 @@ pub fn log(s: &mut TestContext) -> Outcome {
 }
 
 /// DescribeTransactions of the active ID. It is skipped if unsupported, because most cases do not depend on it.
-pub fn transaction(s: &mut TestContext) -> Outcome {
+pub(crate) fn transaction(s: &mut TestContext) -> Outcome {
     if s.features.require(65, "DescribeTransactions", 0).is_err() {
         return Ok(());
     }
@@ -75,7 +75,7 @@ pub fn transaction(s: &mut TestContext) -> Outcome {
 
 /// DescribeProducers of the active partition, without the coordinator epoch; nothing where the
 /// broker does not have it.
-pub fn producers(s: &mut TestContext) -> Outcome {
+pub(crate) fn producers(s: &mut TestContext) -> Outcome {
     if s.features.require(61, "DescribeProducers", 0).is_err() {
         return Ok(());
     }
@@ -109,7 +109,7 @@ pub fn producers(s: &mut TestContext) -> Outcome {
 }
 
 /// ListTransactions with filters, narrowed to the active ID: its state, or nothing.
-pub fn transactions(
+pub(crate) fn transactions(
     s: &mut TestContext,
     states: &[&str],
     own_producer_id: bool,
@@ -145,7 +145,7 @@ fn name_of(s: &TestContext, observed: i64) -> String {
 }
 
 /// Compares everything that can be read: the coordinator's view, both partitions.
-pub fn all(s: &mut TestContext) -> Outcome {
+pub(crate) fn all(s: &mut TestContext) -> Outcome {
     transaction(s)?;
     for partition in 0..2 {
         s.topics.select(partition);

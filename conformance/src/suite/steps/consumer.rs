@@ -14,7 +14,7 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A member, with its last epoch and assignment.
 #[derive(Clone, Debug)]
-pub struct Consumer {
+pub(crate) struct Consumer {
     name: &'static str,
     instance_id: Option<&'static str>,
     /// Its member ID.
@@ -26,7 +26,7 @@ pub struct Consumer {
 
 /// The owned partitions in a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Owned {
+pub(crate) enum Owned {
     /// Nothing has changed.
     Unsaid,
     /// None.
@@ -39,7 +39,7 @@ pub enum Owned {
 
 /// A heartbeat. Topic names are suffixes of the case's topic.
 #[derive(Clone, Copy, Debug)]
-pub struct Heartbeat {
+pub(crate) struct Heartbeat {
     /// Version of the request.
     pub version: i16,
     /// Another epoch than the member's.
@@ -65,7 +65,7 @@ pub struct Heartbeat {
 }
 
 /// Nothing has changed.
-pub const KEEP: Heartbeat = Heartbeat {
+pub(crate) const KEEP: Heartbeat = Heartbeat {
     version: 1,
     epoch: None,
     member_id: None,
@@ -80,7 +80,7 @@ pub const KEEP: Heartbeat = Heartbeat {
 };
 
 /// Joins to read the case's topic.
-pub const JOIN: Heartbeat = Heartbeat {
+pub(crate) const JOIN: Heartbeat = Heartbeat {
     epoch: Some(0),
     rebalance_ms: 60_000,
     topics: Some(&[""]),
@@ -89,26 +89,26 @@ pub const JOIN: Heartbeat = Heartbeat {
 };
 
 /// Reports the owned partitions.
-pub const HAS: Heartbeat = Heartbeat {
+pub(crate) const HAS: Heartbeat = Heartbeat {
     owned: Owned::Told,
     ..KEEP
 };
 
 /// Leaves.
-pub const LEAVE: Heartbeat = Heartbeat {
+pub(crate) const LEAVE: Heartbeat = Heartbeat {
     epoch: Some(-1),
     ..KEEP
 };
 
 /// A static member leaves for a while.
-pub const PAUSE: Heartbeat = Heartbeat {
+pub(crate) const PAUSE: Heartbeat = Heartbeat {
     epoch: Some(-2),
     ..KEEP
 };
 
 impl Consumer {
     /// The member as it commits offsets, at an epoch.
-    pub fn at(&self, epoch: i32) -> GroupMember {
+    pub(crate) fn at(&self, epoch: i32) -> GroupMember {
         GroupMember {
             generation_id: epoch,
             member_id: self.id.clone(),
@@ -118,7 +118,7 @@ impl Consumer {
 }
 
 /// A client that has not joined yet.
-pub fn new_member(s: &TestContext, name: &'static str) -> Consumer {
+pub(crate) fn new_member(s: &TestContext, name: &'static str) -> Consumer {
     Consumer {
         name,
         instance_id: None,
@@ -129,7 +129,7 @@ pub fn new_member(s: &TestContext, name: &'static str) -> Consumer {
 }
 
 /// The same with an instance ID.
-pub fn new_static_member(
+pub(crate) fn new_static_member(
     s: &TestContext,
     name: &'static str,
     instance_id: &'static str,
@@ -141,7 +141,7 @@ pub fn new_static_member(
 }
 
 /// Sends a heartbeat, expecting one of these errors, or epochs and assignments.
-pub fn heartbeat(
+pub(crate) fn heartbeat(
     s: &mut TestContext,
     of: &mut Consumer,
     beat: Heartbeat,
@@ -152,12 +152,16 @@ pub fn heartbeat(
 }
 
 /// Acknowledges assignments until the member reaches this epoch and assignment.
-pub fn converges_to(s: &mut TestContext, of: &mut Consumer, expected: &str) -> Outcome {
+pub(crate) fn converges_to(s: &mut TestContext, of: &mut Consumer, expected: &str) -> Outcome {
     converges_to_any(s, of, &[expected])
 }
 
 /// The same, with several allowed outcomes.
-pub fn converges_to_any(s: &mut TestContext, of: &mut Consumer, allowed: &[&str]) -> Outcome {
+pub(crate) fn converges_to_any(
+    s: &mut TestContext,
+    of: &mut Consumer,
+    allowed: &[&str],
+) -> Outcome {
     let since = Instant::now();
     loop {
         let answer = send_heartbeat(s, of, HAS)?;
@@ -247,7 +251,7 @@ fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Re
 
 /// Repeats ConsumerGroupDescribe until it shows this state, group and assignment epochs, assignor, and each member's epoch,
 /// assignment and differing target.
-pub fn group_becomes(s: &mut TestContext, expected: &str) -> Outcome {
+pub(crate) fn group_becomes(s: &mut TestContext, expected: &str) -> Outcome {
     s.features.require(69, "ConsumerGroupDescribe", 1)?;
     let since = Instant::now();
     loop {

@@ -11,17 +11,20 @@ use crate::suite::context::format::pair;
 use crate::suite::context::{Observed, Outcome, Stop, TestContext};
 
 /// InitProducerId without an expected epoch, in the highest plain version.
-pub fn init(s: &mut TestContext) -> Result<Option<Identity>, Stop> {
+pub(crate) fn init(s: &mut TestContext) -> Result<Option<Identity>, Stop> {
     init_version(s, 4, None)
 }
 
 /// InitProducerId with an expected epoch (KIP-360).
-pub fn init_expecting(s: &mut TestContext, expected: Identity) -> Result<Option<Identity>, Stop> {
+pub(crate) fn init_expecting(
+    s: &mut TestContext,
+    expected: Identity,
+) -> Result<Option<Identity>, Stop> {
     init_version(s, 4, Some(expected))
 }
 
 /// InitProducerId. On success, adopts and returns the producer ID and epoch.
-pub fn init_version(
+pub(crate) fn init_version(
     s: &mut TestContext,
     version: i16,
     expected: Option<Identity>,
@@ -61,7 +64,7 @@ fn plain_init(s: &mut TestContext) -> message::InitProducerId {
 }
 
 /// InitProducerId v2 of an idempotent producer.
-pub fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
+pub(crate) fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
     s.features.require(22, "InitProducerId", 2)?;
     let message = Message::InitProducerId(message::InitProducerId {
         transactional_id: None,
@@ -92,7 +95,7 @@ pub fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
 
 /// InitProducerId v6 with enable2Pc, keeping a prepared transaction or not (KIP-939). The case is skipped where the broker
 /// does not have the flag, or an external broker does not allow it.
-pub fn init_two_phase(
+pub(crate) fn init_two_phase(
     s: &mut TestContext,
     keep_prepared_txn: bool,
 ) -> Result<Option<Identity>, Stop> {
@@ -134,7 +137,7 @@ pub fn init_two_phase(
 
 /// InitProducerId that asks for a transaction timeout: in range from 1 ms to
 /// `transaction.max.timeout.ms`, which no broker sets to `i32::MAX`.
-pub fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome {
+pub(crate) fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome {
     let message = Message::InitProducerId(message::InitProducerId {
         timeout_in_range: (1..i32::MAX).contains(&timeout_ms),
         ..plain_init(s)
@@ -164,7 +167,7 @@ pub fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome {
 }
 
 /// An InitProducerId whose error the model does not cover.
-pub fn init_rejected(
+pub(crate) fn init_rejected(
     s: &mut TestContext,
     request: wire::InitProducerId<'_>,
     allowed: &[&str],
@@ -181,7 +184,7 @@ pub fn init_rejected(
 }
 
 /// AddPartitionsToTxn as clients send it, v0 to v3.
-pub fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+pub(crate) fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
     let version = s.features.require(24, "AddPartitionsToTxn", version)?;
     let message = Message::AddPartitionsToTxn(addition(s, who, PartitionIndex(s.topics.index())));
     let (id, sent, partition) = (s.producers.id(), s.wire(who), s.topics.partition());
@@ -200,7 +203,7 @@ pub fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
 }
 
 /// AddOffsetsToTxn for the case's group.
-pub fn add_offsets(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+pub(crate) fn add_offsets(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
     let version = s.features.require(25, "AddOffsetsToTxn", version)?;
     let message = Message::AddOffsetsToTxn(addition(s, who, OFFSETS));
     let (id, sent, group) = (s.producers.id(), s.wire(who), s.group.id());
@@ -228,12 +231,12 @@ fn addition(
 }
 
 /// AddPartitionsToTxn as brokers send it, v4 and later: verify only.
-pub fn verify(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+pub(crate) fn verify(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
     by_broker(s, version, who, true)
 }
 
 /// AddPartitionsToTxn as brokers send it, v4 and later: add.
-pub fn add_by_broker(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+pub(crate) fn add_by_broker(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
     by_broker(s, version, who, false)
 }
 
@@ -279,7 +282,12 @@ fn by_broker(s: &mut TestContext, version: i16, who: Identity, verify_only: bool
 }
 
 /// EndTxn. Adopts the producer ID and epoch of a v5 response.
-pub fn end(s: &mut TestContext, version: i16, who: Identity, result: TransactionResult) -> Outcome {
+pub(crate) fn end(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    result: TransactionResult,
+) -> Outcome {
     let version = s.features.require(26, "EndTxn", version)?;
     if version >= 5 && !s.features.accepts_tv2() {
         return Err(Stop::Skip(
@@ -327,7 +335,7 @@ fn adopted(s: &mut TestContext, observed: &Observed) -> Option<Identity> {
 }
 
 /// The skip reason for this response to enable2Pc. A broker that the suite started must support it.
-pub fn lacks_two_phase(error: ErrorCode, is_managed: bool) -> Option<&'static str> {
+pub(crate) fn lacks_two_phase(error: ErrorCode, is_managed: bool) -> Option<&'static str> {
     const UNSUPPORTED_VERSION: ErrorCode = ErrorCode(35);
     const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ErrorCode = ErrorCode(53);
     const NOT_ALLOWED: &str =

@@ -13,7 +13,7 @@ const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300)
 const MEMBER_ID_REQUIRED: ErrorCode = ErrorCode(79);
 
 /// The case's client joins the group as its only member; the generation it is given.
-pub fn join(s: &mut TestContext) -> Result<u8, Stop> {
+pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
     let group = s.group.id();
     let mut member_id = String::new();
     let member = loop {
@@ -45,7 +45,7 @@ pub fn join(s: &mut TestContext) -> Result<u8, Stop> {
 }
 
 /// A second member joins, and the rebalance waits for the first.
-pub fn begin_rebalance(s: &mut TestContext) -> Outcome {
+pub(crate) fn begin_rebalance(s: &mut TestContext) -> Outcome {
     let group = s.group.id();
     let key = CoordinatorKey::Group(&group);
     // This request does not block, so it uses the normal timeout.
@@ -65,7 +65,7 @@ pub fn begin_rebalance(s: &mut TestContext) -> Outcome {
 }
 
 /// The member leaves, so that the group is empty.
-pub fn leave(s: &mut TestContext) -> Outcome {
+pub(crate) fn leave(s: &mut TestContext) -> Outcome {
     let (Some(member), group) = (s.group.replace_member(None), s.group.id()) else {
         return Ok(());
     };
@@ -75,12 +75,17 @@ pub fn leave(s: &mut TestContext) -> Outcome {
 }
 
 /// TxnOffsetCommit without group metadata.
-pub fn txn_offset_commit(s: &mut TestContext, version: i16, who: Identity, offset: u8) -> Outcome {
+pub(crate) fn txn_offset_commit(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    offset: u8,
+) -> Outcome {
     txn_offset_commit_as(s, version, who, offset, None)
 }
 
 /// TxnOffsetCommit of the member, in a generation.
-pub fn txn_offset_commit_in(
+pub(crate) fn txn_offset_commit_in(
     s: &mut TestContext,
     version: i16,
     who: Identity,
@@ -152,7 +157,7 @@ fn txn_offset_commit_as(
 }
 
 /// A TxnOffsetCommit whose group validation the model does not cover. It must store no offset.
-pub fn txn_offset_commit_rejected(
+pub(crate) fn txn_offset_commit_rejected(
     s: &mut TestContext,
     version: i16,
     member: GroupMember,
@@ -188,7 +193,7 @@ pub fn txn_offset_commit_rejected(
 }
 
 /// OffsetCommit outside any transaction, without group metadata.
-pub fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
+pub(crate) fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
     let group = s.group.id();
     let partition = s.topics.partition();
     let error = loop {
@@ -212,7 +217,7 @@ pub fn offset_commit(s: &mut TestContext, offset: u8) -> Outcome {
 }
 
 /// OffsetFetch v7, checked against the model's group.
-pub fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome {
+pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome {
     s.features.require(9, "OffsetFetch", 7)?;
     let (group, partition) = (s.group.id(), s.topics.partition());
     let found = loop {

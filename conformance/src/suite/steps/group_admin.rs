@@ -8,7 +8,7 @@ use fencepost_wire::{CoordinatorKey, GroupMember, TopicPartition, TopicSpec};
 const KIP: &str = "KIP-848";
 
 /// Checks that the coordinator generated a member ID.
-pub fn has_generated_id(s: &mut TestContext, of: &Consumer) -> Outcome {
+pub(crate) fn has_generated_id(s: &mut TestContext, of: &Consumer) -> Outcome {
     let found = if of.id.is_empty() || of.id == consumer::new_member(s, "a").id {
         "none"
     } else {
@@ -18,7 +18,7 @@ pub fn has_generated_id(s: &mut TestContext, of: &Consumer) -> Outcome {
 }
 
 /// OffsetCommit for the active partition.
-pub fn offset_commit(
+pub(crate) fn offset_commit(
     s: &mut TestContext,
     version: i16,
     member: &GroupMember,
@@ -40,7 +40,7 @@ pub fn offset_commit(
 }
 
 /// OffsetFetch v9 for the active partition: error and offset.
-pub fn offset_fetch(
+pub(crate) fn offset_fetch(
     s: &mut TestContext,
     member_id: Option<&str>,
     epoch: i32,
@@ -55,7 +55,7 @@ pub fn offset_fetch(
 }
 
 /// The only member's subscription and protocol, from ConsumerGroupDescribe.
-pub fn subscription(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn subscription(s: &mut TestContext, allowed: &str) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let members = coordinator.describe_consumer_group(&group)?.members;
@@ -68,7 +68,12 @@ pub fn subscription(s: &mut TestContext, allowed: &str) -> Outcome {
 }
 
 /// ListGroups v5 of these types and states: the group's protocol type, state and type, if it is there.
-pub fn list_groups(s: &mut TestContext, types: &[&str], states: &[&str], allowed: &str) -> Outcome {
+pub(crate) fn list_groups(
+    s: &mut TestContext,
+    types: &[&str],
+    states: &[&str],
+    allowed: &str,
+) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let groups = coordinator.list_groups_of(types, states)?;
@@ -81,7 +86,7 @@ pub fn list_groups(s: &mut TestContext, types: &[&str], states: &[&str], allowed
 }
 
 /// DescribeGroups v6: error and state.
-pub fn describe_groups(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn describe_groups(s: &mut TestContext, allowed: &str) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let (error, state) = coordinator.describe_group(&group)?;
@@ -90,7 +95,7 @@ pub fn describe_groups(s: &mut TestContext, allowed: &str) -> Outcome {
 }
 
 /// DeleteGroups.
-pub fn delete_group(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn delete_group(s: &mut TestContext, allowed: &str) -> Outcome {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let error = coordinator.delete_group(&group)?.to_string();
@@ -98,7 +103,7 @@ pub fn delete_group(s: &mut TestContext, allowed: &str) -> Outcome {
 }
 
 /// OffsetDelete of the first partition of the case's topic, or of another one.
-pub fn delete_offset(s: &mut TestContext, topic: &str, allowed: &str) -> Outcome {
+pub(crate) fn delete_offset(s: &mut TestContext, topic: &str, allowed: &str) -> Outcome {
     let at = TopicPartition::new(&format!("{}{topic}", s.topics.name()), 0);
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
@@ -108,7 +113,7 @@ pub fn delete_offset(s: &mut TestContext, topic: &str, allowed: &str) -> Outcome
 }
 
 /// Creates another topic, with this suffix.
-pub fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -> Outcome {
+pub(crate) fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
     let brokers = s.router.any()?.brokers()?;
     let first = brokers.iter().map(|it| it.id).min().unwrap_or_default();
@@ -122,14 +127,14 @@ pub fn create_topic(s: &mut TestContext, name: &str, partitions: usize) -> Outco
 }
 
 /// Gives it more partitions.
-pub fn add_partitions(s: &mut TestContext, name: &str, partitions: i32) -> Outcome {
+pub(crate) fn add_partitions(s: &mut TestContext, name: &str, partitions: i32) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
     let error = s.router.any()?.grow_topic(&name, partitions)?;
     s.expect("CreatePartitions", &error.to_string(), &["NONE"], KIP)
 }
 
 /// Deletes it.
-pub fn delete_topic(s: &mut TestContext, name: &str) -> Outcome {
+pub(crate) fn delete_topic(s: &mut TestContext, name: &str) -> Outcome {
     let name = format!("{}{name}", s.topics.name());
     let error = s.router.any()?.delete_topic(&name)?;
     s.expect("DeleteTopics", &error.to_string(), &["NONE"], KIP)

@@ -13,7 +13,7 @@ const MEMBER_ID_REQUIRED: i16 = 79;
 const REBALANCE_IN_PROGRESS: i16 = 27;
 
 /// A client that has not joined yet.
-pub fn new_member(instance_id: Option<&str>) -> GroupMember {
+pub(crate) fn new_member(instance_id: Option<&str>) -> GroupMember {
     GroupMember {
         instance_id: instance_id.map(str::to_owned),
         ..GroupMember::unknown()
@@ -22,7 +22,11 @@ pub fn new_member(instance_id: Option<&str>) -> GroupMember {
 
 /// Repeats JoinGroup and SyncGroup until the rebalance ends, giving the generation and assignment. As leader it takes both
 /// partitions.
-pub fn join_and_sync(s: &mut TestContext, member: &mut GroupMember, allowed: &str) -> Outcome {
+pub(crate) fn join_and_sync(
+    s: &mut TestContext,
+    member: &mut GroupMember,
+    allowed: &str,
+) -> Outcome {
     let found = loop {
         let found = try_join_and_sync(s, member)?;
         let is_settled = match &found {
@@ -39,7 +43,7 @@ pub fn join_and_sync(s: &mut TestContext, member: &mut GroupMember, allowed: &st
 }
 
 /// Repeats that while other members revoke their partitions.
-pub fn join_and_sync_until(
+pub(crate) fn join_and_sync_until(
     s: &mut TestContext,
     member: &mut GroupMember,
     expected: &str,

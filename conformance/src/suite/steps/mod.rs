@@ -1,17 +1,17 @@
 //! The steps of which cases are written, by the part of the broker that they address. Each takes the case's `TestContext`.
 
-pub mod broker;
-pub mod classic;
-pub mod cleanup;
-pub mod compare;
-pub mod consumer;
-pub mod coordinator;
-pub mod group;
-pub mod group_admin;
-pub mod migration;
-pub mod multi_member;
-pub mod partition;
-pub mod pending_markers;
-pub mod setup;
-pub mod unclean_election;
-pub mod unmodelled;
+pub(super) mod broker;
+pub(super) mod classic;
+pub(super) mod cleanup;
+pub(super) mod compare;
+pub(super) mod consumer;
+pub(super) mod coordinator;
+pub(super) mod group;
+pub(super) mod group_admin;
+pub(super) mod migration;
+pub(super) mod multi_member;
+pub(super) mod partition;
+pub(super) mod pending_markers;
+pub(super) mod setup;
+pub(super) mod unclean_election;
+pub(super) mod unmodelled;

@@ -10,7 +10,7 @@ const ARRIVED: std::time::Duration = std::time::Duration::from_millis(300);
 
 /// A member of the case's group, with its connection.
 #[derive(Debug)]
-pub struct ClassicMember {
+pub(crate) struct ClassicMember {
     name: &'static str,
     terms: JoinParameters,
     router: Router,
@@ -20,13 +20,17 @@ pub struct ClassicMember {
 
 impl ClassicMember {
     /// Changes its JoinGroup parameters.
-    pub fn change(&mut self, terms: JoinParameters) {
+    pub(crate) fn change(&mut self, terms: JoinParameters) {
         self.terms = terms;
     }
 }
 
 /// A client that has not joined yet.
-pub fn new_member(s: &mut TestContext, name: &'static str, terms: JoinParameters) -> ClassicMember {
+pub(crate) fn new_member(
+    s: &mut TestContext,
+    name: &'static str,
+    terms: JoinParameters,
+) -> ClassicMember {
     ClassicMember {
         name,
         router: s.router.fork(s.router.timeout()),
@@ -39,7 +43,7 @@ pub fn new_member(s: &mut TestContext, name: &'static str, terms: JoinParameters
 }
 
 /// JoinGroup without a member ID, which only obtains one.
-pub fn request_member_id(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
+pub(crate) fn request_member_id(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
     let answer = join_group(s, client)?;
     let found = answer.error.to_string();
     client.member.member_id = answer.member_id;
@@ -50,13 +54,13 @@ pub fn request_member_id(s: &mut TestContext, client: &mut ClassicMember) -> Out
 }
 
 /// The same for a member whose ID is no longer valid.
-pub fn request_member_id_again(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
+pub(crate) fn request_member_id_again(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
     client.member.member_id.clear();
     request_member_id(s, client)
 }
 
 /// Sends JoinGroup without awaiting the response.
-pub fn send_join(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
+pub(crate) fn send_join(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
     let group = s.group.id();
     let id = client.member.member_id.clone();
     let wire = client.router.coordinator(CoordinatorKey::Group(&group))?;
@@ -65,7 +69,7 @@ pub fn send_join(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
 }
 
 /// The response to JoinGroup: error, generation, protocol, and for the leader each member's name and metadata.
-pub fn joined(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) -> Outcome {
+pub(crate) fn joined(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) -> Outcome {
     let group = s.group.id();
     let wire = client.router.coordinator(CoordinatorKey::Group(&group))?;
     let answer = wire.receive_join_group()?;
@@ -100,7 +104,7 @@ pub fn joined(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) ->
 }
 
 /// The same for a restarted static member, whose previous ID is reported as the leader.
-pub fn joined_after(
+pub(crate) fn joined_after(
     s: &mut TestContext,
     client: &mut ClassicMember,
     old: &ClassicMember,
@@ -117,13 +121,17 @@ pub fn joined_after(
 }
 
 /// A JoinGroup that completes immediately.
-pub fn join_at_once(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) -> Outcome {
+pub(crate) fn join_at_once(
+    s: &mut TestContext,
+    client: &mut ClassicMember,
+    allowed: &str,
+) -> Outcome {
     send_join(s, client)?;
     joined(s, client, allowed)
 }
 
 /// Sends SyncGroup without awaiting the response. A leader includes the assignments.
-pub fn send_sync(
+pub(crate) fn send_sync(
     s: &mut TestContext,
     client: &mut ClassicMember,
     assigned: &[(&ClassicMember, &'static str)],
@@ -133,7 +141,7 @@ pub fn send_sync(
 }
 
 /// The same of a leader that assigns something to itself as well.
-pub fn send_sync_of_leader(
+pub(crate) fn send_sync_of_leader(
     s: &mut TestContext,
     client: &mut ClassicMember,
     own: &'static str,
@@ -148,7 +156,7 @@ pub fn send_sync_of_leader(
 }
 
 /// The response to SyncGroup: error and assignment.
-pub fn synced(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) -> Outcome {
+pub(crate) fn synced(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) -> Outcome {
     let group = s.group.id();
     let wire = client.router.coordinator(CoordinatorKey::Group(&group))?;
     let (error, assignment) = wire.receive_sync_group()?;
@@ -162,7 +170,7 @@ pub fn synced(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) ->
 }
 
 /// Waits until this many requests are pending.
-pub fn await_pending(s: &mut TestContext, expected: usize) -> Outcome {
+pub(crate) fn await_pending(s: &mut TestContext, expected: usize) -> Outcome {
     loop {
         let Some(found) = s.faults.pending_requests()? else {
             s.router.pause(ARRIVED);
@@ -179,7 +187,7 @@ pub fn await_pending(s: &mut TestContext, expected: usize) -> Outcome {
 }
 
 /// Checks that this many requests are still pending.
-pub fn expect_pending(s: &mut TestContext, expected: usize) -> Outcome {
+pub(crate) fn expect_pending(s: &mut TestContext, expected: usize) -> Outcome {
     match s.faults.pending_requests()? {
         None => Ok(()),
         Some(found) => {

@@ -13,11 +13,11 @@ use crate::suite::context::{Observed, Outcome, Stop, TestContext};
 /// A coordinator epoch that no real coordinator reaches, and its name.
 const FAR: (i32, u8) = (1_000_000, FAR_EPOCH);
 /// The name in the model of a coordinator epoch that no real coordinator reaches.
-pub const FAR_EPOCH: u8 = 200;
+pub(crate) const FAR_EPOCH: u8 = 200;
 
 /// How a marker is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MarkerForm {
+pub(crate) enum MarkerForm {
     /// v1.
     V1,
     /// v2 (KIP-1228) that names transaction version 2.
@@ -25,12 +25,17 @@ pub enum MarkerForm {
 }
 
 /// Produce of one transactional record.
-pub fn produce(s: &mut TestContext, version: i16, who: Identity, sequence: i32) -> Outcome {
+pub(crate) fn produce(s: &mut TestContext, version: i16, who: Identity, sequence: i32) -> Outcome {
     produce_batch(s, version, who, sequence, true)
 }
 
 /// Produce of one record without the transactional flag.
-pub fn produce_plain(s: &mut TestContext, version: i16, who: Identity, sequence: i32) -> Outcome {
+pub(crate) fn produce_plain(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    sequence: i32,
+) -> Outcome {
     produce_batch(s, version, who, sequence, false)
 }
 
@@ -92,7 +97,7 @@ fn produce_batch(
 }
 
 /// WriteTxnMarkers, as a coordinator of `coordinator_epoch` (below 200) sends it.
-pub fn marker(
+pub(crate) fn marker(
     s: &mut TestContext,
     form: MarkerForm,
     who: Identity,
@@ -153,14 +158,14 @@ pub fn marker(
 
 /// Fences every real coordinator at the active partition: from here on a decided transaction
 /// of the client stays in Prepare*.
-pub fn hold_markers(s: &mut TestContext) -> Outcome {
+pub(crate) fn hold_markers(s: &mut TestContext) -> Outcome {
     marker(s, MarkerForm::V1, s.me(), TransactionResult::Abort, FAR.1)?;
     s.faults.set_markers_blocked(true);
     Ok(())
 }
 
 /// Deletes the case's topic and waits until no broker knows it any more.
-pub fn delete_topic(s: &mut TestContext) -> Outcome {
+pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
     const UNKNOWN: ErrorCode = ErrorCode(3);
     let partition = s.topics.partition();
     // Cache the leader, for later requests about the deleted topic.

@@ -13,7 +13,7 @@ use crate::suite::loopback::Order;
 const COMPLETE_WITHIN: Duration = Duration::from_secs(2);
 
 /// Blocks our broker's markers.
-pub fn block(s: &mut TestContext) -> Outcome {
+pub(crate) fn block(s: &mut TestContext) -> Outcome {
     s.faults.apply(Order::HoldMarkers)?;
     s.oracle.hold(Held::Markers);
     s.faults.set_markers_blocked(true);
@@ -21,14 +21,14 @@ pub fn block(s: &mut TestContext) -> Outcome {
 }
 
 /// Releases them.
-pub fn release(s: &mut TestContext) -> Outcome {
+pub(crate) fn release(s: &mut TestContext) -> Outcome {
     s.faults.apply(Order::LetGo)?;
     markers_resumed(s);
     Ok(())
 }
 
 /// Kills and restarts the broker, which resends markers from its log.
-pub fn restart(s: &mut TestContext) -> Outcome {
+pub(crate) fn restart(s: &mut TestContext) -> Outcome {
     broker::restart(s, false)?;
     markers_resumed(s);
     Ok(())
@@ -40,7 +40,7 @@ fn markers_resumed(s: &mut TestContext) {
 }
 
 /// Waits for the active ID's transaction to complete.
-pub fn completes(s: &mut TestContext) -> Outcome {
+pub(crate) fn completes(s: &mut TestContext) -> Outcome {
     let id = s.producers.id();
     let deadline = Instant::now() + COMPLETE_WITHIN;
     loop {

@@ -17,7 +17,7 @@ const CREATE_TOPICS: i16 = 19;
 const CREATE_TOPICS_VERSION: i16 = 5;
 
 /// Creates the case's topic, with two partitions, and waits until they are led.
-pub fn create_topic(s: &mut TestContext) -> Outcome {
+pub(crate) fn create_topic(s: &mut TestContext) -> Outcome {
     let brokers = s.router.any()?.brokers()?;
     // To block markers, the broker that will be paused must lead the partitions.
     let configuration = s.faults.configuration();
@@ -69,25 +69,25 @@ pub fn create_topic(s: &mut TestContext) -> Outcome {
 }
 
 /// The ID is Empty, its client at `epoch`.
-pub fn empty(s: &mut TestContext, epoch: i16) -> Outcome {
+pub(crate) fn empty(s: &mut TestContext, epoch: i16) -> Outcome {
     while coordinator::init(s)?.is_none_or(|it| it.producer_epoch.0 < epoch) {}
     Ok(())
 }
 
 /// The ID is Ongoing at `epoch`, with one record in the active partition.
-pub fn ongoing(s: &mut TestContext, epoch: i16) -> Outcome {
+pub(crate) fn ongoing(s: &mut TestContext, epoch: i16) -> Outcome {
     empty(s, epoch)?;
     begin(s)
 }
 
 /// Adds the active partition and writes sequence 0 to it.
-pub fn begin(s: &mut TestContext) -> Outcome {
+pub(crate) fn begin(s: &mut TestContext) -> Outcome {
     coordinator::add(s, 3, s.me())?;
     partition::produce(s, 11, s.me(), 0)
 }
 
 /// A transaction begun at `epoch` is ended by EndTxn of `version`, and complete.
-pub fn complete(
+pub(crate) fn complete(
     s: &mut TestContext,
     epoch: i16,
     result: TransactionResult,
@@ -99,7 +99,7 @@ pub fn complete(
 }
 
 /// Waits until the broker has nothing left to do for either ID.
-pub fn settle(s: &mut TestContext) -> Outcome {
+pub(crate) fn settle(s: &mut TestContext) -> Outcome {
     if s.features.require(DESCRIBE_TRANSACTIONS, "", 0).is_err() {
         // Unobservable steps may still be pending; the oracle allows for that.
         s.router.pause(Duration::from_millis(200));
@@ -113,7 +113,7 @@ pub fn settle(s: &mut TestContext) -> Outcome {
 }
 
 /// Waits where the broker may still have something to do.
-pub fn settle_if_busy(s: &mut TestContext) -> Outcome {
+pub(crate) fn settle_if_busy(s: &mut TestContext) -> Outcome {
     if s.oracle.is_settled() {
         return Ok(());
     }
@@ -122,7 +122,7 @@ pub fn settle_if_busy(s: &mut TestContext) -> Outcome {
 
 /// Finds a broker that does not coordinate the active ID, or unloads the only broker's coordinator. Skips the case if neither
 /// is possible.
-pub fn second_broker(s: &mut TestContext) -> Outcome {
+pub(crate) fn second_broker(s: &mut TestContext) -> Outcome {
     if s.router.any()?.brokers()?.len() > 1 {
         return Ok(());
     }
@@ -149,7 +149,7 @@ fn settle_id(s: &mut TestContext, id: &str) -> Outcome {
 }
 
 /// Sleeps, ending the case at its deadline.
-pub fn sleep(s: &mut TestContext, time: Duration) -> Outcome {
+pub(crate) fn sleep(s: &mut TestContext, time: Duration) -> Outcome {
     if s.router.pause(time) {
         Ok(())
     } else {
@@ -158,7 +158,7 @@ pub fn sleep(s: &mut TestContext, time: Duration) -> Outcome {
 }
 
 /// Waits until the active ID's transaction times out.
-pub fn await_time_out(s: &mut TestContext) -> Outcome {
+pub(crate) fn await_time_out(s: &mut TestContext) -> Outcome {
     let id = s.producers.id();
     loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;

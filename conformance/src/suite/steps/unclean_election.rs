@@ -9,12 +9,12 @@ const UNCLEAN: &str =
     "unclean.leader.election.enable: producer state is rebuilt from the remaining log";
 
 /// Produce v11, expecting an offset or an error.
-pub fn produce_again(s: &mut TestContext, sequence: i32, allowed: &str) -> Outcome {
+pub(crate) fn produce_again(s: &mut TestContext, sequence: i32, allowed: &str) -> Outcome {
     produce_several(s, sequence, 1, allowed)
 }
 
 /// The same with a batch of this many records.
-pub fn produce_several(
+pub(crate) fn produce_several(
     s: &mut TestContext,
     sequence: i32,
     records: usize,
@@ -32,7 +32,7 @@ pub fn produce_several(
 }
 
 /// Checks the producers, the end offsets at both isolation levels, and the aborted transactions.
-pub fn expect_state(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn expect_state(s: &mut TestContext, allowed: &str) -> Outcome {
     let partition = s.topics.partition();
     let leader = s.router.leader(&partition)?;
     let (_, producers) = leader.describe_producers(&partition)?;

@@ -21,7 +21,7 @@ const CONTROL: i16 = 0x20;
 
 /// A request whose response is not checked against the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Api {
+pub(crate) enum Api {
     /// InitProducerId v4.
     Init,
     /// EndTxn v4.
@@ -46,7 +46,7 @@ pub enum Api {
 
 /// What is wrong with a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Corruption {
+pub(crate) enum Corruption {
     /// Nothing at all is sent.
     Nothing,
     /// Another checksum.
@@ -91,7 +91,7 @@ impl Corruption {
 }
 
 /// Sends a malformed batch, which must have no effect.
-pub fn produce_corrupt(s: &mut TestContext, damage: Corruption, allowed: &str) -> Outcome {
+pub(crate) fn produce_corrupt(s: &mut TestContext, damage: Corruption, allowed: &str) -> Outcome {
     let (id, partition) = (s.producers.id(), s.topics.partition());
     let batch = Batch::transactional(s.wire(s.me()), 0, "damaged");
     let id = (damage != Corruption::NoId).then_some(id.as_str());
@@ -104,7 +104,7 @@ pub fn produce_corrupt(s: &mut TestContext, damage: Corruption, allowed: &str) -
 }
 
 /// Fails the next batch's append, which must be rejected without effect.
-pub fn produce_to_a_failing_disk(s: &mut TestContext, sequence: i32) -> Outcome {
+pub(crate) fn produce_to_a_failing_disk(s: &mut TestContext, sequence: i32) -> Outcome {
     s.faults.apply(Order::FailWrite)?;
     let (id, partition) = (s.producers.id(), s.topics.partition());
     let batch = Batch::transactional(s.wire(s.me()), sequence, "lost");
@@ -124,7 +124,7 @@ pub fn produce_to_a_failing_disk(s: &mut TestContext, sequence: i32) -> Outcome 
 }
 
 /// Fails the next offset's append, which must be rejected without effect.
-pub fn txn_offset_commit_to_a_failing_disk(
+pub(crate) fn txn_offset_commit_to_a_failing_disk(
     s: &mut TestContext,
     version: i16,
     allowed: &str,
@@ -151,7 +151,7 @@ pub fn txn_offset_commit_to_a_failing_disk(
 }
 
 /// AddPartitionsToTxn with one existing and one unknown partition.
-pub fn add_with_unknown(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn add_with_unknown(s: &mut TestContext, allowed: &str) -> Outcome {
     let (id, producer) = (s.producers.id(), s.wire(s.me()));
     let known = s.topics.partition();
     let unknown = TopicPartition::new(s.topics.name(), 7);
@@ -168,7 +168,7 @@ pub fn add_with_unknown(s: &mut TestContext, allowed: &str) -> Outcome {
 }
 
 /// Expects this response, regardless of the model.
-pub fn expect_error(s: &mut TestContext, api: Api, allowed: &str) -> Outcome {
+pub(crate) fn expect_error(s: &mut TestContext, api: Api, allowed: &str) -> Outcome {
     let (id, producer, group) = (s.producers.id(), s.wire(s.me()), s.group.id());
     let partition = s.topics.partition();
     let error = match api {
@@ -238,7 +238,11 @@ pub fn expect_error(s: &mut TestContext, api: Api, allowed: &str) -> Outcome {
 }
 
 /// Requests idempotent producer IDs, which must be consecutive after `last`.
-pub fn take_producer_ids(s: &mut TestContext, mut last: Option<i64>, count: usize) -> Outcome {
+pub(crate) fn take_producer_ids(
+    s: &mut TestContext,
+    mut last: Option<i64>,
+    count: usize,
+) -> Outcome {
     let mut gaps = 0;
     for _ in 0..count {
         let found = plain_producer_id(s)?;
@@ -271,7 +275,7 @@ fn plain_producer_id(s: &mut TestContext) -> Result<i64, Stop> {
 }
 
 /// Requests idempotent producer IDs until the block is exhausted, checking the last ID and the error.
-pub fn use_up_producer_ids(s: &mut TestContext, allowed: &str) -> Result<Option<i64>, Stop> {
+pub(crate) fn use_up_producer_ids(s: &mut TestContext, allowed: &str) -> Result<Option<i64>, Stop> {
     const MOST: usize = 5_000;
     let plain = fencepost_wire::InitProducerId {
         transactional_id: None,
@@ -298,7 +302,7 @@ pub fn use_up_producer_ids(s: &mut TestContext, allowed: &str) -> Result<Option<
 }
 
 /// An unauthorized InitProducerId v6 with enable2Pc.
-pub fn init_two_phase_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn init_two_phase_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
     let id = s.producers.id();
     let flags = fencepost_wire::InitProducerId {
         enable_2pc: true,
@@ -310,7 +314,7 @@ pub fn init_two_phase_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
 }
 
 /// InitProducerId v6 with keepPreparedTxn where it cannot be served.
-pub fn init_keep_prepared_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
+pub(crate) fn init_keep_prepared_rejected(s: &mut TestContext, allowed: &str) -> Outcome {
     let id = s.producers.id();
     let flags = fencepost_wire::InitProducerId {
         keep_prepared: true,
@@ -327,14 +331,19 @@ pub fn init_keep_prepared_rejected(s: &mut TestContext, allowed: &str) -> Outcom
 }
 
 /// The timer has aborted the active ID's transaction by now.
-pub fn assume_timed_out(s: &mut TestContext) -> Outcome {
+pub(crate) fn assume_timed_out(s: &mut TestContext) -> Outcome {
     s.oracle.time_out(s.producers.model_id());
     s.oracle.settle();
     Ok(())
 }
 
 /// Fetches the active partition with a byte limit of this many batches. At least one must be returned.
-pub fn read_limited(s: &mut TestContext, from: i64, batches: usize, expected: usize) -> Outcome {
+pub(crate) fn read_limited(
+    s: &mut TestContext,
+    from: i64,
+    batches: usize,
+    expected: usize,
+) -> Outcome {
     let partition = s.topics.partition();
     let leader = s.router.leader(&partition)?;
     let level = IsolationLevel::ReadUncommitted;
@@ -349,20 +358,20 @@ pub fn read_limited(s: &mut TestContext, from: i64, batches: usize, expected: us
 }
 
 /// When the active ID's transaction began, in milliseconds since 1970.
-pub fn start_time_ms(s: &mut TestContext) -> Result<i64, Stop> {
+pub(crate) fn start_time_ms(s: &mut TestContext) -> Result<i64, Stop> {
     let id = s.producers.id();
     Ok(s.router.any()?.describe_transaction(&id)?.start_time_ms)
 }
 
 /// DescribeTransactions of some other ID.
-pub fn described(s: &mut TestContext, id: &str, allowed: &str) -> Outcome {
+pub(crate) fn described(s: &mut TestContext, id: &str, allowed: &str) -> Outcome {
     let error = s.router.any()?.describe_transaction(id)?.error;
     let request = format!("DescribeTransactions of {id:?}");
     s.expect(&request, &error.to_string(), &[allowed], "KIP-664")
 }
 
 /// InitProducerId with a transactional ID of this length.
-pub fn init_long(s: &mut TestContext, letters: usize, allowed: &str) -> Outcome {
+pub(crate) fn init_long(s: &mut TestContext, letters: usize, allowed: &str) -> Outcome {
     let id = "x".repeat(letters);
     let request = fencepost_wire::InitProducerId::plain(&id);
     let answer = s.router.any()?.init_producer_id(4, request)?;

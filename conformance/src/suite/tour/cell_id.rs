@@ -3,7 +3,7 @@
 use fencepost_spec::coverage::{Cell, CellState};
 
 /// `tour/end_txn_tv2_commit/pending_ongoing/concurrent_transactions`.
-pub fn cell_id(cell: &Cell) -> String {
+pub(super) fn cell_id(cell: &Cell) -> String {
     let state = match cell.state {
         CellState::Settled(state) => snake(&format!("{state:?}")),
         CellState::Pending(state) => format!("pending_{}", snake(&format!("{state:?}"))),

@@ -13,10 +13,10 @@ use crate::suite::steps::{
 /// Above `transaction.max.timeout.ms` wherever that can be set.
 const TOO_LONG: i32 = i32::MAX;
 /// The offset that tours commit.
-pub const OFFSET: u8 = 7;
+pub(super) const OFFSET: u8 = 7;
 
 /// Takes a step.
-pub fn drive(s: &mut TestContext, command: Command) -> Outcome {
+pub(crate) fn drive(s: &mut TestContext, command: Command) -> Outcome {
     match command {
         Command::Init(None) => coordinator::init(s).map(|_| ()),
         Command::Init(Some(expected)) => coordinator::init_expecting(s, expected).map(|_| ()),

@@ -13,9 +13,11 @@ mod generate;
 mod paths;
 mod undriven;
 
-pub use command::{Command, Target};
+pub use command::Command;
+pub(super) use command::Target;
 pub(super) use drive::drive;
-pub use paths::{cases, is_toured};
+pub(super) use paths::cases;
+pub use paths::is_toured;
 pub use undriven::{UNDRIVEN, Undriven};
 
 /// A path's cost: harmless, leaves state until a reload, or pauses a broker.

@@ -20,7 +20,7 @@ const TV2: &str = include_str!("tv2.txt");
 
 /// A cell of the tour, and the path to it under each level.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Tour {
+pub(super) struct Tour {
     id: String,
     name: String,
     title: String,
@@ -32,7 +32,7 @@ pub struct Tour {
 static TOURS: LazyLock<Vec<Tour>> = LazyLock::new(read_tours);
 
 /// The cases of the tour, by ID.
-pub fn cases() -> Vec<Case> {
+pub(crate) fn cases() -> Vec<Case> {
     TOURS.iter().map(case).collect()
 }
 

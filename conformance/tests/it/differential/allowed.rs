@@ -10,7 +10,7 @@ use crate::differential::compare::Difference;
 use crate::differential::records::CONTROL;
 use crate::differential::value::{any_array, find, has_repeated_entry, int, items};
 
-pub struct Allowed {
+pub(super) struct Allowed {
     pub case: &'static str,
     kafka: &'static str,
     fencepost: &'static str,
@@ -19,9 +19,9 @@ pub struct Allowed {
 }
 
 /// UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_REQUIRED_ACKS, INVALID_TIMESTAMP and INVALID_RECORD.
-pub const INVALID_BATCH: &[i64] = &[-1, 2, 10, 21, 32, 87];
+pub(super) const INVALID_BATCH: &[i64] = &[-1, 2, 10, 21, 32, 87];
 
-pub const ALLOWED: &[Allowed] = &[
+pub(super) const ALLOWED: &[Allowed] = &[
     Allowed {
         case: "Error messages",
         kafka: "its own wording",
@@ -502,7 +502,7 @@ const AVOIDED: &[[&str; 4]] = &[
 ];
 
 /// A difference, and the request that caused it.
-pub struct Case<'a> {
+pub(super) struct Case<'a> {
     pub request: &'a Request,
     /// The boundary value in the request, as `FIELD=VALUE`.
     pub change: &'a str,

@@ -20,10 +20,10 @@ const EXEMPT: [&str; 9] = [
     "Attributes",
 ];
 
-pub const UNKNOWN_TOPIC_ID: &str = "77777777-7777-7777-7777-777777777777";
+pub(super) const UNKNOWN_TOPIC_ID: &str = "77777777-7777-7777-7777-777777777777";
 
 /// Returns the change as `FIELD=VALUE`.
-pub fn mutate(body: &mut Value, rng: &mut Rng) -> String {
+pub(super) fn mutate(body: &mut Value, rng: &mut Rng) -> String {
     let mut count = 0;
     visit(body, &mut |field, value| {
         count += i32::from(!boundaries(field, value).is_empty())
@@ -43,7 +43,7 @@ pub fn mutate(body: &mut Value, rng: &mut Rng) -> String {
 }
 
 /// Requests that Kafka 4.4 never responds to, or that corrupt its state. docs/reference/kafka-differences.md lists them.
-pub fn is_avoided(api: &str, change: &str, body: &Value) -> bool {
+pub(super) fn is_avoided(api: &str, change: &str, body: &Value) -> bool {
     match api {
         "Produce" => {
             let lacks_sequence = find(body, "BaseSequence").iter().any(|it| int(it) < 0);

@@ -20,9 +20,9 @@ const SASL: &str = "SASL_PLAINTEXT";
 const KAFKA_ONLY: &str = include_str!("kafka.properties");
 
 /// Every topic, group and transactional ID of this test starts with it.
-pub const NAMESPACE: &str = "diff-";
+pub(super) const NAMESPACE: &str = "diff-";
 
-pub struct Kafka {
+pub(super) struct Kafka {
     pub schemas: Rc<Schemas>,
     pub client: Client,
     /// The unprivileged client of a broker with an authorizer.
@@ -33,7 +33,7 @@ pub struct Kafka {
 
 impl Kafka {
     /// `running_at` is the address of a running broker, followed by that of its SASL listener if it is secured.
-    pub fn start(running_at: Option<String>, is_secured: bool) -> Result<Self, StartError> {
+    pub(super) fn start(running_at: Option<String>, is_secured: bool) -> Result<Self, StartError> {
         let schemas = Rc::new(Schemas::load(&classpath()?));
         let mut config = KafkaConfig::one_node(2);
         let files = [BOTH, KAFKA_ONLY]
@@ -75,12 +75,12 @@ impl Kafka {
         Ok(kafka)
     }
 
-    pub fn can_restart(&self) -> bool {
+    pub(super) fn can_restart(&self) -> bool {
         self.server.is_some()
     }
 
     #[must_use]
-    pub fn restart(&mut self) -> bool {
+    pub(super) fn restart(&mut self) -> bool {
         let server = self
             .server
             .as_mut()
@@ -93,7 +93,7 @@ impl Kafka {
 
     /// Waits for the work that Kafka does after it has responded to `api`; false after a timeout.
     #[must_use]
-    pub fn settle(&mut self, api: &str) -> bool {
+    pub(super) fn settle(&mut self, api: &str) -> bool {
         match api {
             "EndTxn" | "InitProducerId" => self.await_markers(),
             "AlterConfigs"
@@ -109,7 +109,7 @@ impl Kafka {
     }
 
     /// Deletes a sequence's topics, and the one group whose name cannot have a prefix.
-    pub fn clean_up(&mut self, prefix: &str) {
+    pub(super) fn clean_up(&mut self, prefix: &str) {
         let all = self
             .client
             .call(&request("Metadata", 1, json!({"Topics": null})));
@@ -183,7 +183,7 @@ impl Kafka {
     }
 }
 
-pub struct Fencepost {
+pub(super) struct Fencepost {
     pub client: Client,
     pub user: Option<Client>,
     broker: Option<Broker>,
@@ -191,7 +191,7 @@ pub struct Fencepost {
 }
 
 impl Fencepost {
-    pub fn start(like: &Kafka, is_member: bool) -> Self {
+    pub(super) fn start(like: &Kafka, is_member: bool) -> Self {
         let schemas = &like.schemas;
         let directory = tempfile::tempdir().expect("a temporary directory");
         if is_member {
@@ -212,7 +212,7 @@ impl Fencepost {
         }
     }
 
-    pub fn restart(&mut self, schemas: &Rc<Schemas>) {
+    pub(super) fn restart(&mut self, schemas: &Rc<Schemas>) {
         self.broker = None;
         let broker = self.broker.insert(serve(&self.directory, false));
         self.client = Client::new(broker.address(), schemas);

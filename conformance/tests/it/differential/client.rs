@@ -17,20 +17,20 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const CLIENT_ID: &str = "differential";
 
 /// Stands for the response where the broker closed the connection.
-pub const CLOSED: &str = "connection closed";
+pub(super) const CLOSED: &str = "connection closed";
 
 #[derive(Clone)]
-pub struct Request {
+pub(super) struct Request {
     pub api: &'static str,
     pub version: i16,
     pub body: Value,
 }
 
-pub fn request(api: &'static str, version: i16, body: Value) -> Request {
+pub(super) fn request(api: &'static str, version: i16, body: Value) -> Request {
     Request { api, version, body }
 }
 
-pub struct Client {
+pub(super) struct Client {
     pub address: SocketAddr,
     schemas: Rc<Schemas>,
     stream: Option<TcpStream>,
@@ -39,7 +39,7 @@ pub struct Client {
 
 impl Client {
     /// Connects on first use, and again after the broker has closed the connection.
-    pub fn new(address: SocketAddr, schemas: &Rc<Schemas>) -> Self {
+    pub(super) fn new(address: SocketAddr, schemas: &Rc<Schemas>) -> Self {
         Self {
             address,
             schemas: Rc::clone(schemas),
@@ -49,7 +49,7 @@ impl Client {
     }
 
     /// A client that authenticates as the unprivileged user of `secured.properties`.
-    pub fn user(address: SocketAddr, schemas: &Rc<Schemas>) -> Self {
+    pub(super) fn user(address: SocketAddr, schemas: &Rc<Schemas>) -> Self {
         Self {
             is_user: true,
             ..Self::new(address, schemas)
@@ -66,18 +66,18 @@ impl Client {
         assert_eq!(response["ErrorCode"], 0, "{response}");
     }
 
-    pub fn call(&mut self, request: &Request) -> Value {
+    pub(super) fn call(&mut self, request: &Request) -> Value {
         self.send(request);
         self.receive(request)
     }
 
     /// Repeats a request until its response satisfies `done`; false after the timeout.
     #[must_use]
-    pub fn poll(&mut self, request: &Request, done: impl Fn(&Value) -> bool) -> bool {
+    pub(super) fn poll(&mut self, request: &Request, done: impl Fn(&Value) -> bool) -> bool {
         poll_until(TIMEOUT, || done(&self.call(request)))
     }
 
-    pub fn send(&mut self, request: &Request) {
+    pub(super) fn send(&mut self, request: &Request) {
         if self.is_user && self.stream.is_none() && !request.api.starts_with("Sasl") {
             self.log_in();
         }
@@ -102,7 +102,7 @@ impl Client {
     }
 
     /// The response, or a string that says why there is none.
-    pub fn receive(&mut self, sent: &Request) -> Value {
+    pub(super) fn receive(&mut self, sent: &Request) -> Value {
         if sent.body["Acks"] == 0 {
             // Only the next request shows that this one was processed, and whether the connection is still open.
             let next = self.call(&request("ApiVersions", 0, json!({})));

@@ -31,7 +31,7 @@ const KEYS: [&str; 17] = [
 const ORDERED: [&str; 4] = ["Records", "Entries", "Headers", "Synonyms"];
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Difference {
+pub(super) struct Difference {
     /// For example `Topics.Partitions.ErrorCode`; empty where a broker sent no response.
     pub field: String,
     /// The keys of the array elements on the way to the field.
@@ -48,7 +48,7 @@ pub struct Difference {
 }
 
 /// The kind of broker-chosen identifier that a field holds.
-pub fn id_kind(field: &str) -> Option<&'static str> {
+pub(super) fn id_kind(field: &str) -> Option<&'static str> {
     Some(match field {
         "TopicId" => "topic",
         "MemberId" | "Leader" => "member",
@@ -67,11 +67,11 @@ pub fn id_kind(field: &str) -> Option<&'static str> {
 
 /// A one-to-one mapping between the brokers' identifiers, learned from responses: kind, Kafka's value, Fencepost's value.
 #[derive(Default)]
-pub struct Ids(Vec<(&'static str, Value, Value)>);
+pub(super) struct Ids(Vec<(&'static str, Value, Value)>);
 
 impl Ids {
     /// Replaces Kafka's identifiers by Fencepost's.
-    pub fn translate(&self, message: &Value) -> Value {
+    pub(super) fn translate(&self, message: &Value) -> Value {
         let mut message = message.clone();
         visit(&mut message, &mut |field, value| {
             *value = self.counterpart(field, std::mem::take(value))
@@ -79,7 +79,7 @@ impl Ids {
         message
     }
 
-    pub fn compare(&mut self, kafka: &Value, fencepost: &Value) -> Vec<Difference> {
+    pub(super) fn compare(&mut self, kafka: &Value, fencepost: &Value) -> Vec<Difference> {
         let mut comparison = Comparison {
             ids: self,
             path: Vec::new(),

@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 
 use crate::differential::value::{bytes_of, get_varint, int, items, put_varint, take, text_of};
 
-pub const TRANSACTIONAL: i64 = 0x10;
-pub const CONTROL: i64 = 0x20;
+pub(super) const TRANSACTIONAL: i64 = 0x10;
+pub(super) const CONTROL: i64 = 0x20;
 
 /// By their number in a batch's attributes.
-pub const CODECS: [Compression; 5] = [
+pub(super) const CODECS: [Compression; 5] = [
     Compression::None,
     Compression::Gzip,
     Compression::Snappy,
@@ -34,7 +34,7 @@ const HEADER: [(&str, usize); 8] = [
     ("RecordCount", 4),
 ];
 
-pub fn encode(batches: &Value) -> Vec<u8> {
+pub(super) fn encode(batches: &Value) -> Vec<u8> {
     let mut out = Vec::new();
     for batch in items(batches) {
         let mut body = Vec::new();
@@ -87,7 +87,7 @@ fn encode_record(record: &Value) -> Vec<u8> {
 }
 
 /// Leaves out a truncated last batch, as consumers do.
-pub fn decode(mut log: &[u8]) -> Value {
+pub(super) fn decode(mut log: &[u8]) -> Value {
     let mut batches = Vec::new();
     while log.len() >= 12 {
         let (base_offset, length) = (log.get_i64(), log.get_u32() as usize);

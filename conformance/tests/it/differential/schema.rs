@@ -29,10 +29,10 @@ struct Field {
     common_structs: Vec<Field>,
 }
 
-pub struct Schemas(BTreeMap<String, Field>);
+pub(super) struct Schemas(BTreeMap<String, Field>);
 
 impl Schemas {
-    pub fn load(classpath: &str) -> Self {
+    pub(super) fn load(classpath: &str) -> Self {
         let mut jars = classpath.trim().split(':');
         let jar = jars
             .find(|it| it.contains("kafka-clients"))
@@ -61,7 +61,7 @@ impl Schemas {
         Self(schemas)
     }
 
-    pub fn api_name(&self, key: i64) -> &str {
+    pub(super) fn api_name(&self, key: i64) -> &str {
         let messages = self
             .0
             .values()
@@ -70,12 +70,12 @@ impl Schemas {
         names.next().expect("an API that Kafka knows")
     }
 
-    pub fn request(&self, api: &str, version: i16) -> Codec<'_> {
+    pub(super) fn request(&self, api: &str, version: i16) -> Codec<'_> {
         let message = &self.0[&format!("{api}Request")];
         Codec { message, version }
     }
 
-    pub fn response(&self, api: &str, version: i16) -> Codec<'_> {
+    pub(super) fn response(&self, api: &str, version: i16) -> Codec<'_> {
         let message = &self.0[&format!("{api}Response")];
         Codec { message, version }
     }
@@ -92,33 +92,33 @@ fn unquote_tags(schema: &mut Value) {
 
 /// One version of one message.
 #[derive(Clone, Copy)]
-pub struct Codec<'a> {
+pub(super) struct Codec<'a> {
     message: &'a Field,
     version: i16,
 }
 
 impl<'a> Codec<'a> {
-    pub fn api_key(self) -> i16 {
+    pub(super) fn api_key(self) -> i16 {
         self.message.api_key.expect("a request or a response")
     }
 
-    pub fn is_flexible(self) -> bool {
+    pub(super) fn is_flexible(self) -> bool {
         self.is_in(&self.message.flexible_versions)
     }
 
     /// Makes `body` what this version can carry: without the fields of other versions, nulls only where they are allowed, and
     /// integers clamped to their type.
-    pub fn restrict(self, body: &mut Value) {
+    pub(super) fn restrict(self, body: &mut Value) {
         self.restrict_field(self.message, body);
     }
 
     /// Absent fields take their defaults; tagged fields are left out.
-    pub fn encode(self, body: &Value, out: &mut Vec<u8>) {
+    pub(super) fn encode(self, body: &Value, out: &mut Vec<u8>) {
         self.write(self.message, "", body, out);
     }
 
     /// Panics on bytes that do not follow the schema.
-    pub fn decode(self, mut bytes: &[u8]) -> Value {
+    pub(super) fn decode(self, mut bytes: &[u8]) -> Value {
         let body = self.read_struct(self.message, &mut bytes);
         assert!(bytes.is_empty(), "bytes after a {}", self.message.name);
         body

@@ -18,13 +18,13 @@ use crate::differential::value::{find, int, items, visit};
 const DELETE_RETENTION_MS: i64 = 86_400_000;
 
 /// The brokers may be in different states, so further responses cannot be compared.
-pub struct Diverged;
+pub(super) struct Diverged;
 
-pub type Step<T = ()> = Result<T, Diverged>;
+pub(super) type Step<T = ()> = Result<T, Diverged>;
 
 /// What a sequence found.
 #[derive(Default)]
-pub struct Outcome {
+pub(super) struct Outcome {
     /// Responses compared, by API and version.
     pub compared: BTreeMap<(String, i16), usize>,
     /// Indexes of the allow-list entries that were needed.
@@ -37,7 +37,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Compares two runs of one sequence. Describes their first difference if only Fencepost's response changed.
-    pub fn nondeterminism(&self, rerun: &Self) -> Option<String> {
+    pub(super) fn nondeterminism(&self, rerun: &Self) -> Option<String> {
         let (first, second) = self
             .results
             .iter()
@@ -79,9 +79,9 @@ fn an_intermittent_difference_is_attributed_to_the_broker_that_varied() {
 }
 
 /// A request in flight on connections of its own.
-pub struct Pending(Request, [Client; 2]);
+pub(super) struct Pending(Request, [Client; 2]);
 
-pub struct Session<'a> {
+pub(super) struct Session<'a> {
     pub rng: Rng,
     /// The percentage of `fuzz` requests that get a boundary value.
     pub boundary_percent: u8,
@@ -99,7 +99,7 @@ pub struct Session<'a> {
 }
 
 /// The versions of each API in a broker's ApiVersions response.
-pub fn advertised(
+pub(super) fn advertised(
     kafka: &Kafka,
     fencepost: &mut Fencepost,
 ) -> BTreeMap<String, RangeInclusive<i16>> {
@@ -116,7 +116,7 @@ pub fn advertised(
 
 impl<'a> Session<'a> {
     /// Starts a fresh Fencepost. Kafka is shared between sequences, which a random name prefix keeps apart.
-    pub fn new(kafka: &'a mut Kafka, seed: u64, is_member: bool) -> Self {
+    pub(super) fn new(kafka: &'a mut Kafka, seed: u64, is_member: bool) -> Self {
         let mut fencepost = Fencepost::start(kafka, is_member);
         Self {
             rng: Rng::with_seed(seed),
@@ -134,21 +134,21 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub fn finish(self) -> Outcome {
+    pub(super) fn finish(self) -> Outcome {
         self.kafka.clean_up(&self.prefix);
         self.outcome
     }
 
-    pub fn name(&self, suffix: &str) -> String {
+    pub(super) fn name(&self, suffix: &str) -> String {
         format!("{}{suffix}", self.prefix)
     }
 
-    pub fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+    pub(super) fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
         choices[self.rng.usize(..choices.len())].clone()
     }
 
     /// `usual`, or one of `unusual` as often as other boundary values occur.
-    pub fn mostly<T: Clone>(&mut self, usual: T, unusual: &[T]) -> T {
+    pub(super) fn mostly<T: Clone>(&mut self, usual: T, unusual: &[T]) -> T {
         if self.rng.u8(..100) < self.boundary_percent {
             self.pick(unusual)
         } else {
@@ -156,7 +156,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub fn version(&mut self, api: &str) -> i16 {
+    pub(super) fn version(&mut self, api: &str) -> i16 {
         let mut versions: Vec<_> = self.advertised[api].clone().collect();
         match self.nth_version {
             Some(nth) => versions[nth % versions.len()],
@@ -169,7 +169,7 @@ impl<'a> Session<'a> {
     }
 
     /// Compares the responses to `body` in some version, possibly with a boundary value in one field. Returns Kafka's.
-    pub fn fuzz(&mut self, api: &'static str, mut body: Value) -> Step<Value> {
+    pub(super) fn fuzz(&mut self, api: &'static str, mut body: Value) -> Step<Value> {
         let version = self.version(api);
         if self.mostly(false, &[true]) {
             self.kafka.schemas.request(api, version).restrict(&mut body);
@@ -183,12 +183,17 @@ impl<'a> Session<'a> {
     }
 
     /// As `fuzz`, without a boundary value.
-    pub fn send(&mut self, api: &'static str, body: Value) -> Step<Value> {
+    pub(super) fn send(&mut self, api: &'static str, body: Value) -> Step<Value> {
         let version = self.version(api);
         self.send_version(api, version, body)
     }
 
-    pub fn send_version(&mut self, api: &'static str, version: i16, body: Value) -> Step<Value> {
+    pub(super) fn send_version(
+        &mut self,
+        api: &'static str,
+        version: i16,
+        body: Value,
+    ) -> Step<Value> {
         let [original, translated] = self.requests(api, version, body);
         self.kafka.client.send(&original);
         let fencepost = self.fencepost.client.call(&translated);
@@ -197,7 +202,12 @@ impl<'a> Session<'a> {
     }
 
     /// As `send_version`, from the unprivileged user.
-    pub fn send_as_user(&mut self, api: &'static str, version: i16, body: Value) -> Step<Value> {
+    pub(super) fn send_as_user(
+        &mut self,
+        api: &'static str,
+        version: i16,
+        body: Value,
+    ) -> Step<Value> {
         let [original, translated] = self.requests(api, version, body);
         let [kafka, fencepost] = [
             (&mut self.kafka.user, &original),
@@ -217,7 +227,7 @@ impl<'a> Session<'a> {
     }
 
     /// Undoes what earlier sequences did to Kafka's cluster-wide state.
-    pub fn reset_kafka(&mut self, api: &'static str, body: Value) {
+    pub(super) fn reset_kafka(&mut self, api: &'static str, body: Value) {
         self.kafka.client.call(&request(api, 1, body));
         assert!(self.kafka.settle(api), "Kafka did not apply {api}");
     }
@@ -234,7 +244,7 @@ impl<'a> Session<'a> {
     }
 
     /// Sends a request whose response depends on later requests.
-    pub fn begin(&mut self, api: &'static str, version: i16, body: Value) -> Pending {
+    pub(super) fn begin(&mut self, api: &'static str, version: i16, body: Value) -> Pending {
         let [original, translated] = self.requests(api, version, body);
         let mut clients = [&self.kafka.client, &self.fencepost.client]
             .map(|it| Client::new(it.address, &self.kafka.schemas));
@@ -243,13 +253,18 @@ impl<'a> Session<'a> {
         Pending(original, clients)
     }
 
-    pub fn complete(&mut self, Pending(request, clients): Pending) -> Step<Value> {
+    pub(super) fn complete(&mut self, Pending(request, clients): Pending) -> Step<Value> {
         let [kafka, fencepost] = clients.map(|mut it| it.receive(&request));
         self.check(&request, kafka, fencepost)
     }
 
     /// Waits until each broker's response satisfies `done`.
-    pub fn wait_for(&mut self, what: &str, probe: &Request, done: impl Fn(&Value) -> bool) -> Step {
+    pub(super) fn wait_for(
+        &mut self,
+        what: &str,
+        probe: &Request,
+        done: impl Fn(&Value) -> bool,
+    ) -> Step {
         let [original, translated] = self.requests(probe.api, probe.version, probe.body.clone());
         let on_kafka = self.kafka.client.poll(&original, &done);
         self.require(on_kafka, &format!("{what} on Kafka"))?;
@@ -257,7 +272,7 @@ impl<'a> Session<'a> {
         self.require(on_fencepost, &format!("{what} on Fencepost"))
     }
 
-    pub fn restart(&mut self) -> Step {
+    pub(super) fn restart(&mut self) -> Step {
         self.fencepost.restart(&self.kafka.schemas);
         self.has_restarted = true;
         let loaded = self.kafka.restart();
@@ -398,7 +413,7 @@ fn may_have_succeeded_on_one_side(it: &Difference) -> bool {
     has_aborted || succeeded(&it.kafka) || succeeded(&it.fencepost)
 }
 
-pub fn now_ms() -> i64 {
+pub(super) fn now_ms() -> i64 {
     UNIX_EPOCH
         .elapsed()
         .expect("a clock after 1970")

@@ -4,16 +4,16 @@ use bytes::Buf;
 use serde_json::Value;
 
 /// Kafka's -1 where the field is absent.
-pub fn int(value: &Value) -> i64 {
+pub(super) fn int(value: &Value) -> i64 {
     value.as_i64().unwrap_or(-1)
 }
 
-pub fn items(value: &Value) -> &[Value] {
+pub(super) fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Calls `action` on every nested value, children first, with the name of the nearest enclosing field.
-pub fn visit(root: &mut Value, action: &mut dyn FnMut(&str, &mut Value)) {
+pub(super) fn visit(root: &mut Value, action: &mut dyn FnMut(&str, &mut Value)) {
     fn descend(name: &str, value: &mut Value, action: &mut dyn FnMut(&str, &mut Value)) {
         match value {
             Value::Array(all) => all.iter_mut().for_each(|it| descend(name, it, action)),
@@ -28,7 +28,7 @@ pub fn visit(root: &mut Value, action: &mut dyn FnMut(&str, &mut Value)) {
 }
 
 /// The values of all fields of this name, at any depth, with arrays flattened.
-pub fn find(root: &Value, field: &str) -> Vec<Value> {
+pub(super) fn find(root: &Value, field: &str) -> Vec<Value> {
     let mut found = Vec::new();
     visit(&mut root.clone(), &mut |name, value| {
         if name == field && !value.is_array() {
@@ -38,7 +38,7 @@ pub fn find(root: &Value, field: &str) -> Vec<Value> {
     found
 }
 
-pub fn any_array(root: &Value, test: impl Fn(&str, &[Value]) -> bool) -> bool {
+pub(super) fn any_array(root: &Value, test: impl Fn(&str, &[Value]) -> bool) -> bool {
     let mut found = false;
     visit(&mut root.clone(), &mut |name, value| {
         found |= value.as_array().is_some_and(|it| test(name, it))
@@ -46,28 +46,28 @@ pub fn any_array(root: &Value, test: impl Fn(&str, &[Value]) -> bool) -> bool {
     found
 }
 
-pub fn has_repeated_entry(root: &Value) -> bool {
+pub(super) fn has_repeated_entry(root: &Value) -> bool {
     any_array(root, |_, all| {
         (1..all.len()).any(|it| all[..it].contains(&all[it]))
     })
 }
 
 /// Byte strings are held as Latin-1 text.
-pub fn text_of(bytes: &[u8]) -> String {
+pub(super) fn text_of(bytes: &[u8]) -> String {
     bytes.iter().copied().map(char::from).collect()
 }
 
-pub fn bytes_of(text: &str) -> Vec<u8> {
+pub(super) fn bytes_of(text: &str) -> Vec<u8> {
     text.chars().map(|it| it as u8).collect()
 }
 
-pub fn take<'a>(bytes: &mut &'a [u8], length: usize) -> &'a [u8] {
+pub(super) fn take<'a>(bytes: &mut &'a [u8], length: usize) -> &'a [u8] {
     bytes
         .split_off(..length)
         .expect("a length within the message")
 }
 
-pub fn put_varint(out: &mut Vec<u8>, mut value: u64) {
+pub(super) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
         value >>= 7;
@@ -75,7 +75,7 @@ pub fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     out.push(value as u8);
 }
 
-pub fn get_varint(bytes: &mut &[u8]) -> u64 {
+pub(super) fn get_varint(bytes: &mut &[u8]) -> u64 {
     match u64::from(bytes.get_u8()) {
         last @ ..0x80 => last,
         byte => byte & 0x7f | get_varint(bytes) << 7,

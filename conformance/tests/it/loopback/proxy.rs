@@ -5,10 +5,10 @@ use std::net::{SocketAddr, TcpStream};
 use fencepost_harness::relay;
 
 /// May alter the response to a request with this API key. Returns `false` to drop it.
-pub type Change = fn(i16, &mut Vec<u8>) -> bool;
+pub(super) type Change = fn(i16, &mut Vec<u8>) -> bool;
 
 /// Returns the proxy's address, which also replaces the broker's advertised one.
-pub fn start(broker: SocketAddr, change: Change) -> SocketAddr {
+pub(super) fn start(broker: SocketAddr, change: Change) -> SocketAddr {
     let serve = move |client: TcpStream| {
         let own = client.local_addr().expect("an address");
         let on_response = |request: &[u8], response: &mut Vec<u8>| {
@@ -33,7 +33,7 @@ fn rename(answer: &mut [u8], from: SocketAddr, to: SocketAddr) {
 }
 
 /// Replaces each occurrence of `old` with `new`, which has the same length.
-pub fn replace(bytes: &mut [u8], old: &[u8], new: &[u8]) {
+pub(super) fn replace(bytes: &mut [u8], old: &[u8], new: &[u8]) {
     for at in 0..bytes.len().saturating_sub(old.len() - 1) {
         if bytes[at..].starts_with(old) {
             bytes[at..at + new.len()].copy_from_slice(new);

@@ -8,7 +8,7 @@ use super::sequence::{Abort, Commit, RequestSequence};
 const VERBS: [TransactionResult; 2] = [Commit, Abort];
 
 /// EndTxn v0 to v4, whose response has no producer ID and epoch.
-pub fn classic(facts: &mut Facts) {
+pub(super) fn classic(facts: &mut Facts) {
     let seq = facts.sequence("end v4").named("no mapping");
     refused(
         seq,
@@ -78,7 +78,7 @@ fn refused(
 }
 
 /// EndTxn v5 on a cluster at TV2.
-pub fn bumping(facts: &mut Facts) {
+pub(super) fn bumping(facts: &mut Facts) {
     let seq = facts.sequence("end v5").named("no mapping");
     refused(
         seq,
@@ -185,7 +185,7 @@ fn left_pending(error: ErrorCode) -> bool {
 }
 
 /// The table follows the request's version, not the cluster's: EndTxn v4 on TV2, v5 on TV1.
-pub fn version_against_level(facts: &mut Facts) {
+pub(super) fn version_against_level(facts: &mut Facts) {
     let version = if facts.transaction_version == 2 { 4 } else { 5 };
     for verb in VERBS {
         let mut seq = facts.sequence("end mixed").ongoing_at(1);

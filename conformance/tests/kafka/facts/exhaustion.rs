@@ -5,7 +5,7 @@ use fencepost_wire::{ErrorCode, InitProducerId};
 use super::harness::Facts;
 
 /// Every epoch from 0 to 32766 is handed out once, in order, then a fresh producer id at 0.
-pub fn every_epoch(facts: &mut Facts) {
+pub(super) fn every_epoch(facts: &mut Facts) {
     let mut seq = facts.sequence("exhaustion");
     let id = seq.id.clone();
     let mut first = None;

@@ -12,7 +12,7 @@ use super::sequence::RequestSequence;
 
 impl RequestSequence<'_> {
     /// P, Q, R for producer ids in the order in which they appear.
-    pub fn name(&mut self, id: i64) -> String {
+    pub(crate) fn name(&mut self, id: i64) -> String {
         if id < 0 {
             return id.to_string();
         }
@@ -20,13 +20,13 @@ impl RequestSequence<'_> {
         self.names.entry(id).or_insert(next).clone()
     }
 
-    pub fn pair(&mut self, producer: Producer) -> String {
+    pub(crate) fn pair(&mut self, producer: Producer) -> String {
         let name = self.name(producer.id);
         format!("({name},{})", producer.epoch)
     }
 
     /// An error code, with the producer ID and epoch if the response has them.
-    pub fn with_pair(&mut self, error: ErrorCode, producer: Producer) -> String {
+    pub(crate) fn with_pair(&mut self, error: ErrorCode, producer: Producer) -> String {
         if producer == Producer::NONE {
             return error.to_string();
         }
@@ -34,17 +34,17 @@ impl RequestSequence<'_> {
         format!("{error} {pair}")
     }
 
-    pub fn errors(&mut self, errors: &PartitionErrors) -> String {
+    pub(crate) fn errors(&mut self, errors: &PartitionErrors) -> String {
         let texts: Vec<String> = errors.iter().map(|(_, error)| error.to_string()).collect();
         texts.join(", ")
     }
 
-    pub fn state(&mut self) -> String {
+    pub(crate) fn state(&mut self) -> String {
         let described = self.describe();
         self.state_of(&described)
     }
 
-    pub fn state_of(&mut self, described: &TransactionDescription) -> String {
+    pub(crate) fn state_of(&mut self, described: &TransactionDescription) -> String {
         if described.error != ErrorCode::NONE {
             return described.error.to_string();
         }
@@ -57,14 +57,14 @@ impl RequestSequence<'_> {
     }
 
     /// The data partition's producer state.
-    pub fn producers(&mut self) -> String {
+    pub(crate) fn producers(&mut self) -> String {
         let mut leader = self.facts.connect();
         self.producers_at(&mut leader)
     }
 
     /// As [`Self::producers`], from the partition's leader. The epoch of a real coordinator counts
     /// its restarts and is left out.
-    pub fn producers_at(&mut self, leader: &mut Connection) -> String {
+    pub(crate) fn producers_at(&mut self, leader: &mut Connection) -> String {
         let partition = self.partition.clone();
         let (error, producers) = leader
             .describe_producers(&partition)
@@ -100,13 +100,13 @@ impl RequestSequence<'_> {
 
     /// High watermark, last stable offset, and the log in short: data batches as `d`, markers as
     /// `C` and `A` with their epochs.
-    pub fn log(&mut self) -> String {
+    pub(crate) fn log(&mut self) -> String {
         let mut leader = self.facts.connect();
         self.log_at(&mut leader)
     }
 
     /// As [`Self::log`], from the partition's leader.
-    pub fn log_at(&mut self, leader: &mut Connection) -> String {
+    pub(crate) fn log_at(&mut self, leader: &mut Connection) -> String {
         let partition = self.partition.clone();
         let mut batches = Vec::new();
         let mut offset = 0;
@@ -143,7 +143,7 @@ impl RequestSequence<'_> {
     }
 
     /// The last record of the id in `__transaction_state`, in short.
-    pub fn stored(&mut self) -> String {
+    pub(crate) fn stored(&mut self) -> String {
         let Some(value) = self.stored_value() else {
             return "nothing stored".to_owned();
         };
@@ -181,7 +181,7 @@ impl RequestSequence<'_> {
         text
     }
 
-    pub fn stored_value(&mut self) -> Option<TransactionLogValue> {
+    pub(crate) fn stored_value(&mut self) -> Option<TransactionLogValue> {
         let key = transaction_log_key(&self.id);
         let mut last = None;
         for partition in 0..3 {
@@ -207,7 +207,7 @@ impl RequestSequence<'_> {
     }
 }
 
-pub fn status_name(status: i8) -> &'static str {
+pub(super) fn status_name(status: i8) -> &'static str {
     match status {
         0 => "Empty",
         1 => "Ongoing",

@@ -16,14 +16,14 @@ use super::sequence::RequestSequence;
 /// How long a coordinator may take to load.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of every other wait.
-pub const TIMEOUT: Duration = Duration::from_secs(15);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(15);
 /// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
-pub const NOT_YET: [i16; 3] = [14, 15, 16];
+pub(super) const NOT_YET: [i16; 3] = [14, 15, 16];
 /// A coordinator epoch that no real coordinator reaches in a test.
-pub const FAR_EPOCH: i32 = 1_000_000;
+pub(super) const FAR_EPOCH: i32 = 1_000_000;
 
 /// A running Kafka and the rows recorded so far.
-pub struct Facts {
+pub(crate) struct Facts {
     pub server: KafkaServer,
     pub wire: Connection,
     pub transaction_version: i16,
@@ -32,7 +32,7 @@ pub struct Facts {
 }
 
 impl Facts {
-    pub fn start(config: &KafkaConfig) -> Result<Self, StartError> {
+    pub(crate) fn start(config: &KafkaConfig) -> Result<Self, StartError> {
         let server = KafkaServer::start(config)?;
         let wire = Connection::open(server.bootstrap(), TIMEOUT).expect("a connection to Kafka");
         let mut facts = Self {
@@ -48,7 +48,7 @@ impl Facts {
     }
 
     /// Waits until the group's coordinator is available.
-    pub fn await_group(&mut self, group_id: &str) {
+    pub(crate) fn await_group(&mut self, group_id: &str) {
         let partition = TopicPartition::new("none", 0);
         wait_until("the group coordinator", LOAD_TIMEOUT, || {
             let found = self
@@ -76,7 +76,7 @@ impl Facts {
     }
 
     /// Waits until the coordinator of `id` is available.
-    pub fn await_coordinator(&mut self, id: &str) {
+    pub(crate) fn await_coordinator(&mut self, id: &str) {
         wait_until("the transaction coordinator", LOAD_TIMEOUT, || {
             let found = self
                 .wire
@@ -90,7 +90,7 @@ impl Facts {
 
     /// Shuts the broker down cleanly and restarts it on its data. After SIGKILL, Kafka would elect partition leaders one by
     /// one, and a coordinator that loads before a data partition has a leader drops that partition's markers (KAFKA-20734).
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.server.stop(1).expect("SIGTERM");
         self.server.restart(1).expect("restart");
         self.wire =
@@ -103,18 +103,18 @@ impl Facts {
     }
 
     /// A second connection.
-    pub fn connect(&self) -> Connection {
+    pub(crate) fn connect(&self) -> Connection {
         Connection::open(self.server.bootstrap(), TIMEOUT).expect("a connection to Kafka")
     }
 
     /// A connection that may write to internal topics.
-    pub fn connect_as_admin(&self) -> Connection {
+    pub(crate) fn connect_as_admin(&self) -> Connection {
         Connection::open_as("__admin_client", self.server.bootstrap(), TIMEOUT)
             .expect("a connection to Kafka")
     }
 
     /// A new request sequence with its own transactional ID and topic.
-    pub fn sequence(&mut self, area: &'static str) -> RequestSequence<'_> {
+    pub(crate) fn sequence(&mut self, area: &'static str) -> RequestSequence<'_> {
         self.serial += 1;
         let id = format!("id-{}", self.serial);
         let topic = TopicSpec {

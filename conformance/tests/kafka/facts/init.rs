@@ -9,7 +9,7 @@ use super::sequence::{Abort, Commit, RequestSequence};
 const PF: &str = "PRODUCER_FENCED";
 const CT: &str = "CONCURRENT_TRANSACTIONS";
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     requests_without_state(facts);
     empty(facts);
     ongoing(facts);
@@ -172,7 +172,7 @@ fn prepare(facts: &mut Facts) {
 }
 
 /// Transactional IDs whose last request a client may retry after a restart.
-pub fn before_restart(facts: &mut Facts) -> [Seed; 2] {
+pub(super) fn before_restart(facts: &mut Facts) -> [Seed; 2] {
     let mut seq = facts.sequence("seed").empty_at(1);
     assert_eq!(seq.init_raw(5, seq.producer).error, ErrorCode::NONE);
     let init = seed_of(&seq, "Init with (P,1), then restart");
@@ -192,7 +192,7 @@ fn seed_of(seq: &RequestSequence<'_>, start: &str) -> Seed {
 }
 
 /// Which retries are still recognised after a coordinator reload, which loses lastProducerEpoch.
-pub fn after_restart(facts: &mut Facts, [init, end]: &[Seed; 2]) {
+pub(super) fn after_restart(facts: &mut Facts, [init, end]: &[Seed; 2]) {
     let mut seq = end.go_on(facts);
     seq.end(5, end.producer, Commit, "NONE (P,2)");
     for seed in [init, end] {

@@ -11,7 +11,7 @@ const FENCED: &str = "TRANSACTION_COORDINATOR_FENCED";
 /// v1, or v2 with the transaction version that it carries.
 const FORMS: [(i16, i8); 4] = [(1, 0), (2, 0), (2, 1), (2, 2)];
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     for form in FORMS {
         open_transaction(facts, form);
         no_open_transaction(facts, form);

@@ -24,7 +24,7 @@ use fencepost_conformance::answers::Answer;
 use fencepost_harness::kafka_server::KafkaConfig;
 
 use crate::cluster::{Permit, started};
-pub use harness::Facts;
+pub(crate) use harness::Facts;
 
 type Area = fn(&mut Facts);
 

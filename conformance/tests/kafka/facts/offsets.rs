@@ -9,7 +9,7 @@ const GENERATION: &str = "ILLEGAL_GENERATION";
 const UNKNOWN_MEMBER: &str = "UNKNOWN_MEMBER_ID";
 const STALE: &str = "INVALID_PRODUCER_EPOCH";
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     membership_of_the_transaction(facts);
     identity(facts);
     simple_group(facts);

@@ -19,7 +19,7 @@ enum Form {
     Offsets(i16),
 }
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     for form in [
         Form::Client(3),
         Form::Broker(4),

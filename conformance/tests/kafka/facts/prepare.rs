@@ -14,7 +14,7 @@ use super::sequence::{Abort, Commit, RequestSequence};
 
 const CT: &str = "CONCURRENT_TRANSACTIONS";
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     for done in [Commit, Abort] {
         held(facts, done);
     }

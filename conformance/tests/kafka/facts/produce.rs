@@ -9,7 +9,7 @@ const SEQUENCE: &str = "OUT_OF_ORDER_SEQUENCE_NUMBER";
 const STALE: &str = "INVALID_PRODUCER_EPOCH";
 const STATE: &str = "INVALID_TXN_STATE";
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     first_sequence(facts);
     sequences(facts);
     after_a_marker(facts);
@@ -20,7 +20,7 @@ pub fn all(facts: &mut Facts) {
 }
 
 /// Sends one record, and records the response with its offset.
-pub fn send(
+pub(super) fn send(
     seq: &mut RequestSequence<'_>,
     version: i16,
     producer: Producer,

@@ -6,7 +6,7 @@ use std::path::Path;
 use fencepost_conformance::answers::HEAD;
 
 /// Compares the lines with those of the file, or writes them there under `FENCEPOST_RECORD=1`.
-pub fn compare(file: &str, lines: &[String]) {
+pub(super) fn compare(file: &str, lines: &[String]) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("answers")
         .join(file);

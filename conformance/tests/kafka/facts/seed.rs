@@ -11,15 +11,15 @@ use super::format::status_name;
 use super::harness::Facts;
 use super::sequence::RequestSequence;
 
-pub const EMPTY: i8 = 0;
-pub const ONGOING: i8 = 1;
-pub const PREPARE_COMMIT: i8 = 2;
-pub const PREPARE_ABORT: i8 = 3;
-pub const COMPLETE_COMMIT: i8 = 4;
-pub const COMPLETE_ABORT: i8 = 5;
+pub(super) const EMPTY: i8 = 0;
+pub(super) const ONGOING: i8 = 1;
+pub(super) const PREPARE_COMMIT: i8 = 2;
+pub(super) const PREPARE_ABORT: i8 = 3;
+pub(super) const COMPLETE_COMMIT: i8 = 4;
+pub(super) const COMPLETE_ABORT: i8 = 5;
 
 /// A seeded transactional ID, whose request sequence continues after the restart.
-pub struct Seed {
+pub(super) struct Seed {
     pub id: String,
     pub partition: TopicPartition,
     pub producer: Producer,
@@ -28,7 +28,7 @@ pub struct Seed {
 
 impl Seed {
     /// The seeded ID's request sequence, on the restarted broker.
-    pub fn go_on<'a>(&self, facts: &'a mut Facts) -> RequestSequence<'a> {
+    pub(super) fn go_on<'a>(&self, facts: &'a mut Facts) -> RequestSequence<'a> {
         let mut seq = facts.sequence("seeded");
         seq.id.clone_from(&self.id);
         seq.partition.clone_from(&self.partition);
@@ -40,7 +40,7 @@ impl Seed {
 }
 
 /// A record for a new id, with the real producer id that the broker gives it.
-pub fn seed(
+pub(super) fn seed(
     facts: &mut Facts,
     status: i8,
     epoch: i16,
@@ -59,7 +59,7 @@ pub fn seed(
 }
 
 /// A data partition with an open transaction of (P,1), and a coordinator that has (P,3) Ongoing.
-pub fn older_open(facts: &mut Facts) -> Seed {
+pub(super) fn older_open(facts: &mut Facts) -> Seed {
     let seq = facts.sequence("seed").ongoing_at(1);
     let seed = Seed {
         id: seq.id.clone(),

@@ -26,7 +26,7 @@ fn read_log(seq: &mut RequestSequence<'_>, promised: &str) {
     seq.row_after("read log", promised, &log, "");
 }
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     let tv2 = facts.transaction_version == 2;
     let client = if tv2 { 2 } else { 0 };
     let minute = 60_000;

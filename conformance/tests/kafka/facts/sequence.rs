@@ -13,12 +13,12 @@ use fencepost_wire::{
 
 use super::harness::{FAR_EPOCH, Facts, NOT_YET, TIMEOUT};
 
-pub use TransactionResult::{Abort, Commit};
+pub(super) use TransactionResult::{Abort, Commit};
 
 const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
 
 /// A request sequence for one transactional ID. Producer IDs are named P, Q and R in order of appearance.
-pub struct RequestSequence<'a> {
+pub(crate) struct RequestSequence<'a> {
     pub facts: &'a mut Facts,
     pub area: &'static str,
     pub id: String,
@@ -32,19 +32,19 @@ pub struct RequestSequence<'a> {
 
 impl RequestSequence<'_> {
     /// The initial state, for the table.
-    pub fn named(mut self, start: &str) -> Self {
+    pub(crate) fn named(mut self, start: &str) -> Self {
         start.clone_into(&mut self.start);
         self
     }
 
-    pub fn wire(&mut self) -> &mut Connection {
+    pub(crate) fn wire(&mut self) -> &mut Connection {
         &mut self.facts.wire
     }
 
     // --- setup: these panic on an error ---
 
     /// Empty at epoch `epoch`.
-    pub fn empty_at(mut self, epoch: i16) -> Self {
+    pub(crate) fn empty_at(mut self, epoch: i16) -> Self {
         loop {
             let answer = self.init_raw(5, Producer::NONE);
             if NOT_YET.contains(&answer.error.0) {
@@ -62,14 +62,14 @@ impl RequestSequence<'_> {
     }
 
     /// Ongoing at epoch `epoch`, with one record in the sequence's partition.
-    pub fn ongoing_at(self, epoch: i16) -> Self {
+    pub(crate) fn ongoing_at(self, epoch: i16) -> Self {
         let mut seq = self.empty_at(epoch);
         seq.begin();
         seq.named(&format!("Ongoing (P,{epoch})"))
     }
 
     /// Adds the partition and produces one record, or panics.
-    pub fn begin(&mut self) {
+    pub(crate) fn begin(&mut self) {
         self.add_insisting();
         let batch = Batch::transactional(self.producer, 0, "v");
         let (id, partition) = (self.id.clone(), self.partition.clone());
@@ -80,7 +80,7 @@ impl RequestSequence<'_> {
         assert_eq!(answer.error, ErrorCode::NONE, "{:?}", answer.message);
     }
 
-    pub fn add_insisting(&mut self) {
+    pub(crate) fn add_insisting(&mut self) {
         wait_until("AddPartitionsToTxn", TIMEOUT, || {
             let error = self.add_raw(3, self.producer);
             assert!(
@@ -92,7 +92,7 @@ impl RequestSequence<'_> {
     }
 
     /// CompleteCommit or CompleteAbort, ended from epoch `epoch` by EndTxn v4 or v5.
-    pub fn complete_from(self, epoch: i16, result: TransactionResult, version: i16) -> Self {
+    pub(crate) fn complete_from(self, epoch: i16, result: TransactionResult, version: i16) -> Self {
         let mut seq = self.ongoing_at(epoch);
         let answer = seq.end_raw(version, seq.producer, result);
         assert_eq!(answer.error, ErrorCode::NONE);
@@ -105,7 +105,7 @@ impl RequestSequence<'_> {
 
     /// Stuck in Prepare*: a marker with a far higher coordinator epoch fences the coordinator at the data partition, so it
     /// abandons the transaction until a reload.
-    pub fn stuck_from(self, epoch: i16, result: TransactionResult, version: i16) -> Self {
+    pub(crate) fn stuck_from(self, epoch: i16, result: TransactionResult, version: i16) -> Self {
         let mut seq = self.ongoing_at(epoch);
         seq.hold_markers();
         let answer = seq.end_raw(version, seq.producer, result);
@@ -120,7 +120,7 @@ impl RequestSequence<'_> {
     }
 
     /// Fences every real coordinator at the sequence's partition, for its producer.
-    pub fn hold_markers(&mut self) {
+    pub(crate) fn hold_markers(&mut self) {
         let marker = Marker {
             producer: self.producer,
             result: Abort,
@@ -134,18 +134,18 @@ impl RequestSequence<'_> {
     }
 
     /// Stops waiting for Prepare* to complete.
-    pub fn hold(&mut self) {
+    pub(crate) fn hold(&mut self) {
         self.stuck = true;
     }
 
     /// The end of [`Self::hold`].
-    pub fn let_go(&mut self) {
+    pub(crate) fn let_go(&mut self) {
         self.stuck = false;
         self.settle();
     }
 
     /// Waits until no marker is outstanding.
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         let what = format!("{} to leave Prepare*", self.id);
         wait_until(&what, TIMEOUT, || {
             !self.describe().state.starts_with("Prepare")
@@ -155,7 +155,7 @@ impl RequestSequence<'_> {
     }
 
     /// As [`Self::settle`], unless the markers are blocked.
-    pub fn settle_unless_stuck(&mut self) {
+    pub(crate) fn settle_unless_stuck(&mut self) {
         if !self.stuck {
             self.settle();
         }
@@ -163,14 +163,14 @@ impl RequestSequence<'_> {
 
     // --- single requests ---
 
-    pub fn init_raw(&mut self, version: i16, expected: Producer) -> InitProducerIdResponse {
+    pub(crate) fn init_raw(&mut self, version: i16, expected: Producer) -> InitProducerIdResponse {
         let id = self.id.clone();
         self.wire()
             .init_producer_id(version, InitProducerId::plain(&id).expecting(expected))
             .expect("InitProducerId")
     }
 
-    pub fn add_raw(&mut self, version: i16, producer: Producer) -> ErrorCode {
+    pub(crate) fn add_raw(&mut self, version: i16, producer: Producer) -> ErrorCode {
         let (id, partition) = (self.id.clone(), self.partition.clone());
         let errors = self
             .wire()
@@ -179,7 +179,7 @@ impl RequestSequence<'_> {
         errors[0].1
     }
 
-    pub fn end_raw(
+    pub(crate) fn end_raw(
         &mut self,
         version: i16,
         producer: Producer,
@@ -191,7 +191,7 @@ impl RequestSequence<'_> {
             .expect("EndTxn")
     }
 
-    pub fn describe(&mut self) -> TransactionDescription {
+    pub(crate) fn describe(&mut self) -> TransactionDescription {
         let id = self.id.clone();
         self.wire().describe_transaction(&id).expect("Describe")
     }
@@ -199,11 +199,11 @@ impl RequestSequence<'_> {
     // --- cells: one request, one line ---
 
     /// InitProducerId v5 with an expected producer ID and epoch, or [`Producer::NONE`].
-    pub fn init(&mut self, expected: Producer, promised: &str) -> InitProducerIdResponse {
+    pub(crate) fn init(&mut self, expected: Producer, promised: &str) -> InitProducerIdResponse {
         self.init_version(5, expected, promised)
     }
 
-    pub fn init_version(
+    pub(crate) fn init_version(
         &mut self,
         version: i16,
         expected: Producer,
@@ -221,7 +221,7 @@ impl RequestSequence<'_> {
         answer
     }
 
-    pub fn init_text(&mut self, answer: &InitProducerIdResponse) -> String {
+    pub(crate) fn init_text(&mut self, answer: &InitProducerIdResponse) -> String {
         let mut text = self.with_pair(answer.error, answer.producer);
         if answer.ongoing != Producer::NONE {
             let ongoing = self.pair(answer.ongoing);
@@ -230,13 +230,13 @@ impl RequestSequence<'_> {
         text
     }
 
-    pub fn add(&mut self, version: i16, producer: Producer, promised: &str) {
+    pub(crate) fn add(&mut self, version: i16, producer: Producer, promised: &str) {
         let error = self.add_raw(version, producer);
         let request = format!("AddPartitionsToTxn v{version} {}", self.pair(producer));
         self.row(&request, promised, &error.to_string());
     }
 
-    pub fn end(
+    pub(crate) fn end(
         &mut self,
         version: i16,
         producer: Producer,
@@ -251,14 +251,14 @@ impl RequestSequence<'_> {
     }
 
     /// A line with the coordinator's state after it; the next line starts from that state.
-    pub fn row(&mut self, request: &str, promised: &str, kafka: &str) {
+    pub(crate) fn row(&mut self, request: &str, promised: &str, kafka: &str) {
         self.settle_unless_stuck();
         let after = self.state();
         self.row_after(request, promised, kafka, &after);
     }
 
     /// A line with a state of the caller's choice after it.
-    pub fn row_after(&mut self, request: &str, promised: &str, answered: &str, after: &str) {
+    pub(crate) fn row_after(&mut self, request: &str, promised: &str, answered: &str, after: &str) {
         let row = Answer {
             area: self.area.to_owned(),
             before: self.start.clone(),

@@ -7,7 +7,7 @@ use super::harness::{Facts, TIMEOUT};
 use super::produce;
 use super::sequence::{Abort, Commit, RequestSequence};
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     for verb in [Abort, Commit] {
         for version in [4, 5] {
             ending(facts, version, verb);

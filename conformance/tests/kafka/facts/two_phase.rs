@@ -5,7 +5,7 @@ use fencepost_wire::{InitProducerId, InitProducerIdResponse, Producer};
 use super::harness::Facts;
 use super::sequence::{Abort, Commit, RequestSequence};
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     flags(facts);
     keeping(facts);
 }

@@ -5,7 +5,7 @@ use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Producer, TransactionResu
 use super::harness::Facts;
 use super::sequence::{Abort, Commit, RequestSequence};
 
-pub fn all(facts: &mut Facts) {
+pub(super) fn all(facts: &mut Facts) {
     for results in [
         [Commit, Commit],
         [Abort, Commit],

@@ -22,7 +22,7 @@ const RETRIABLE: [&str; 5] = [
 ];
 
 #[derive(Clone)]
-pub struct Client<'a> {
+pub(super) struct Client<'a> {
     pub kafka: &'a Testbed,
     pub name: char,
     /// The transactional ID, which also names the topic and the group.
@@ -34,13 +34,13 @@ pub struct Client<'a> {
 }
 
 #[track_caller]
-pub fn ok(error: String) {
+pub(super) fn ok(error: String) {
     assert_eq!(error, "NONE");
 }
 
 impl<'a> Client<'a> {
     /// The uninitialized first instance, P, of a new transactional ID with its own topic.
-    pub fn new(kafka: &'a Testbed, is_tv2: bool) -> Self {
+    pub(super) fn new(kafka: &'a Testbed, is_tv2: bool) -> Self {
         let id = kafka.unique_name();
         let partition = TopicPartition::new(&id, 0);
         kafka.create_topic(&partition);
@@ -56,7 +56,7 @@ impl<'a> Client<'a> {
     }
 
     /// Initializes a second instance, Q.
-    pub fn successor(&self) -> Self {
+    pub(super) fn successor(&self) -> Self {
         let mut successor = Self {
             name: 'Q',
             producer: Producer::NONE,
@@ -76,7 +76,7 @@ impl<'a> Client<'a> {
     }
 
     /// Initializes the instance, or bumps its epoch if it has one (KIP-360).
-    pub fn init(&mut self) -> String {
+    pub(super) fn init(&mut self) -> String {
         let request = InitProducerId {
             timeout_ms: self.timeout_ms,
             ..InitProducerId::plain(&self.id).expecting(self.producer)
@@ -95,7 +95,7 @@ impl<'a> Client<'a> {
         error
     }
 
-    pub fn end(&mut self, result: TransactionResult) -> String {
+    pub(super) fn end(&mut self, result: TransactionResult) -> String {
         let version = if self.is_tv2 { 5 } else { 4 };
         let mut next = Producer::NONE;
         let error = self.send(&format!("EndTxn v{version} {result:?}"), || {
@@ -117,12 +117,12 @@ impl<'a> Client<'a> {
     }
 
     /// Ends the transaction and waits for its markers.
-    pub fn complete(&mut self, result: TransactionResult) {
+    pub(super) fn complete(&mut self, result: TransactionResult) {
         ok(self.end(result));
         self.wait_for_state(&format!("Complete{result:?}"));
     }
 
-    pub fn add_partition(&self) -> String {
+    pub(super) fn add_partition(&self) -> String {
         let partitions = [self.partition.clone()];
         self.send("AddPartitionsToTxn v3", || {
             let mut coordinator = self.kafka.coordinator();
@@ -133,7 +133,7 @@ impl<'a> Client<'a> {
         })
     }
 
-    pub fn add_offsets(&self) -> String {
+    pub(super) fn add_offsets(&self) -> String {
         self.send("AddOffsetsToTxn v4", || {
             let mut coordinator = self.kafka.coordinator();
             coordinator
@@ -143,20 +143,20 @@ impl<'a> Client<'a> {
     }
 
     /// Adds the partition to a transaction, unless Produce will.
-    pub fn begin(&self) {
+    pub(super) fn begin(&self) {
         if !self.is_tv2 {
             ok(self.add_partition());
         }
     }
 
     /// Initializes the instance and writes one record in a transaction.
-    pub fn open_transaction(&mut self) {
+    pub(super) fn open_transaction(&mut self) {
         ok(self.init());
         self.begin();
         ok(self.produce(0));
     }
 
-    pub fn produce(&self, sequence: i32) -> String {
+    pub(super) fn produce(&self, sequence: i32) -> String {
         let version = if self.is_tv2 { 12 } else { 11 };
         let batch = Batch::transactional(self.producer, sequence, "value");
         self.send(&format!("Produce v{version} sequence {sequence}"), || {
@@ -168,7 +168,7 @@ impl<'a> Client<'a> {
         })
     }
 
-    pub fn commit_offset(&self, offset: i64) -> String {
+    pub(super) fn commit_offset(&self, offset: i64) -> String {
         let version = if self.is_tv2 { 5 } else { 4 };
         let commit = TxnOffsetCommit {
             transactional_id: &self.id,
@@ -187,7 +187,7 @@ impl<'a> Client<'a> {
     }
 
     /// Sends the epoch's first batch, and runs `meanwhile` while the proxy delays its verification.
-    pub fn produce_during(&self, verification: Traffic, meanwhile: impl FnOnce()) -> String {
+    pub(super) fn produce_during(&self, verification: Traffic, meanwhile: impl FnOnce()) -> String {
         thread::scope(|scope| {
             let delay = self.kafka.proxy.delay(verification);
             println!("  {} {}: sends Produce", self.name, self.producer);
@@ -200,7 +200,7 @@ impl<'a> Client<'a> {
     }
 
     /// Writes the marker of `kafka-transactions.sh abort`.
-    pub fn abort_as_operator(&self) {
+    pub(super) fn abort_as_operator(&self) {
         let (_, producers) = self
             .kafka
             .leader()
@@ -222,7 +222,7 @@ impl<'a> Client<'a> {
     }
 
     /// The coordinator's transaction state, or its error code.
-    pub fn state(&self) -> String {
+    pub(super) fn state(&self) -> String {
         let description = self
             .kafka
             .coordinator()
@@ -234,12 +234,12 @@ impl<'a> Client<'a> {
         }
     }
 
-    pub fn wait_for_state(&self, state: &str) {
+    pub(super) fn wait_for_state(&self, state: &str) {
         wait_until(state, || self.state() == state);
         println!("  coordinator: {state}");
     }
 
-    pub fn fetch(&self) -> FetchResponse {
+    pub(super) fn fetch(&self) -> FetchResponse {
         let mut leader = self.kafka.leader();
         let response = leader
             .fetch(&self.partition, 0, IsolationLevel::ReadUncommitted)
@@ -249,7 +249,7 @@ impl<'a> Client<'a> {
     }
 
     /// The coordinator's state, the partition's log and its last stable offset.
-    pub fn outcome(&self) -> String {
+    pub(super) fn outcome(&self) -> String {
         let response = self.fetch();
         let log = response.batches.iter().map(|it| match it.control {
             Some(marker) if marker.committed => "COMMIT",

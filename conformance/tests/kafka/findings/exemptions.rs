@@ -15,7 +15,7 @@ use super::wait::{TIMEOUT, wait_until};
 type Check = fn(Client<'_>);
 
 /// Each runs under TV1 and TV2.
-pub const EXEMPTIONS: &[(&str, Check)] = &[
+pub(super) const EXEMPTIONS: &[(&str, Check)] = &[
     ("s7_timeout", timeout),
     ("s7_rotation", rotation),
     ("s7_deleted_topic", deleted_topic),

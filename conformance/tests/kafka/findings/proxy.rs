@@ -11,7 +11,7 @@ use super::wait::wait_until;
 
 /// The messages to delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Traffic {
+pub(super) enum Traffic {
     Markers,
     VerificationRequests,
     VerificationResponses,
@@ -36,19 +36,19 @@ impl Traffic {
 }
 
 #[derive(Clone, Default)]
-pub struct Proxy {
+pub(super) struct Proxy {
     gates: Arc<Mutex<Vec<Weak<Gate>>>>,
 }
 
 impl Proxy {
     /// Opens a loopback port that forwards to `node`.
-    pub fn listen(&self, node: SocketAddr) -> io::Result<SocketAddr> {
+    pub(super) fn listen(&self, node: SocketAddr) -> io::Result<SocketAddr> {
         let proxy = self.clone();
         relay::listen(move |client| drop(proxy.forward(&client, node)))
     }
 
     /// Delays `traffic` until the result is dropped.
-    pub fn delay(&self, traffic: Traffic) -> Delay {
+    pub(super) fn delay(&self, traffic: Traffic) -> Delay {
         println!("  proxy: delays {traffic:?}");
         let gate = Arc::new(Gate {
             traffic,
@@ -106,17 +106,17 @@ impl Gate {
 }
 
 /// Dropping this delivers the delayed messages.
-pub struct Delay(Arc<Gate>);
+pub(super) struct Delay(Arc<Gate>);
 
 impl Delay {
     /// Waits until a message is being delayed.
-    pub fn wait(&self) {
+    pub(super) fn wait(&self) {
         let what = format!("{:?} at the proxy", self.0.traffic);
         wait_until(&what, || !self.0.state().clients.is_empty());
     }
 
     /// Closes the sender's connection, and lets its retry overtake the delayed request.
-    pub fn force_retry(&self) {
+    pub(super) fn force_retry(&self) {
         self.wait();
         println!("  proxy: disconnects the sender of {:?}", self.0.traffic);
         let mut state = self.0.state();

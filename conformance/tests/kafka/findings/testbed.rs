@@ -23,7 +23,7 @@ use kafka_protocol::protocol::Request;
 use super::proxy::Proxy;
 use super::wait::{TIMEOUT, wait_until};
 
-pub const TRANSACTION_LOG: &str = "__transaction_state";
+pub(super) const TRANSACTION_LOG: &str = "__transaction_state";
 const FEATURE: &str = "transaction.version";
 
 const PROPERTIES: [(&str, &str); 8] = [
@@ -43,7 +43,7 @@ const PROPERTIES: [(&str, &str); 8] = [
     ("log.roll.hours", "2147483647"),
 ];
 
-pub struct Testbed {
+pub(super) struct Testbed {
     pub proxy: Proxy,
     server: Mutex<KafkaServer>,
     coordinator: AtomicI32,
@@ -51,7 +51,7 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    pub fn start() -> Result<Self, StartError> {
+    pub(super) fn start() -> Result<Self, StartError> {
         let config = KafkaConfig {
             properties: PROPERTIES
                 .map(|(key, value)| (key.into(), value.into()))
@@ -79,31 +79,31 @@ impl Testbed {
         Ok(kafka)
     }
 
-    pub fn server(&self) -> MutexGuard<'_, KafkaServer> {
+    pub(super) fn server(&self) -> MutexGuard<'_, KafkaServer> {
         self.server.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn address(&self, broker: i32) -> SocketAddr {
+    pub(super) fn address(&self, broker: i32) -> SocketAddr {
         self.server().address(broker as usize)
     }
 
-    pub fn connect(&self, broker: i32) -> Connection {
+    pub(super) fn connect(&self, broker: i32) -> Connection {
         Connection::open(self.address(broker), TIMEOUT).unwrap()
     }
 
-    pub fn coordinator(&self) -> Connection {
+    pub(super) fn coordinator(&self) -> Connection {
         self.connect(self.coordinator.load(Relaxed))
     }
 
-    pub fn leader(&self) -> Connection {
+    pub(super) fn leader(&self) -> Connection {
         self.connect(2)
     }
 
-    pub fn unique_name(&self) -> String {
+    pub(super) fn unique_name(&self) -> String {
         format!("test-{}", self.names.fetch_add(1, Relaxed))
     }
 
-    pub fn create_topic(&self, partition: &TopicPartition) {
+    pub(super) fn create_topic(&self, partition: &TopicPartition) {
         let topic = TopicSpec {
             replicas: vec![2],
             ..TopicSpec::one_partition(&partition.topic)
@@ -115,7 +115,7 @@ impl Testbed {
         self.wait_for_leader(partition);
     }
 
-    pub fn wait_for_leader(&self, partition: &TopicPartition) {
+    pub(super) fn wait_for_leader(&self, partition: &TopicPartition) {
         wait_until("the partition leader", || {
             let offset = self
                 .leader()
@@ -124,7 +124,7 @@ impl Testbed {
         });
     }
 
-    pub fn delete_topic(&self, partition: &TopicPartition) {
+    pub(super) fn delete_topic(&self, partition: &TopicPartition) {
         println!("  admin: deletes the topic");
         assert_eq!(
             self.connect(1).delete_topic(&partition.topic).unwrap(),
@@ -138,13 +138,13 @@ impl Testbed {
     }
 
     /// The partition's leader in the metadata of `broker`.
-    pub fn leader_of(&self, partition: &TopicPartition, broker: i32) -> Option<i32> {
+    pub(super) fn leader_of(&self, partition: &TopicPartition, broker: i32) -> Option<i32> {
         let (_, partitions) = self.connect(broker).leaders(&partition.topic).unwrap();
         partitions.first().map(|it| it.leader)
     }
 
     /// Makes `broker` the only replica of the transaction log, and waits until it has loaded the log.
-    pub fn move_coordinator(&self, broker: i32) {
+    pub(super) fn move_coordinator(&self, broker: i32) {
         self.reassign(TRANSACTION_LOG, &[broker]);
         if self.coordinator.swap(broker, Relaxed) != broker {
             println!("  admin: has moved the coordinator to broker {broker}");
@@ -153,13 +153,13 @@ impl Testbed {
     }
 
     /// Also waits until the other broker has resigned.
-    pub fn fail_over_to(&self, broker: i32) {
+    pub(super) fn fail_over_to(&self, broker: i32) {
         self.move_coordinator(broker);
         self.wait_for_lookup(3 - broker, "NOT_COORDINATOR");
     }
 
     /// Makes broker 2 the coordinator, with broker 1 in sync so that it can take over unaided.
-    pub fn prepare_takeover(&self) {
+    pub(super) fn prepare_takeover(&self) {
         self.fail_over_to(2);
         self.reassign(TRANSACTION_LOG, &[2, 1]);
         // Broker 2 has applied the reassignment once it has applied a later change.
@@ -200,7 +200,7 @@ impl Testbed {
         });
     }
 
-    pub fn set_transaction_version(&self, level: i16) {
+    pub(super) fn set_transaction_version(&self, level: i16) {
         const UPGRADE: i8 = 1;
         const SAFE_DOWNGRADE: i8 = 2;
         let update = FeatureUpdateKey::default()

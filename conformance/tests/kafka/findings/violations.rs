@@ -12,7 +12,7 @@ use super::proxy::Traffic::{
 };
 use super::wait::{TIMEOUT, wait_for, wait_until};
 
-pub struct Experiment {
+pub(super) struct Experiment {
     pub name: &'static str,
     pub transaction_version: i16,
     /// Injects the fault if the flag is set, and returns the outcome.
@@ -33,7 +33,7 @@ macro_rules! experiments {
     };
 }
 
-pub const EXPERIMENTS: &[Experiment] = experiments! {
+pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     stale_verification, TV 1: "CompleteAbort, log [ABORT], LSO 1" => "CompleteAbort, log [ABORT data], LSO 1";
     retried_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     late_bump, TV 1: "NONE" => "PRODUCER_FENCED";

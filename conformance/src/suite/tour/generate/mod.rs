@@ -20,10 +20,10 @@ const MAX_PREFIX: usize = 6;
 const MAX_NODES: usize = 3_000;
 
 /// How a cell is reached, the cell's own request last.
-pub type Paths = BTreeMap<String, Vec<Command>>;
+pub(super) type Paths = BTreeMap<String, Vec<Command>>;
 
 /// The shortest path to each cell under `rules`.
-pub fn generate(rules: &Rules) -> Paths {
+pub(super) fn generate(rules: &Rules) -> Paths {
     let mut ways = Paths::new();
     let mut seen = HashSet::new();
     let mut level = vec![Node::start(rules)];
@@ -64,7 +64,7 @@ fn keep(ways: &mut Paths, cell: &Cell, path: &[Command], probe: &[Command]) {
 }
 
 /// The cell that a path's last request reaches; `None` if the model rejects the path.
-pub fn met(rules: &Rules, way: &[Command]) -> Option<String> {
+pub(super) fn met(rules: &Rules, way: &[Command]) -> Option<String> {
     let mut node = Node::start(rules);
     let mut together = Vec::new();
     let mut cell = None;

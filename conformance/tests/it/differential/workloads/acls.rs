@@ -5,18 +5,18 @@ use serde_json::{Value, json};
 use super::fixture::{Action, Fixture};
 use crate::differential::session::{Session, Step};
 
-pub const ANY: i64 = 1;
-pub const ALL: i64 = 2;
-pub const TOPIC: i64 = 2;
-pub const GROUP: i64 = 3;
-pub const CLUSTER: i64 = 4;
-pub const TRANSACTIONAL_ID: i64 = 5;
-pub const LITERAL: i64 = 3;
-pub const PREFIXED: i64 = 4;
-pub const DENY: i64 = 2;
-pub const ALLOW: i64 = 3;
+pub(super) const ANY: i64 = 1;
+pub(super) const ALL: i64 = 2;
+pub(super) const TOPIC: i64 = 2;
+pub(super) const GROUP: i64 = 3;
+pub(super) const CLUSTER: i64 = 4;
+pub(super) const TRANSACTIONAL_ID: i64 = 5;
+pub(super) const LITERAL: i64 = 3;
+pub(super) const PREFIXED: i64 = 4;
+pub(super) const DENY: i64 = 2;
+pub(super) const ALLOW: i64 = 3;
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (4, |s, _| {
         let body = json!({"Creations": [random_acl(s), random_acl(s)]});
         s.fuzz("CreateAcls", body).map(drop)
@@ -54,7 +54,7 @@ const HOSTS: [&str; 9] = [
 ];
 
 /// An ACL for the unprivileged user, on the cluster or on every name with this prefix.
-pub fn acl(permission: i64, operation: i64, resource: i64, prefix: &str) -> Value {
+pub(super) fn acl(permission: i64, operation: i64, resource: i64, prefix: &str) -> Value {
     let (name, pattern) = if resource == CLUSTER {
         ("kafka-cluster", LITERAL)
     } else {
@@ -66,7 +66,7 @@ pub fn acl(permission: i64, operation: i64, resource: i64, prefix: &str) -> Valu
     })
 }
 
-pub fn filter(principal: Option<&str>) -> Value {
+pub(super) fn filter(principal: Option<&str>) -> Value {
     json!({
         "ResourceTypeFilter": ANY, "ResourceNameFilter": null, "PatternTypeFilter": ANY, "PrincipalFilter": principal, "HostFilter": null,
         "Operation": ANY, "PermissionType": ANY,
@@ -74,7 +74,7 @@ pub fn filter(principal: Option<&str>) -> Value {
 }
 
 /// Kafka's ACLs outlive a sequence.
-pub fn clear(s: &mut Session) {
+pub(super) fn clear(s: &mut Session) {
     s.reset_kafka("DeleteAcls", json!({"Filters": [filter(None)]}));
 }
 

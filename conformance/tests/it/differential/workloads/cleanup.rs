@@ -8,7 +8,7 @@ use crate::differential::client::request;
 use crate::differential::session::{Session, Step};
 use crate::differential::value::{find, int};
 
-pub fn compaction(s: &mut Session) -> Step {
+pub(super) fn compaction(s: &mut Session) -> Step {
     let mut f = Fixture::new(s)?;
     let it = f.partitions[0].clone();
     fill(s, &mut f)?;
@@ -37,7 +37,7 @@ pub fn compaction(s: &mut Session) -> Step {
     read_back(s, &mut f, active_segment)
 }
 
-pub fn retention(s: &mut Session, seed: u64) -> Step {
+pub(super) fn retention(s: &mut Session, seed: u64) -> Step {
     let mut f = Fixture::new(s)?;
     let it = f.partitions[0].clone();
     fill(s, &mut f)?;
@@ -94,7 +94,7 @@ fn roll(s: &mut Session, it: &Partition) -> Step<i64> {
     )
 }
 
-pub fn append(
+pub(super) fn append(
     s: &mut Session,
     to: &Partition,
     producer: &mut Producer,

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::fixture::{Action, Fixture};
 use crate::differential::session::{Session, Step};
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (1, |s, _| {
         s.fuzz(
             "ApiVersions",

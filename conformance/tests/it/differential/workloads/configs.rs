@@ -42,7 +42,7 @@ const GROUP_CONFIGS: Configs = &[
     ("unknown", &["1"]),
 ];
 
-pub fn run(s: &mut Session) -> Step {
+pub(super) fn run(s: &mut Session) -> Step {
     let f = Fixture::new(s)?;
     let result = (0..150).try_for_each(|_| alter(s, &f));
     let deletions: Value = BROKER_SETTINGS

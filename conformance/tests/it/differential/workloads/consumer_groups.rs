@@ -7,7 +7,7 @@ use super::{offsets, transactions};
 use crate::differential::session::{Session, Step};
 use crate::differential::value::{int, items};
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (4, join),
     (10, heartbeat),
     (1, offsets::consumer_group_describe),

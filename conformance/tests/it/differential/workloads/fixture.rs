@@ -11,17 +11,17 @@ use crate::differential::session::{Session, Step, now_ms};
 use crate::differential::value::{int, items};
 
 /// A relative frequency, and a function that sends one request or a few related ones.
-pub type Action = (usize, fn(&mut Session, &mut Fixture) -> Step);
+pub(super) type Action = (usize, fn(&mut Session, &mut Fixture) -> Step);
 
 /// Longer than any sequence.
-pub const LONG_MS: i64 = 600_000;
+pub(super) const LONG_MS: i64 = 600_000;
 /// The earliest record timestamp: an hour ago, which is distinct from the brokers' clocks and lets no producer expire.
-pub static EPOCH_MS: LazyLock<i64> = LazyLock::new(|| now_ms() - 3_600_000);
+pub(super) static EPOCH_MS: LazyLock<i64> = LazyLock::new(|| now_ms() - 3_600_000);
 
-pub const CENTURY_MS: i64 = 36_500 * 86_400_000;
+pub(super) const CENTURY_MS: i64 = 36_500 * 86_400_000;
 
 #[derive(Clone)]
-pub struct Partition {
+pub(super) struct Partition {
     pub topic: String,
     pub topic_id: Value,
     pub index: i64,
@@ -29,7 +29,7 @@ pub struct Partition {
 }
 
 #[derive(Clone, Default)]
-pub struct Producer {
+pub(super) struct Producer {
     pub transactional_id: Option<String>,
     pub id: i64,
     pub epoch: i64,
@@ -38,7 +38,7 @@ pub struct Producer {
 }
 
 impl Producer {
-    pub fn anonymous() -> Self {
+    pub(super) fn anonymous() -> Self {
         Self {
             id: -1,
             epoch: -1,
@@ -46,7 +46,7 @@ impl Producer {
         }
     }
 
-    pub fn init(s: &mut Session, transactional_id: Option<String>) -> Step<Self> {
+    pub(super) fn init(s: &mut Session, transactional_id: Option<String>) -> Step<Self> {
         let body = json!({"TransactionalId": transactional_id, "TransactionTimeoutMs": LONG_MS});
         let mut producer = Self {
             transactional_id,
@@ -57,7 +57,7 @@ impl Producer {
     }
 
     /// Takes the producer ID and epoch of a response that has them.
-    pub fn adopt(&mut self, response: &Value) {
+    pub(super) fn adopt(&mut self, response: &Value) {
         if response["ErrorCode"] == 0 && int(&response["ProducerId"]) >= 0 {
             (self.id, self.epoch) = (
                 int(&response["ProducerId"]),
@@ -68,7 +68,7 @@ impl Producer {
     }
 
     /// A valid batch of one to three records, in any codec.
-    pub fn batch(&self, s: &mut Session, to: &Partition, timestamp: i64) -> Value {
+    pub(super) fn batch(&self, s: &mut Session, to: &Partition, timestamp: i64) -> Value {
         let count = s.rng.i64(1..=3);
         let entries: Vec<_> = (0..count).map(|index| json!({
             "OffsetDelta": index, "TimestampDelta": index % 2 * 5,
@@ -91,14 +91,14 @@ impl Producer {
         })
     }
 
-    pub fn produce_request(&self, to: &Partition, batch: &Value) -> Value {
+    pub(super) fn produce_request(&self, to: &Partition, batch: &Value) -> Value {
         json!({
             "TransactionalId": self.transactional_id, "Acks": -1, "TimeoutMs": LONG_MS,
             "TopicData": [{"Name": to.topic, "TopicId": to.topic_id, "PartitionData": [{"Index": to.index, "Records": [batch]}]}],
         })
     }
 
-    pub fn acknowledge(&mut self, to: &Partition, batch: &Value, response: &Value) {
+    pub(super) fn acknowledge(&mut self, to: &Partition, batch: &Value, response: &Value) {
         if response["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0 {
             *self
                 .sequences
@@ -109,7 +109,7 @@ impl Producer {
 }
 
 #[derive(Clone, Default)]
-pub struct Member {
+pub(super) struct Member {
     pub id: String,
     pub instance_id: Option<String>,
     /// The generation in a classic group.
@@ -117,7 +117,7 @@ pub struct Member {
     pub assignment: Value,
 }
 
-pub struct Fixture {
+pub(super) struct Fixture {
     pub partitions: Vec<Partition>,
     pub idempotent: Producer,
     pub transactional: [Producer; 2],
@@ -126,7 +126,7 @@ pub struct Fixture {
 }
 
 impl Fixture {
-    pub fn new(s: &mut Session) -> Step<Self> {
+    pub(super) fn new(s: &mut Session) -> Step<Self> {
         let (name, value) = s.pick(&[
             ("message.timestamp.type", "LogAppendTime"),
             ("max.message.bytes", "100"),
@@ -160,7 +160,7 @@ impl Fixture {
     }
 
     /// Reads topic IDs and leader epochs.
-    pub fn refresh(&mut self, s: &mut Session) -> Step {
+    pub(super) fn refresh(&mut self, s: &mut Session) -> Step {
         let body = json!({"Topics": [{"Name": s.name("a")}, {"Name": s.name("b")}], "AllowAutoTopicCreation": false});
         for topic in items(&s.send_version("Metadata", 12, body)?["Topics"]) {
             for partition in self
@@ -176,7 +176,7 @@ impl Fixture {
     }
 
     /// A member of the group, or a consumer that assigns partitions manually.
-    pub fn member(&self, s: &mut Session) -> Member {
+    pub(super) fn member(&self, s: &mut Session) -> Member {
         let standalone = Member {
             epoch: -1,
             ..Member::default()

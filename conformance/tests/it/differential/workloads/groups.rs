@@ -10,7 +10,7 @@ use crate::differential::value::{find, int};
 
 const MEMBER_ID_REQUIRED: i64 = 79;
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (4, join_group),
     (4, sync_group),
     (3, heartbeat),

@@ -7,7 +7,7 @@ use crate::differential::allowed::INVALID_BATCH;
 use crate::differential::session::{Session, Step};
 use crate::differential::value::{find, int};
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (6, |s, f| {
         produce(s, &f.partitions, &mut Producer::anonymous())
     }),
@@ -20,7 +20,7 @@ pub const ACTIONS: &[Action] = &[
     (1, delete_records),
 ];
 
-pub fn produce(s: &mut Session, partitions: &[Partition], producer: &mut Producer) -> Step {
+pub(super) fn produce(s: &mut Session, partitions: &[Partition], producer: &mut Producer) -> Step {
     let to = s.pick(partitions);
     let timestamp = *EPOCH_MS + s.rng.i64(0..100);
     let batch = producer.batch(s, &to, timestamp);
@@ -53,14 +53,14 @@ fn realign(s: &mut Session, to: &Partition, producer: &Producer, response: &Valu
     Ok(())
 }
 
-pub fn fetch_topic(from: &Partition, offset: i64, max_bytes: i64) -> Value {
+pub(super) fn fetch_topic(from: &Partition, offset: i64, max_bytes: i64) -> Value {
     json!({"Topic": from.topic, "TopicId": from.topic_id, "Partitions": [{
         "Partition": from.index, "CurrentLeaderEpoch": from.leader_epoch, "FetchOffset": offset,
         "LastFetchedEpoch": -1, "PartitionMaxBytes": max_bytes,
     }]})
 }
 
-pub fn fetch(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn fetch(s: &mut Session, f: &mut Fixture) -> Step {
     let from = &f.partitions[s.rng.usize(..f.partitions.len())..];
     let topics: Value = from
         .iter()
@@ -106,7 +106,7 @@ fn fetch_session(s: &mut Session, f: &mut Fixture) -> Step {
     })
 }
 
-pub fn list_offsets(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn list_offsets(s: &mut Session, f: &mut Fixture) -> Step {
     let it = s.pick(&f.partitions);
     let timestamp = if s.rng.bool() {
         s.rng.i64(-6..0)
@@ -128,7 +128,7 @@ fn offset_for_leader_epoch(s: &mut Session, f: &mut Fixture) -> Step {
     s.fuzz("OffsetForLeaderEpoch", body).map(drop)
 }
 
-pub fn describe_producers(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn describe_producers(s: &mut Session, f: &mut Fixture) -> Step {
     let it = s.pick(&f.partitions);
     s.fuzz(
         "DescribeProducers",

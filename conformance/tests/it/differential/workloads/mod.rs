@@ -20,7 +20,7 @@ use serde_json::json;
 
 use crate::differential::session::{Session, Step};
 
-pub struct Workload {
+pub(super) struct Workload {
     pub name: &'static str,
     /// How many seeds the short run uses.
     pub sequences: u64,
@@ -51,7 +51,7 @@ const fn workload(
     }
 }
 
-pub const WORKLOADS: &[Workload] = &[
+pub(super) const WORKLOADS: &[Workload] = &[
     workload("versions", 15, versions),
     workload("cluster", 1, |s, _| random(s, 150, &[cluster::ACTIONS])),
     workload("topics", 3, |s, _| random(s, 40, &[topics::ACTIONS])),
@@ -85,7 +85,7 @@ pub const WORKLOADS: &[Workload] = &[
 ];
 
 /// For brokers with an authorizer.
-pub const SECURED: &[Workload] = &[
+pub(super) const SECURED: &[Workload] = &[
     workload("permissions", permissions::ROWS, permissions::run),
     workload("voters", 1, quorum::permissions).on_a_member(),
     workload("acls", 6, |s, _| {

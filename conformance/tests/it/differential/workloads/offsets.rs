@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::fixture::{Action, Fixture, LONG_MS};
 use crate::differential::session::{Session, Step};
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (4, offset_commit),
     (4, offset_fetch),
     (2, describe_groups),
@@ -19,7 +19,7 @@ pub const ACTIONS: &[Action] = &[
 ];
 
 /// The fields that OffsetCommit and TxnOffsetCommit share.
-pub fn commit_request(s: &mut Session, f: &Fixture) -> Value {
+pub(super) fn commit_request(s: &mut Session, f: &Fixture) -> Value {
     let (member, it) = (f.member(s), s.pick(&f.partitions));
     // Kafka would keep a new group whose first commit it rejects.
     let lengths = if f.members.is_empty() {
@@ -36,13 +36,13 @@ pub fn commit_request(s: &mut Session, f: &Fixture) -> Value {
     })
 }
 
-pub fn offset_commit(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn offset_commit(s: &mut Session, f: &mut Fixture) -> Step {
     let mut body = commit_request(s, f);
     body["RetentionTimeMs"] = s.pick(&[-1, LONG_MS]).into();
     s.fuzz("OffsetCommit", body).map(drop)
 }
 
-pub fn offset_fetch(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn offset_fetch(s: &mut Session, f: &mut Fixture) -> Step {
     let member = f.member(s);
     let topics = s.pick(&[
         Value::Null,
@@ -56,12 +56,12 @@ pub fn offset_fetch(s: &mut Session, f: &mut Fixture) -> Step {
     s.fuzz("OffsetFetch", body).map(drop)
 }
 
-pub fn describe_groups(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn describe_groups(s: &mut Session, f: &mut Fixture) -> Step {
     let body = json!({"Groups": [f.group], "IncludeAuthorizedOperations": s.rng.bool()});
     s.fuzz("DescribeGroups", body).map(drop)
 }
 
-pub fn consumer_group_describe(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn consumer_group_describe(s: &mut Session, f: &mut Fixture) -> Step {
     let body = json!({"GroupIds": [f.group], "IncludeAuthorizedOperations": s.rng.bool()});
     s.fuzz("ConsumerGroupDescribe", body).map(drop)
 }

@@ -16,7 +16,7 @@ const OPERATIONS: [(i64, &[i64]); 4] = [
 ];
 /// The rows that use every version of each API. The others use the oldest and the newest.
 const FULL_ROWS: u64 = 2;
-pub const ROWS: u64 = FULL_ROWS + 2 * 28;
+pub(super) const ROWS: u64 = FULL_ROWS + 2 * 28;
 
 type Requests = Vec<(&'static str, Value)>;
 
@@ -55,7 +55,7 @@ fn row(s: &mut Session, number: u64) -> Vec<Value> {
         .unwrap_or_else(|| each(ALLOW).filter(|_| s.rng.u8(..3) == 0).collect())
 }
 
-pub fn run(s: &mut Session, number: u64) -> Step {
+pub(super) fn run(s: &mut Session, number: u64) -> Step {
     acls::clear(s);
     let f = Fixture::new(s)?;
     let requests = [

@@ -11,7 +11,7 @@ use crate::differential::value::find;
 /// The operations on the cluster, from Create (5) to IdempotentWrite (12).
 const OPERATIONS: [i64; 9] = [ALL, 5, 6, 7, 8, 9, 10, 11, 12];
 
-pub fn run(s: &mut Session, _: u64) -> Step {
+pub(super) fn run(s: &mut Session, _: u64) -> Step {
     let quorum = Quorum::describe(s)?;
     s.boundary_percent = 50;
     for _ in 0..25 {
@@ -23,7 +23,7 @@ pub fn run(s: &mut Session, _: u64) -> Step {
 }
 
 /// Every request without a permission, and with each permission on the cluster as the only one.
-pub fn permissions(s: &mut Session, _: u64) -> Step {
+pub(super) fn permissions(s: &mut Session, _: u64) -> Step {
     let quorum = Quorum::describe(s)?;
     let requests = quorum.requests(s);
     for operation in [None].into_iter().chain(OPERATIONS.map(Some)) {

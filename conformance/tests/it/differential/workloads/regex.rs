@@ -22,7 +22,7 @@ const UNUSUAL: [&str; 18] = [
     "[a&&b]",
 ];
 
-pub fn run(s: &mut Session, _: u64) -> Step {
+pub(super) fn run(s: &mut Session, _: u64) -> Step {
     let topics =
         TOPICS.map(|it| json!({"Name": s.name(it), "NumPartitions": 1, "ReplicationFactor": 1}));
     s.send_version("CreateTopics", 7, json!({"Topics": topics}))?;

@@ -8,7 +8,7 @@ use crate::differential::session::{Session, Step};
 
 const TOPIC: i64 = 2;
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (4, create_topics),
     (2, create_partitions),
     (2, alter_configs),

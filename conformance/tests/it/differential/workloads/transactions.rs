@@ -6,7 +6,7 @@ use super::fixture::{Action, Fixture, LONG_MS, Producer};
 use super::{log, offsets};
 use crate::differential::session::{Session, Step};
 
-pub const ACTIONS: &[Action] = &[
+pub(super) const ACTIONS: &[Action] = &[
     (2, init_producer_id),
     (5, add_partitions_to_txn),
     (8, |s, f| {
@@ -69,7 +69,7 @@ fn add_offsets_to_txn(s: &mut Session, f: &mut Fixture) -> Step {
     s.fuzz("AddOffsetsToTxn", body).map(drop)
 }
 
-pub fn txn_offset_commit(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn txn_offset_commit(s: &mut Session, f: &mut Fixture) -> Step {
     let it = s.pick(&f.transactional);
     let mut body = offsets::commit_request(s, f);
     body["TransactionalId"] = json!(it.transactional_id);
@@ -78,7 +78,7 @@ pub fn txn_offset_commit(s: &mut Session, f: &mut Fixture) -> Step {
     s.fuzz("TxnOffsetCommit", body).map(drop)
 }
 
-pub fn end_txn(s: &mut Session, f: &mut Fixture) -> Step {
+pub(super) fn end_txn(s: &mut Session, f: &mut Fixture) -> Step {
     let it = &mut f.transactional[s.rng.usize(..2)];
     let body = json!({"TransactionalId": it.transactional_id, "ProducerId": it.id, "ProducerEpoch": it.epoch, "Committed": s.rng.bool()});
     it.adopt(&s.fuzz("EndTxn", body)?);
