@@ -81,13 +81,13 @@ fn all_configuration_errors_are_reported_together() {
     let file = file.to_string_lossy();
     let output = serve(&["--config", &file, "--set", "fsync=often"]);
     assert_eq!(output.status.code(), Some(2));
-    let told = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     let expected = format!(
         "error: {file}, line 2: no setting `num.partitons`; did you mean `num.partitions`?\n\
          {file}, line 3: `listeners` cannot be `SSL://a`: a has no port\n\
          --set: `fsync` cannot be `often`: expected group or never\n"
     );
-    assert_eq!(told, expected);
+    assert_eq!(stderr, expected);
 }
 
 #[test]

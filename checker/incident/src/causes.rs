@@ -4,8 +4,8 @@ use fencepost_model::args::Limits;
 use fencepost_model::exit::Failure;
 use fencepost_model::reachability::{Found, Report, search};
 use fencepost_model::select::Run;
-use fencepost_spec::ask::Condition;
 use fencepost_spec::fault::Fault;
+use fencepost_spec::query::Condition;
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec::world::Action;
 

@@ -8,8 +8,8 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::reachability::Report;
-use fencepost_spec::ask::Condition;
 use fencepost_spec::fault::Fault;
+use fencepost_spec::query::Condition;
 use serde::Serialize;
 use std::fmt::Write;
 

@@ -37,7 +37,7 @@ impl Recording {
     ///
     /// # Errors
     /// If a line is not an event, or the file is not a recording.
-    pub fn next(&mut self) -> Result<Option<Event>, Failure> {
+    pub fn next_event(&mut self) -> Result<Option<Event>, Failure> {
         let mut bytes = Vec::new();
         loop {
             bytes.clear();

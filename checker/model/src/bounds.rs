@@ -131,10 +131,10 @@ impl Bounds {
         };
         let failures = [("power-cut", scenario.power_cuts), ("kill", scenario.kills)];
         let failures = failures.into_iter().filter(|(_, count)| *count > 0);
-        let told: Vec<_> = failures.clone().map(|(f, n)| format!("{f} {n}")).collect();
+        let rendered: Vec<_> = failures.clone().map(|(f, n)| format!("{f} {n}")).collect();
         let last = format!(
             "one node with fsync={fsync}, {steps}; failures: {}; blocks of {}",
-            told.join(", "),
+            rendered.join(", "),
             count(scenario.producer_ids, "producer id")
         );
         let mut bounds = Self::with(&scenario.actors, &last);
@@ -175,17 +175,17 @@ impl Bounds {
             ("refused-partition", scenario.refusals),
         ];
         let faults: BTreeMap<_, _> = faults.into_iter().filter(|(_, n)| *n > 0).collect();
-        let told: Vec<_> = faults
+        let rendered: Vec<_> = faults
             .iter()
             .map(|(fault, n)| format!("{fault} {n}"))
             .collect();
-        let told = if told.is_empty() {
+        let rendered = if rendered.is_empty() {
             "none".to_owned()
         } else {
-            told.join(", ")
+            rendered.join(", ")
         };
         Self {
-            text: format!("{member}; faults: {told}; a transaction ends in one step"),
+            text: format!("{member}; faults: {rendered}; a transaction ends in one step"),
             producers: vec![member],
             transactional_ids: 1,
             brokers: 1,

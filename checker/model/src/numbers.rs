@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn counts_and_durations_are_formatted_compactly() {
         let counts = [0, 999, 1_000, 45_006, 999_999, 1_000_000, 8_460_000];
-        let told = [
+        let rendered = [
             "0",
             "999",
             "1,000",
@@ -78,7 +78,7 @@ mod tests {
             "1.0 million",
             "8.5 million",
         ];
-        assert_eq!(counts.map(count), told);
+        assert_eq!(counts.map(count), rendered);
         let times = [0.04, 9.96, 20.2, 303.4].map(seconds);
         assert_eq!(times, ["0.0 s", "10 s", "20 s", "5 min 3 s"]);
     }

@@ -35,16 +35,16 @@ pub fn in_order<T: Send, E: Send>(
         }
         drop(sender);
         let mut early = BTreeMap::new();
-        let mut told = Vec::with_capacity(count);
+        let mut rendered = Vec::with_capacity(count);
         for (at, result) in results {
             early.insert(at, result);
-            while let Some(result) = early.remove(&told.len()) {
+            while let Some(result) = early.remove(&rendered.len()) {
                 let result = result?;
                 report(&result)?;
-                told.push(result);
+                rendered.push(result);
             }
         }
-        Ok(told)
+        Ok(rendered)
     })
 }
 
@@ -73,13 +73,13 @@ mod tests {
             }
             Ok(at)
         };
-        let told = RefCell::new(Vec::new());
+        let rendered = RefCell::new(Vec::new());
         let Ok::<_, Infallible>(given) = in_order(2, 10, work, |at| {
-            told.borrow_mut().push(*at);
+            rendered.borrow_mut().push(*at);
             Ok(())
         });
         assert_eq!(given, (0..10).collect::<Vec<_>>());
-        assert_eq!(told.into_inner(), given);
+        assert_eq!(rendered.into_inner(), given);
     }
 
     #[test]
@@ -93,13 +93,13 @@ mod tests {
             }
         };
         for at_once in [1, 4] {
-            let told = RefCell::new(Vec::new());
+            let rendered = RefCell::new(Vec::new());
             let ended = in_order(at_once, 1_000_000, work, |at| {
-                told.borrow_mut().push(*at);
+                rendered.borrow_mut().push(*at);
                 Ok(())
             });
             assert_eq!(ended, Err(3));
-            assert_eq!(told.into_inner(), [0, 1, 2]);
+            assert_eq!(rendered.into_inner(), [0, 1, 2]);
         }
         assert!(begun.load(Ordering::Relaxed) < 2_000_000);
         assert_eq!(in_order(1, 2, Ok, |_| Err("refused")), Err("refused"));

@@ -17,7 +17,7 @@ const ELSEWHERE: Duration = Duration::from_secs(30);
 static BOARD: Mutex<Board> = Mutex::new(Board {
     done: 0,
     of: 0,
-    told: None,
+    last_report: None,
     shown: false,
 });
 
@@ -25,7 +25,7 @@ struct Board {
     /// The numbers of completed and total jobs. They are not shown if there is only one job.
     done: usize,
     of: usize,
-    told: Option<Instant>,
+    last_report: Option<Instant>,
     /// Whether the terminal shows a progress line that must be overwritten.
     shown: bool,
 }
@@ -98,10 +98,10 @@ impl Pace {
     pub fn report(self, what: impl FnOnce() -> String) {
         let mut board = board();
         // The first line is also delayed, so most searches finish without printing one.
-        if board.told.get_or_insert_with(Instant::now).elapsed() < self.every {
+        if board.last_report.get_or_insert_with(Instant::now).elapsed() < self.every {
             return;
         }
-        board.told = Some(Instant::now());
+        board.last_report = Some(Instant::now());
         let place = match board.of {
             0 | 1 => String::new(),
             of => format!("{} of {of} done, ", board.done),

@@ -11,21 +11,21 @@ use fencepost_runs::instrumented::{self, Instrumented};
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::found::{self, Found};
-use fencepost_spec::scenario::pairs::{self, Strike};
+use fencepost_spec::scenario::pairs::{self, FaultCombination};
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::world::World;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
-type Run = (&'static Entry, Strike, RuleSet);
+type Run = (&'static Entry, FaultCombination, RuleSet);
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut words = std::env::args().skip(1);
     let file = words.next().ok_or("expected the path of found.txt")?;
     let words: Vec<_> = words.collect();
     let most = words.iter().find_map(|word| word.parse().ok());
-    let wanted = |pair: Strike| {
+    let wanted = |pair: FaultCombination| {
         let name = pair.to_string();
         let has = |word: &String| format!(".{name}.").contains(&format!(".{word}."));
         words

@@ -70,7 +70,7 @@ impl Observer<Instrumented> for InteractionObserver {
 }
 
 impl Instrumented {
-    /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `told` is set.
+    /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `with_path` is set.
     ///
     /// # Errors
     /// Never returns [`TooManyProperties`]: there is only one property.

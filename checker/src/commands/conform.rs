@@ -13,7 +13,7 @@ use fencepost_model::select;
 use fencepost_model::traces;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::offsets::catalogue as offsets;
-use fencepost_spec::scenario::pairs::{self, Cast, Strike};
+use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
 use serde::Serialize;
 use std::fmt::Write;
@@ -73,14 +73,14 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         let message = "--level, --parallel, --known-failures and --report require --bootstrap HOST:PORT, --serve or --kafka";
         return Err(Failure::Usage(message.to_owned()));
     }
-    let told = Mutex::new(Ok(()));
+    let rendered = Mutex::new(Ok(()));
     let print = |run: &Run| {
         let said = if json { Ok(()) } else { print_text(&text(run)) };
         let saved = save(args.traces.as_deref(), run);
-        if let Ok(mut told) = told.lock()
-            && told.is_ok()
+        if let Ok(mut rendered) = rendered.lock()
+            && rendered.is_ok()
         {
-            *told = said.and(saved);
+            *rendered = said.and(saved);
         }
     };
     let (mut of_protocol, mut of_offsets) = (selected(args)?, selected_offsets(args)?);
@@ -98,7 +98,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
             .inspect(print),
     );
     let report = Report::of(runs);
-    told.into_inner().unwrap_or(Ok(()))?;
+    rendered.into_inner().unwrap_or(Ok(()))?;
     let journal = conform_journal::run(args, json)?;
     let replayed = journal.iter().all(|it| it.divergence.is_none());
     let claim = match (replayed, report.runs.is_empty() && !journal.is_empty()) {
@@ -280,8 +280,8 @@ fn names_cases(name: &str) -> bool {
 }
 
 /// Whether a fault pair is compared exhaustively. The others are sampled: most have too many states.
-fn of_one_producer(strike: Strike) -> bool {
-    let alone = matches!(strike.cast, Cast::Alone | Cast::Gone);
+fn of_one_producer(strike: FaultCombination) -> bool {
+    let alone = matches!(strike.cast, ClientSet::Alone | ClientSet::Gone);
     let left_out = [Fault::Stranger, Fault::TopicDeletion];
     alone && !left_out.iter().any(|fault| strike.faults.contains(*fault))
 }

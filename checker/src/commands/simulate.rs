@@ -129,7 +129,7 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
     let (mut counts, mut model) = (Counts::default(), ValidationStats::default());
     let mut replication = ReplicationCounts::default();
     let mut violations = Vec::new();
-    let mut told = BTreeSet::new();
+    let mut rendered = BTreeSet::new();
     for mut it in ran {
         counts += it.counts;
         model += it.judged;
@@ -139,7 +139,7 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
             property, evidence, ..
         } in it.violations
         {
-            let steps = if told.insert(property) {
+            let steps = if rendered.insert(property) {
                 explain(it.seed, nodes, property)
             } else {
                 vec![evidence]

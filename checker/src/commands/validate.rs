@@ -41,7 +41,7 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
     let mut validator = Validator::new(Rules::kafka(version)).with_expiry(args.allow_expiry);
     let begun = Instant::now();
     let mut refused = None;
-    while let Some(event) = recording.next()? {
+    while let Some(event) = recording.next_event()? {
         if let Err(refusal) = validator.event(&event) {
             refused = Some(refusal);
             break;

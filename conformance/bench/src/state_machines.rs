@@ -62,7 +62,7 @@ impl Fixture {
         let mut coordinator = Coordinator::new(config, TransactionVersion::V2);
         for partition in 0..config.transaction_log_partitions {
             let coordinator_epoch = CoordinatorEpoch::new(1);
-            for told in [
+            for rendered in [
                 Leadership::Elected {
                     partition,
                     coordinator_epoch,
@@ -72,7 +72,7 @@ impl Fixture {
                     coordinator_epoch,
                 },
             ] {
-                coordinator.step(Input::Leadership(told), NOW);
+                coordinator.step(Input::Leadership(rendered), NOW);
             }
         }
         let nobody = Claim {

@@ -7,7 +7,7 @@ use fencepost_model::model::Target;
 use fencepost_model::program;
 use fencepost_model::select::Run;
 use fencepost_spec::fault::Fault;
-use fencepost_spec::scenario::pairs::{APART, Cast, Faults, News, Square, reasons};
+use fencepost_spec::scenario::pairs::{APART, ClientSet, Faults, News, Square, reasons};
 use fencepost_spec::scenario::{RuleSet, find};
 use maud::{Markup, html};
 
@@ -72,7 +72,7 @@ fn square(squares: &[Square], faults: Faults) -> Markup {
 }
 
 /// The run of a cast under rules.
-fn model(faults: Faults, (cast, rules): (Cast, RuleSet)) -> Option<Target> {
+fn model(faults: Faults, (cast, rules): (ClientSet, RuleSet)) -> Option<Target> {
     let entry = find(&format!("{}.{faults}", cast.name()))?;
     let run: Run = (entry, rules);
     Some(run.into())

@@ -59,7 +59,7 @@ pub(super) fn read(
 ) -> Result<Option<u64>, Failure> {
     let mut recording = Recording::open(path)?;
     let mut run = Run::default();
-    while let Some(event) = recording.next()? {
+    while let Some(event) = recording.next_event()? {
         match event {
             Event::Asked { exchange, request } => {
                 if let Asked::InitProducerId {
@@ -317,12 +317,12 @@ fn fatal_error(number: i16) -> Option<ErrorCode> {
     let known = ErrorCode::ALL
         .iter()
         .find(|error| error.number() == number)?;
-    let told = [
+    let rendered = [
         ErrorCode::OutOfOrderSequenceNumber,
         ErrorCode::InvalidProducerEpoch,
         ErrorCode::InvalidTxnState,
         ErrorCode::InvalidProducerIdMapping,
         ErrorCode::ProducerFenced,
     ];
-    told.contains(known).then_some(*known)
+    rendered.contains(known).then_some(*known)
 }

@@ -8,7 +8,7 @@ use stateright::Model;
 
 /// A graph given as lists of edges. `None` is an action that is listed but not enabled.
 #[derive(Clone, Debug)]
-pub struct Graph {
+pub(crate) struct Graph {
     pub initial: Vec<u8>,
     pub edges: Vec<Vec<Option<u8>>>,
     /// States that violate property 0, and property 1 when they have no successor.
@@ -39,7 +39,7 @@ impl Model for Graph {
 
 /// The expected result of a search, computed naively.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Expected {
+pub(crate) struct Expected {
     pub distinct: u64,
     pub generated: u64,
     pub depth: u32,
@@ -50,15 +50,15 @@ pub struct Expected {
 }
 
 impl Graph {
-    pub fn successors(&self, state: u8) -> impl Iterator<Item = u8> + '_ {
+    pub(crate) fn successors(&self, state: u8) -> impl Iterator<Item = u8> + '_ {
         self.edges[usize::from(state)].iter().flatten().copied()
     }
 
-    pub fn is_terminal(&self, state: u8) -> bool {
+    pub(crate) fn is_terminal(&self, state: u8) -> bool {
         self.successors(state).next().is_none()
     }
 
-    pub fn distances(&self) -> BTreeMap<u8, usize> {
+    pub(crate) fn distances(&self) -> BTreeMap<u8, usize> {
         let mut distance = BTreeMap::new();
         let mut queue: VecDeque<_> = self.initial.iter().map(|state| (*state, 0)).collect();
         while let Some((state, steps)) = queue.pop_front() {
@@ -71,7 +71,7 @@ impl Graph {
         distance
     }
 
-    pub fn expected(&self) -> Expected {
+    pub(crate) fn expected(&self) -> Expected {
         let distance = self.distances();
         let generated = || {
             let initial = self.initial.iter().copied();
@@ -105,7 +105,7 @@ impl Graph {
 
 /// Graphs of 1 to 12 states with up to 5 listed actions each: self-loops, cycles, unreachable parts, several initial
 /// states, disabled actions.
-pub fn graphs() -> impl Strategy<Value = Graph> {
+pub(crate) fn graphs() -> impl Strategy<Value = Graph> {
     (1u8..=12).prop_flat_map(|states| {
         let edge = prop::option::weighted(0.8, 0..states);
         (
@@ -124,7 +124,7 @@ pub fn graphs() -> impl Strategy<Value = Graph> {
 }
 
 /// No state is bad, no terminal state is bad; and a bad state as a witness.
-pub fn graph_checks() -> Checks<Graph> {
+pub(crate) fn graph_checks() -> Checks<Graph> {
     let bad = |graph: &Graph, state: &u8| u64::from(graph.bad.contains(state));
     Checks::new(["never bad", "no bad end"], bad, move |graph, state| {
         bad(graph, state) << 1

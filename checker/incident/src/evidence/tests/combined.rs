@@ -26,12 +26,15 @@ fn only_the_open_transaction_of_a_completed_id_is_reported_as_hanging() {
             condition_of(&text),
             "p0 has an open transaction forever and L1 broken"
         );
-        let told = format_evidence(&text);
+        let rendered = format_evidence(&text);
         let first = "the described partition is held open by producer 7 (nightly, epoch 3) from offset 41, last written \
                      2026-12-23 13:36:24 UTC.\n  No coordinator will end it: nightly is CompleteAbort, and";
-        assert!(told.starts_with(first), "{told}");
-        assert!(told.contains("fencepost txn abort cart "), "{told}");
-        assert!(!told.contains("fencepost txn abort nightly"), "{told}");
+        assert!(rendered.starts_with(first), "{rendered}");
+        assert!(rendered.contains("fencepost txn abort cart "), "{rendered}");
+        assert!(
+            !rendered.contains("fencepost txn abort nightly"),
+            "{rendered}"
+        );
     }
 }
 
