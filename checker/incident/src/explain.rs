@@ -195,7 +195,7 @@ fn explanation(
     let faults_text = first.as_ref().map(faults_text);
     let (found, report) = match first {
         Some(first) => (Some(first.found), first.report),
-        None => (None, Report::empty(condition)),
+        None => (None, Report::empty(&condition.into())),
     };
     let report = Report {
         searched: all.searched,

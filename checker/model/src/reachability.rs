@@ -8,8 +8,8 @@ use crate::run;
 use crate::select::Run;
 use crate::traces::{Replay, Trace, replay};
 use fencepost_search::{Options, Reason};
-use fencepost_spec::ask::{Asked, Condition, turns_in};
 use fencepost_spec::fault::Fault;
+use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
 use fencepost_spec::trace::{Expect, Replayed};
 use fencepost_spec::world::Seed;
 use serde::Serialize;
@@ -40,7 +40,7 @@ pub struct Report {
 
 impl Report {
     /// The report of a search over no runs.
-    pub fn empty(condition: &Condition) -> Self {
+    pub fn empty(condition: &Query) -> Self {
         Self {
             condition: condition.to_string(),
             heading: format!("{condition:#}"),
@@ -78,8 +78,8 @@ impl Match {
 }
 
 /// Whether a target has everything that the condition refers to.
-pub fn applies(condition: &Condition, target: Target) -> bool {
-    with_model!(target, |model| Asked::of(model, condition).is_some())
+pub fn applies(condition: &Query, target: Target) -> bool {
+    with_model!(target, |model| QueryModel::new(model, condition).is_some())
 }
 
 /// The states per target in the first pass. Most matches are short, and a short one bounds the long searches.
@@ -87,7 +87,7 @@ const FIRST_PASS: u64 = 5_000;
 
 /// Finds the shortest match in each target, and returns the one with the lowest cost.
 pub fn find(
-    condition: &Condition,
+    condition: &Query,
     targets: &[Target],
     limits: &Limits,
     progress: bool,
@@ -148,10 +148,10 @@ pub fn find(
 fn shortest<M: Model>(
     model: M,
     target: Target,
-    condition: &Condition,
+    condition: &Query,
     options: &Options,
 ) -> Result<(Option<Match>, u64, Option<Reason>), Failure> {
-    let Some(query) = Asked::of(model, condition) else {
+    let Some(query) = QueryModel::new(model, condition) else {
         return Ok((None, 0, None));
     };
     let answer = M::find(&query, options)?;
@@ -164,7 +164,7 @@ fn shortest<M: Model>(
     if !replay.execution.violated.is_empty() {
         trace.expect = Expect::Violates(replay.execution.violated.clone());
     }
-    for turn in turns_in(query.world(), condition, &path.actions) {
+    for turn in key_steps(query.world(), condition, &path.actions) {
         replay.execution.steps[turn.step]
             .satisfies
             .push(format!("{:#}", turn.part));
@@ -196,7 +196,7 @@ pub fn search(
     progress: bool,
 ) -> Result<(Report, Option<Found>), Failure> {
     let targets: Vec<_> = runs.iter().copied().map(Target::from).collect();
-    let (report, matched) = find(condition, &targets, limits, progress)?;
+    let (report, matched) = find(&condition.into(), &targets, limits, progress)?;
     let Some(matched) = matched else {
         return Ok((report, None));
     };

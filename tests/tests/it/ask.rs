@@ -237,3 +237,31 @@ fn find_hanging_output_is_explained() {
         "kafka-transactions.sh",
     );
 }
+
+#[test]
+fn find_names_the_producer_ids_of_a_rotation() {
+    let found = |scenario| {
+        code(&fencepost(&[
+            "find",
+            "id 0 PrevProducerId != ProducerId",
+            scenario,
+        ]))
+    };
+    assert_eq!((found("rotation"), found("smoke")), (0, 1));
+}
+
+#[test]
+fn find_explains_that_a_scenario_delays_retriable_errors() {
+    let find = |scenario| {
+        fencepost(&[
+            "find",
+            "P gets CONCURRENT_TRANSACTIONS",
+            scenario,
+            "--rules",
+            "tv1",
+        ])
+    };
+    let suggestion = "like: smoke;retriable: sent";
+    assert!(stdout(&find("smoke")).contains(suggestion));
+    assert_eq!(code(&find(suggestion)), 0);
+}

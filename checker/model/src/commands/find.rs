@@ -10,7 +10,7 @@ use crate::program;
 use crate::reachability::{Found, Match, Report, applies, find};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
-use fencepost_spec::ask::{Condition, EXAMPLES};
+use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use serde::Serialize;
 use std::fmt::Write;
@@ -20,15 +20,11 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let Some(text) = args.condition.as_deref().filter(|_| !args.list) else {
         return list(json);
     };
-    let condition: Condition = text
+    let condition: Query = text
         .parse()
-        .map_err(|error: fencepost_spec::ask::NotUnderstood| Failure::Usage(error.to_string()))?;
-    let (report, found) = find(
-        &condition,
-        &targets(args, &condition)?,
-        &args.limits,
-        progress,
-    )?;
+        .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
+    let targets = targets(args, &condition)?;
+    let (report, found) = find(&condition, &targets, &args.limits, progress)?;
     let saved = found
         .as_ref()
         .map(|it| it.trace.save(args.traces.as_deref()));
@@ -37,11 +33,22 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         print_json(found.is_some(), &Output { report, saved })?;
     } else {
         let mut out = describe(&report, found.as_ref(), args.verbose);
+        let mut runs = targets.iter().filter_map(|it| it.protocol());
+        if found.is_none()
+            && condition.names_retriable_error()
+            && runs.any(|(entry, rules)| entry.scenario(rules).blocking)
+        {
+            out += RETRIABLE_ERRORS;
+        }
         out.extend(saved.map(|path| format!("Saved:      {path}\n")));
         print_text(&(out + found.as_ref().map_or("", |_| NAMES)))?;
     }
     Ok(Exit::of_report(found.is_some()))
 }
+
+const RETRIABLE_ERRORS: &str = "  A scenario without `retriable: sent` delays a request instead of returning a retriable error.
+  To search with these errors, give a scenario such as 'like: smoke;retriable: sent'.
+";
 
 #[derive(Serialize)]
 struct Output {
@@ -52,7 +59,7 @@ struct Output {
 }
 
 /// The named targets, or the default profile of the first model that can evaluate the condition.
-fn targets(args: &Find, condition: &Condition) -> Result<Vec<Target>, Failure> {
+fn targets(args: &Find, condition: &Query) -> Result<Vec<Target>, Failure> {
     let mut targets = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let is_default = targets.is_empty();
     if is_default {
@@ -173,7 +180,7 @@ struct Example {
 /// Lists the supported queries.
 fn list(json: bool) -> Result<Exit, Failure> {
     if json {
-        let ask = |it: &fencepost_spec::ask::Example| Example {
+        let ask = |it: &fencepost_spec::query::Example| Example {
             condition: it.asks,
             says: it.says,
             scenario: it.scenario,
@@ -205,7 +212,8 @@ Conditions are joined by and, or, not and ( ).
   never X       the run ends, and X did not hold at any point
 
 Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P epoch, reader/0 position,
-           group committed offset, group generation; with < <= = != >= >
+           group committed offset, group generation, P ProducerId, id 0 ProducerId, id 0 PrevProducerId,
+           id 0 LastProducerEpoch, id 0 NextProducerId, id 0 NextProducerEpoch; with < <= = != >= >
 Faults     election happened, timer happened: any that `fencepost scenarios` and `fencepost explain` name
 Names      P to S are producers, P0 to P2 the transactions of P, p0, p1, ... the partitions, id 0, id 1, ... the
            transactional IDs; `it` stands for any one transaction, the same throughout the condition
