@@ -101,7 +101,7 @@ fn small_default_runs_have_the_same_verdicts() {
 }
 
 #[test]
-#[ignore = "half an hour"]
+#[ignore = "searches millions of states for each large run"]
 fn large_default_runs_have_the_same_verdicts_up_to_a_limit() {
     let mut different = Vec::new();
     for (name, system, expected) in default_runs(false) {
