@@ -226,3 +226,44 @@ impl Drop for Process {
         let _ = self.child.wait();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{env, fs};
+
+    use super::*;
+
+    const LOG_LINE: &str = "a line of the broker's log";
+    /// Set for the copy of this binary whose output is examined.
+    const IS_CHILD: &str = "FENCEPOST_HARNESS_CHILD";
+
+    /// Runs the test below in a new process, with a broker that logs a line and then runs `script`.
+    fn run_test_with(script: &str) -> (bool, String) {
+        let directory = tempfile::tempdir().unwrap();
+        let script = format!("echo \"{LOG_LINE}\" >&2; {script}");
+        fs::write(directory.path().join("serve"), script).unwrap();
+        let output = Command::new(env::current_exe().unwrap())
+            .arg("only_a_failed_test_shows_the_log")
+            .env(IS_CHILD, "1")
+            .env_remove("RUST_TEST_NOCAPTURE")
+            .current_dir(directory.path())
+            .output()
+            .unwrap();
+        let text = [output.stdout, output.stderr].concat();
+        (output.status.success(), String::from_utf8(text).unwrap())
+    }
+
+    #[test]
+    fn only_a_failed_test_shows_the_log() {
+        if env::var_os(IS_CHILD).is_some() {
+            // The first argument is `serve`, which the shell takes for the script.
+            Serve::start(Path::new("sh"), &[]).unwrap();
+            return;
+        }
+        let (passed, output) = run_test_with("echo ready 127.0.0.1:1; read -r _");
+        assert!(passed && output.contains("1 passed"), "{output}");
+        assert!(!output.contains(LOG_LINE), "{output}");
+        let (passed, output) = run_test_with("exit 1");
+        assert!(!passed && output.contains(LOG_LINE), "{output}");
+    }
+}
