@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = &[
         &[INIT_4],
         KIP_98,
         "An empty partition has high watermark 0 and last stable offset 0.",
-        |s| compare::log(s),
+        compare::log,
     ),
     core(
         "lso/02",
