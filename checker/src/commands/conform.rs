@@ -3,7 +3,7 @@
 use super::{conform_broker, conform_journal};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
-use fencepost_conformance::suite::{self as cases, CaseResult, OwnReport};
+use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
 use fencepost_junit as junit;
 use fencepost_lockstep::{self as lockstep, Options, Report, Run};
 use fencepost_model::args::Shard;
@@ -27,7 +27,7 @@ struct Json<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     walks: Option<Walks>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    cases: Option<OwnReport>,
+    cases: Option<InProcessReport>,
     claim: String,
 }
 

@@ -1,7 +1,7 @@
 //! `fencepost validate`: checks the responses in a recording against the model.
 
 use crate::args::Validate;
-use fencepost_conformance::recording::{GivenUp, Refusal, Summary, Validator, Warning};
+use fencepost_conformance::recording::{Abandoned, Rejection, Summary, Validator, Warning};
 use fencepost_incident::evidence::printable;
 use fencepost_incident::recording::Recording;
 use fencepost_model::exit::{Exit, Failure};
@@ -20,9 +20,9 @@ struct Report {
     summary: Summary,
     begun: u64,
     refusals: u64,
-    refused: Option<Refusal>,
+    refused: Option<Rejection>,
     /// The transactional IDs that could not be checked to the end, each with the event and the reason.
-    given_up_ids: Vec<GivenUp>,
+    given_up_ids: Vec<Abandoned>,
     /// Client mistakes, which do not affect the verdict.
     warnings: Vec<Warning>,
     /// The last line, if it was truncated and skipped.

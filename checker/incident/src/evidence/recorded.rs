@@ -5,7 +5,9 @@ use super::query::{Query, Severity};
 use super::summary::printable;
 use crate::causes::Constraints;
 use crate::recording::Recording;
-use fencepost_conformance::recording::{Answered, Asked, Event, Pair, Place};
+use fencepost_conformance::recording::{
+    Event, Pair, PartitionId, RecordedRequest, RecordedResponse,
+};
 use fencepost_model::exit::Failure;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
@@ -19,9 +21,9 @@ const BEHIND: &str = "last stable offset < high watermark";
 #[derive(Default)]
 struct Run {
     /// Requests that have no response yet.
-    asked: BTreeMap<u64, Asked>,
+    asked: BTreeMap<u64, RecordedRequest>,
     /// Each partition's last stable offset at its latest fetch, if that was below the high watermark.
-    behind: BTreeMap<Place, Option<i64>>,
+    behind: BTreeMap<PartitionId, Option<i64>>,
     /// The transactional IDs with an open transaction.
     begun: BTreeMap<String, Begun>,
     /// IDs whose requests were rejected because of their epoch.
@@ -48,7 +50,7 @@ const SHOWN: [Fault; 3] = [Fault::ResendRequest, Fault::ResendBatch, Fault::Give
 struct Begun {
     producer: Option<Pair>,
     /// The partitions written to, each with its first offset.
-    partitions: BTreeMap<Place, Option<i64>>,
+    partitions: BTreeMap<PartitionId, Option<i64>>,
 }
 
 /// Returns the number of the last line if it is truncated.
@@ -62,7 +64,7 @@ pub(super) fn read(
     while let Some(event) = recording.next_event()? {
         match event {
             Event::Asked { exchange, request } => {
-                if let Asked::InitProducerId {
+                if let RecordedRequest::InitProducerId {
                     two_phase,
                     keep_prepared,
                     ..
@@ -130,22 +132,22 @@ pub(super) fn read(
     Ok(recording.cut_off())
 }
 
-fn named((topic, partition): &Place) -> String {
+fn named((topic, partition): &PartitionId) -> String {
     format!("{topic}-{partition}")
 }
 
 impl Run {
-    fn on_request(&mut self, request: &Asked) {
+    fn on_request(&mut self, request: &RecordedRequest) {
         self.copies(request);
         self.with_offsets |= matches!(
             request,
-            Asked::AddOffsets { .. }
-                | Asked::TxnOffsetCommit { .. }
-                | Asked::OffsetCommit { .. }
-                | Asked::OffsetFetch { .. }
+            RecordedRequest::AddOffsets { .. }
+                | RecordedRequest::TxnOffsetCommit { .. }
+                | RecordedRequest::OffsetCommit { .. }
+                | RecordedRequest::OffsetFetch { .. }
         );
         match request {
-            Asked::Produce {
+            RecordedRequest::Produce {
                 id: Some(id),
                 batches,
                 ..
@@ -156,13 +158,13 @@ impl Run {
                     begun.partitions.entry(it.at.clone()).or_default();
                 }
             }
-            Asked::AddPartitions { id, producer, .. }
-            | Asked::AddOffsets { id, producer }
-            | Asked::TxnOffsetCommit { id, producer, .. } => {
+            RecordedRequest::AddPartitions { id, producer, .. }
+            | RecordedRequest::AddOffsets { id, producer }
+            | RecordedRequest::TxnOffsetCommit { id, producer, .. } => {
                 self.begun.entry(id.clone()).or_default().producer = Some(*producer);
             }
-            Asked::EndTxn { id, .. } => drop(self.begun.remove(id)),
-            Asked::InitProducerId {
+            RecordedRequest::EndTxn { id, .. } => drop(self.begun.remove(id)),
+            RecordedRequest::InitProducerId {
                 id: Some(id),
                 expected,
                 ..
@@ -175,8 +177,8 @@ impl Run {
     }
 
     /// Detects duplicate requests and batches.
-    fn copies(&mut self, request: &Asked) {
-        if let Asked::Produce { id, batches, .. } = request {
+    fn copies(&mut self, request: &RecordedRequest) {
+        if let RecordedRequest::Produce { id, batches, .. } = request {
             self.without_id |= id.is_none();
             for it in batches {
                 let batch = format!("{:?} {:?} {}", it.at, it.producer, it.sequence);
@@ -189,16 +191,19 @@ impl Run {
         }
     }
 
-    fn on_response(&mut self, request: Option<&Asked>, answer: &Answered) {
+    fn on_response(&mut self, request: Option<&RecordedRequest>, answer: &RecordedResponse) {
         match (request, answer) {
-            (_, Answered::Fetch { partitions }) => {
+            (_, RecordedResponse::Fetch { partitions }) => {
                 for it in partitions.iter().filter(|it| it.last_stable_offset >= 0) {
                     let is_behind = it.last_stable_offset < it.high_watermark;
                     let offset = is_behind.then_some(it.last_stable_offset);
                     self.behind.insert(it.at.clone(), offset);
                 }
             }
-            (Some(Asked::Produce { id: Some(id), .. }), Answered::Produce { written }) => {
+            (
+                Some(RecordedRequest::Produce { id: Some(id), .. }),
+                RecordedResponse::Produce { written },
+            ) => {
                 if written.iter().any(|it| fatal_error(it.error).is_some()) {
                     self.refused.insert(id.clone());
                 }
@@ -214,7 +219,7 @@ impl Run {
                     }
                 }
             }
-            (Some(Asked::EndTxn { id, .. }), _)
+            (Some(RecordedRequest::EndTxn { id, .. }), _)
                 if self.refused.contains(id) && errors(answer) == [0] =>
             {
                 self.kept.insert(id.clone());
@@ -249,37 +254,48 @@ impl Run {
 }
 
 /// The name of a request in query syntax.
-fn word(request: &Asked) -> Option<&'static str> {
+fn word(request: &RecordedRequest) -> Option<&'static str> {
     match request {
-        Asked::InitProducerId { .. } => Some("init_producer_id"),
-        Asked::AddPartitions { .. } => Some("add_partitions_to_txn"),
-        Asked::AddOffsets { .. } => Some("add_offsets_to_txn"),
-        Asked::EndTxn { .. } => Some("end_txn"),
-        Asked::Produce { .. } => Some("produce"),
-        Asked::TxnOffsetCommit { .. } => Some("txn_offset_commit"),
+        RecordedRequest::InitProducerId { .. } => Some("init_producer_id"),
+        RecordedRequest::AddPartitions { .. } => Some("add_partitions_to_txn"),
+        RecordedRequest::AddOffsets { .. } => Some("add_offsets_to_txn"),
+        RecordedRequest::EndTxn { .. } => Some("end_txn"),
+        RecordedRequest::Produce { .. } => Some("produce"),
+        RecordedRequest::TxnOffsetCommit { .. } => Some("txn_offset_commit"),
         _ => None,
     }
 }
 
-fn errors(answer: &Answered) -> Vec<i16> {
+fn errors(answer: &RecordedResponse) -> Vec<i16> {
     match answer {
-        Answered::Identity { error, .. } | Answered::Plain { error } => vec![*error],
-        Answered::Produce { written } => written.iter().map(|it| it.error).collect(),
-        Answered::Each { .. } | Answered::Offsets { .. } | Answered::Fetch { .. } => Vec::new(),
+        RecordedResponse::Identity { error, .. } | RecordedResponse::Plain { error } => {
+            vec![*error]
+        }
+        RecordedResponse::Produce { written } => written.iter().map(|it| it.error).collect(),
+        RecordedResponse::Each { .. }
+        | RecordedResponse::Offsets { .. }
+        | RecordedResponse::Fetch { .. } => Vec::new(),
     }
 }
 
 /// The non-retriable errors in a response.
-fn rejections(request: &Asked, word: &str, answer: &Answered, exchange: u64) -> Vec<Rejection> {
+fn rejections(
+    request: &RecordedRequest,
+    word: &str,
+    answer: &RecordedResponse,
+    exchange: u64,
+) -> Vec<Rejection> {
     let id = match request {
-        Asked::InitProducerId { id, .. } | Asked::Produce { id, .. } => id.as_deref(),
-        Asked::AddPartitions { id, .. }
-        | Asked::AddOffsets { id, .. }
-        | Asked::EndTxn { id, .. }
-        | Asked::TxnOffsetCommit { id, .. } => Some(id.as_str()),
+        RecordedRequest::InitProducerId { id, .. } | RecordedRequest::Produce { id, .. } => {
+            id.as_deref()
+        }
+        RecordedRequest::AddPartitions { id, .. }
+        | RecordedRequest::AddOffsets { id, .. }
+        | RecordedRequest::EndTxn { id, .. }
+        | RecordedRequest::TxnOffsetCommit { id, .. } => Some(id.as_str()),
         _ => None,
     };
-    let rejection = |place: Option<&Place>, error: i16| {
+    let rejection = |place: Option<&PartitionId>, error: i16| {
         let to = place.map(|at| format!(" to {}", printable(&named(at))));
         let (to, error) = (to.unwrap_or_default(), fatal_error(error)?.name());
         Some(Rejection {
@@ -290,7 +306,7 @@ fn rejections(request: &Asked, word: &str, answer: &Answered, exchange: u64) -> 
         })
     };
     match answer {
-        Answered::Produce { written } => {
+        RecordedResponse::Produce { written } => {
             let written = written.iter();
             written
                 .filter_map(|it| rejection(Some(&it.at), it.error))

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fencepost::types::TransactionVersion;
 use fencepost_broker::node::{Position, Watch};
-use fencepost_conformance::recording::{Event, Events, Refusal, Validator, watch};
+use fencepost_conformance::recording::{Event, Events, Rejection, Validator, watch};
 use fencepost_simulation::Observer;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::TransactionVersion as ModelVersion;
@@ -57,7 +57,7 @@ impl Events for Shown {
 #[derive(Debug)]
 pub(super) struct ModelValidation {
     validator: Validator,
-    refusal: Option<Refusal>,
+    refusal: Option<Rejection>,
     shown: Shown,
     /// Events that survive a crash once the journal is durable up to the given position.
     waiting: VecDeque<(Position, Vec<Event>)>,
