@@ -1,7 +1,7 @@
 //! Reachability queries.
 
 use fencepost_search::{Checks, Options, Reason, SearchModel, TooManyProperties, run_bfs};
-use fencepost_spec::ask::{Asked, Observable};
+use fencepost_spec::query::{Observable, QueryModel};
 use fencepost_spec::world::{Action, State};
 
 /// The result of a search for a condition.
@@ -27,8 +27,8 @@ pub struct Path<S = State, A = Action> {
 /// # Errors
 /// Never returns [`TooManyProperties`]: there is only one condition.
 #[inline(never)]
-pub fn find(asked: &Asked, options: &Options) -> Result<QueryResult, TooManyProperties> {
-    find_in(asked, options)
+pub fn find(query: &QueryModel, options: &Options) -> Result<QueryResult, TooManyProperties> {
+    find_in(query, options)
 }
 
 /// [`find`] for any model. It is compiled in the caller's crate.
@@ -36,16 +36,16 @@ pub fn find(asked: &Asked, options: &Options) -> Result<QueryResult, TooManyProp
 /// # Errors
 /// As [`find`].
 pub fn find_in<M: Observable + SearchModel + 'static>(
-    asked: &Asked<M>,
+    query: &QueryModel<M>,
     options: &Options,
 ) -> Result<QueryResult<M::State, M::Action>, TooManyProperties> {
     let checks = Checks::new(
         ["condition"],
-        |asked: &Asked<M>, moment| u64::from(asked.holds(moment)),
-        |asked: &Asked<M>, moment| u64::from(asked.holds_at_end(moment)),
+        |query: &QueryModel<M>, moment| u64::from(query.holds(moment)),
+        |query: &QueryModel<M>, moment| u64::from(query.holds_at_end(moment)),
     )?;
-    let checks = checks.stepping(|asked, from, action, to| asked.step(from, &action, to));
-    let mut found = run_bfs(asked, &checks, options);
+    let checks = checks.stepping(|query, from, action, to| query.step(from, &action, to));
+    let mut found = run_bfs(query, &checks, options);
     let way = found.violations.pop().map(|hit| Path {
         actions: hit.trace.actions,
         states: hit

@@ -9,9 +9,9 @@ use fencepost_runs::Answer;
 use fencepost_search::{
     Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
 };
-use fencepost_spec::ask::{Asked, Observable};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, NAMES, Place};
+use fencepost_spec::query::{Observable, QueryModel};
 use fencepost_spec::trace::{Expect, Fact, Line};
 use std::fmt::Debug;
 
@@ -129,7 +129,7 @@ pub trait Model:
 
     /// Searches for the shortest run that satisfies a condition.
     fn find(
-        query: &Asked<Self>,
+        query: &QueryModel<Self>,
         options: &Options,
     ) -> Result<Answer<Self::State, Self::Action>, Failure> {
         Ok(fencepost_runs::find_in(query, options)?)

@@ -11,10 +11,10 @@ use crate::modes::{self, Observed, Plan};
 use crate::run;
 use fencepost_runs::Answer;
 use fencepost_search::Options;
-use fencepost_spec::ask::Asked;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec::properties::{self, Id, Place, witness};
+use fencepost_spec::query::QueryModel;
 use fencepost_spec::scenario::{CATALOGUE, Entry};
 use fencepost_spec::trace::{Expect, Fact, Line, Replayed, facts};
 use fencepost_spec::world::{Action, State, World};
@@ -152,7 +152,7 @@ impl Model for World {
         Ok((outcome, Observed::default()))
     }
 
-    fn find(query: &Asked, options: &Options) -> Result<Answer, Failure> {
+    fn find(query: &QueryModel, options: &Options) -> Result<Answer, Failure> {
         Ok(fencepost_runs::find(query, options)?)
     }
 }
