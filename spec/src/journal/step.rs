@@ -132,7 +132,8 @@ impl Node {
             ProducerIdRule::Recorded => state.journal.reserved,
             ProducerIdRule::Unrecorded => ProducerId(u8::MAX),
         };
-        self.world.take_into(&state.world, step, next, |_| ())
+        self.world
+            .take_unordered_into(&state.world, step, next, |_| ())
             && next.coordinators[0].next_producer_id <= free
     }
 

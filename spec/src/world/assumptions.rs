@@ -156,8 +156,9 @@ pub(super) fn known_coordinator(state: &State, message: &Message) -> Coordinator
 
 /// Whether the acknowledgement of a transactional batch would pass an OUT_OF_ORDER_SEQUENCE_NUMBER for a later one.
 ///
-/// While a batch awaits verification or a retry, the next one can be rejected for the gap. A connection returns responses in
-/// order, so a client never sees that error after the gap has closed, and retries. An error with another cause recurs then.
+/// Kafka handles one request of a connection at a time and responds in order, so an error for a sequence gap reaches the client
+/// while the earlier batch is still unacknowledged, and the client retries. An error with another cause then recurs.
+#[inline]
 pub(super) fn overtakes_sequence_error(state: &State, response: &Message) -> bool {
     let Message::ProduceAnswer {
         correlation,

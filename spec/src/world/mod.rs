@@ -28,6 +28,7 @@ use crate::rules::Rules;
 use crate::scenario::Scenario;
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::TransactionVersion;
+use assumptions::overtakes_sequence_error;
 
 /// A scenario under rules: a [`stateright::Model`].
 #[derive(Clone, Debug)]
@@ -76,6 +77,18 @@ impl World {
     /// The same, overwriting only the parts of `next` that differ. `next` is any state of this world. If the action is disabled,
     /// returns false and leaves `next` unspecified.
     pub fn take_into(
+        &self,
+        state: &State,
+        action: &Action,
+        next: &mut State,
+        note: impl FnOnce(Cell),
+    ) -> bool {
+        let is_reordered = matches!(action, Action::Deliver { message, .. } if overtakes_sequence_error(state, message));
+        !is_reordered && self.take_unordered_into(state, action, next, note)
+    }
+
+    /// The same without assuming that a broker handles a connection's batches one at a time, for a model that checks this.
+    pub(crate) fn take_unordered_into(
         &self,
         state: &State,
         action: &Action,

@@ -1,8 +1,6 @@
 //! Delivers a message to its actor.
 
-use super::super::assumptions::{
-    known_coordinator, overtakes_first_copy, overtakes_sequence_error,
-};
+use super::super::assumptions::{known_coordinator, overtakes_first_copy};
 use super::super::enabled::is_to_coordinator_role;
 use super::super::rejection::Rejection;
 use super::{State, World};
@@ -71,9 +69,7 @@ impl World {
             Message::CoordinatorAnswer(m) => {
                 self.deliver_answer(state, m.correlation.producer, message, out)
             }
-            Message::ProduceAnswer { .. } if overtakes_sequence_error(state, message) => {
-                Step::NotEnabled
-            }
+
             Message::ProduceAnswer { correlation, .. }
             | Message::TxnOffsetCommitAnswer { correlation, .. } => {
                 self.share_routing(state, message);
