@@ -1,4 +1,4 @@
-//! Names of earlier releases. Code in this workspace uses the current ones.
+//! Names of earlier releases.
 
 use std::time::Duration;
 
