@@ -1,4 +1,22 @@
 //! The checkpoint: the state up to a journal position, so that recovery need not replay the journal from its start.
+//!
+//! Integers are big-endian, and a list is a `u32` count followed by its items.
+//!
+//! ```text
+//! magic       4 bytes   "FPC1"
+//! checksum    u32       CRC-32C of the rest of the file
+//! journal     i32, 4 × u64   where replay resumes: the file's term and first position, the byte offset in it, the position
+//!                            there, and the last applied position
+//! metadata    list of length-prefixed metadata records
+//! partitions  list of:
+//!   id          16 bytes, i32   topic ID and partition
+//!   offsets     4 × i64         log start, log end, producer snapshot or -1, end of the compacted section
+//!   epochs      list of (i32 leader epoch, i64 start offset)
+//!   segments    list of 89 bytes: base and end offset, the lengths of the four files, unindexed bytes, first and maximum
+//!               timestamp, the latter's offset, indexed timestamp (8 bytes each), and whether a swap is pending (u8)
+//! checksums   since format 3, and absent from snapshots: for each segment above that has a transaction index, whether its
+//!             checksum is known (u8), and its CRC-32C (u32)
+//! ```
 
 use std::collections::BTreeMap;
 use std::io;
@@ -57,7 +75,12 @@ impl Checkpoint {
     }
 
     pub(crate) fn read_existing(disk: &dyn Disk) -> Result<Self, OpenError> {
-        let mut bytes = read_file(disk, NAME).map_err(|it| OpenError::io(disk, NAME, it))?;
+        let bytes = read_file(disk, NAME).map_err(|it| OpenError::io(disk, NAME, it))?;
+        Self::decode(disk, bytes)
+    }
+
+    /// `disk` only locates the file in errors.
+    pub(crate) fn decode(disk: &dyn Disk, mut bytes: Bytes) -> Result<Self, OpenError> {
         let is_whole = bytes.len() >= HEADER_LEN
             && bytes.get_u32() == MAGIC
             && bytes.get_u32() == crc32c::crc32c(&bytes);
@@ -72,11 +95,7 @@ impl Checkpoint {
 
     /// Writes the checkpoint to a temporary file. All data that it references must already be durable.
     pub(crate) fn write(&self, disk: &dyn Disk) -> io::Result<()> {
-        let mut bytes = vec![0; HEADER_LEN];
-        self.put(&mut bytes);
-        let crc = crc32c::crc32c(&bytes[HEADER_LEN..]);
-        bytes[..4].copy_from_slice(&MAGIC.to_be_bytes());
-        bytes[4..HEADER_LEN].copy_from_slice(&crc.to_be_bytes());
+        let bytes = self.encode();
         let file = disk.create(UNFINISHED)?;
         file.write_at(&bytes, 0)?;
         file.sync()
@@ -86,6 +105,22 @@ impl Checkpoint {
     pub(crate) fn take_name(disk: &dyn Disk) -> io::Result<()> {
         disk.rename(UNFINISHED, NAME)?;
         disk.sync_dir("")
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        framed(|out| {
+            self.put(out);
+            let segments = self.partitions.values().flat_map(|it| &it.segments);
+            for segment in segments.filter(|it| it.txn_index_bytes > 0) {
+                out.put_u8(u8::from(segment.txn_index_crc.is_some()));
+                out.put_u32(segment.txn_index_crc.unwrap_or(0));
+            }
+        })
+    }
+
+    /// The encoding of format 2, which every member of a cluster can read.
+    pub(crate) fn encode_without_checksums(&self) -> Vec<u8> {
+        framed(|out| self.put(out))
     }
 
     fn put(&self, out: &mut Vec<u8>) {
@@ -125,15 +160,36 @@ impl Checkpoint {
         }
         let mut partitions = BTreeMap::new();
         for _ in 0..take_count(from, 20)? {
-            partitions.insert(take_partition(from)?, Arc::new(take_log(from)?));
+            partitions.insert(take_partition(from)?, take_log(from)?);
+        }
+        let has_checksums = from.has_remaining();
+        for segment in partitions.values_mut().flat_map(|it| &mut it.segments) {
+            if segment.txn_index_bytes == 0 {
+                segment.txn_index_crc = Some(0);
+            } else if has_checksums {
+                segment.txn_index_crc = (from.try_get_u8()? != 0).then_some(from.try_get_u32()?);
+            }
         }
         finish(from)?;
         Ok(Self {
             journal,
             metadata,
-            partitions,
+            partitions: partitions
+                .into_iter()
+                .map(|(at, log)| (at, Arc::new(log)))
+                .collect(),
         })
     }
+}
+
+/// Prefixes what `put` writes with the magic and the checksum.
+fn framed(put: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut bytes = vec![0; HEADER_LEN];
+    put(&mut bytes);
+    let crc = crc32c::crc32c(&bytes[HEADER_LEN..]);
+    bytes[..4].copy_from_slice(&MAGIC.to_be_bytes());
+    bytes[4..HEADER_LEN].copy_from_slice(&crc.to_be_bytes());
+    bytes
 }
 
 fn put_log(out: &mut Vec<u8>, log: &StoredLog) {
@@ -184,6 +240,7 @@ fn take_log(from: &mut Bytes) -> Result<StoredLog, FormatError> {
             offset_index_bytes: from.try_get_u64()?,
             time_index_bytes: from.try_get_u64()?,
             txn_index_bytes: from.try_get_u64()?,
+            txn_index_crc: None,
             unindexed_bytes: from.try_get_u64()?,
             first_timestamp: from.try_get_i64()?,
             max_timestamp: from.try_get_i64()?,

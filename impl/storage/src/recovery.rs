@@ -102,7 +102,12 @@ impl Background {
         }
         files.check(log.stored(), below)?;
         let limits = self.defaults.of(&self.metadata, at).segments();
-        files.mend(log.stored(), below, &names, limits.index_interval)
+        files.mend(log.stored(), below, &names, limits.index_interval)?;
+        if let Some(repaired) = files.repair_txn_indexes(log.stored(), below)? {
+            log.install(Arc::new(repaired));
+            self.saved = None;
+        }
+        Ok(())
     }
 
     fn follow_journal(&mut self) -> io::Result<()> {

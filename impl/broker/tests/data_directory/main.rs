@@ -25,7 +25,7 @@ fn sample(version: u32) -> PathBuf {
 #[test]
 #[ignore = "rewrites the sample of the current format"]
 fn write_sample() {
-    let to = sample(2);
+    let to = sample(3);
     if to.exists() {
         fs::remove_dir_all(&to).unwrap();
     }
@@ -107,6 +107,15 @@ fn format_1_opens_without_data_loss() {
 
 #[test]
 fn format_2_opens_without_data_loss() {
+    opens_whole(2, &since_format_2());
+}
+
+#[test]
+fn format_3_opens_without_data_loss() {
+    opens_whole(3, &since_format_2());
+}
+
+fn since_format_2() -> String {
     // The same data, but its internal topics were created with Kafka's configs.
     let offsets = "c90b cleanup.policy=compact";
     let states = "0280 cleanup.policy=compact";
@@ -117,7 +126,7 @@ fn format_2_opens_without_data_loss() {
             states,
             &format!("{states} compression.type=uncompressed {strict}"),
         );
-    opens_whole(2, &(expected + metadata::EXPECTED));
+    expected + metadata::EXPECTED
 }
 
 fn opens_whole(version: u32, expected: &str) {

@@ -77,14 +77,14 @@ fn format_1_migrates_with_a_crash_at_every_disk_operation() {
 }
 
 /// The format 1 sample after its migration. The deletion of a group is only in the Raft log.
-fn member_sample() -> PathBuf {
-    sample(2).with_file_name("format-2-member")
+fn member_sample(version: u32) -> PathBuf {
+    sample(version).with_file_name(format!("format-{version}-member"))
 }
 
 #[test]
 #[ignore = "rewrites the sample, which must not happen once its format is released"]
 fn write_member_sample() {
-    let to = member_sample();
+    let to = member_sample(3);
     if to.exists() {
         fs::remove_dir_all(&to).unwrap();
     }
@@ -100,8 +100,17 @@ fn write_member_sample() {
 
 #[test]
 fn a_member_of_format_2_opens_without_data_loss() {
+    member_opens_whole(2);
+}
+
+#[test]
+fn a_member_of_format_3_opens_without_data_loss() {
+    member_opens_whole(3);
+}
+
+fn member_opens_whole(version: u32) {
     let dir = tempfile::tempdir().unwrap();
-    copy(&member_sample(), dir.path());
+    copy(&member_sample(version), dir.path());
     let expected = FORMAT_1
         .replace("group audit orders-0 300 by hand\n", "")
         .replace("40 aborted 1 from 36, 22", "41 aborted 1 from 36, 23");

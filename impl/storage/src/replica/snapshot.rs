@@ -1,6 +1,7 @@
 //! A checkpoint and its files as a sequence of chunks.
 //!
-//! A chunk holds parts, each a path and bytes to append to that file. The checkpoint is the last part.
+//! A chunk holds parts, each a path and bytes to append to that file. The checkpoint is the last part. It is sent in format 2,
+//! which lacks the checksums of the transaction indexes: the sender verifies those files, and the receiver computes them again.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,7 +14,7 @@ use crate::checkpoint::{self, Checkpoint};
 use crate::codec::{put_bytes, take_bytes, take_text};
 use crate::disk::{Disk, DiskFile, read_file};
 use crate::metadata::PartitionId;
-use crate::segments::{self, Kind, StoredLog};
+use crate::segments::{self, Kind, Segment, StoredLog};
 
 /// A batch's base offset and length.
 const BATCH_PREFIX: usize = 12;
@@ -47,9 +48,9 @@ impl Export {
     pub(super) fn new(disk: Arc<dyn Disk>, pin: Arc<()>) -> io::Result<Self> {
         let checkpoint = Checkpoint::read_existing(disk.as_ref()).map_err(io::Error::other)?;
         Ok(Self {
+            checkpoint: checkpoint.encode_without_checksums().into(),
             partitions: checkpoint.partitions,
             sources: Vec::new(),
-            checkpoint: read_file(disk.as_ref(), checkpoint::NAME)?,
             disk,
             _pin: pin,
         })
@@ -103,6 +104,12 @@ impl Export {
                 }));
             }
             // Recovery rebuilds the other files if they are missing.
+            for segment in log.segments.iter().filter(|it| it.txn_index_bytes > 0) {
+                let crc = txn_index_crc(self.disk.as_ref(), at, segment);
+                if crc.is_none() || crc != segment.txn_index_crc {
+                    files.remove(&Kind::TxnIndex.name(segment.base));
+                }
+            }
             let present = self.disk.list(&dir)?;
             files.retain(|name, (_, is_log)| *is_log || present.binary_search(name).is_ok());
             self.sources
@@ -149,6 +156,15 @@ impl Source {
     }
 }
 
+/// The checksum of a segment's transaction index as it is on the disk, if the file is readable and long enough.
+fn txn_index_crc(disk: &dyn Disk, at: PartitionId, segment: &Segment) -> Option<u32> {
+    let name = Kind::TxnIndex.name(segment.base);
+    let bytes = read_file(disk, &format!("{}/{name}", segments::dir(at))).ok()?;
+    bytes
+        .get(..segment.txn_index_bytes as usize)
+        .map(crc32c::crc32c)
+}
+
 fn batch_length(bytes: &[u8]) -> Option<usize> {
     let length = bytes.get(..BATCH_PREFIX)?.last_chunk()?;
     Some(BATCH_PREFIX + u32::from_be_bytes(*length) as usize)
@@ -187,7 +203,10 @@ impl Import {
     pub(super) fn write(&mut self, mut chunk: Bytes) -> io::Result<bool> {
         while !chunk.is_empty() {
             let path = take_text(&mut chunk).map_err(io::Error::other)?;
-            let bytes = take_bytes(&mut chunk).map_err(io::Error::other)?;
+            let mut bytes = take_bytes(&mut chunk).map_err(io::Error::other)?;
+            if path == checkpoint::NAME {
+                bytes = self.with_checksums(bytes)?;
+            }
             let file = match path == self.last.0 {
                 true => self.disk.open(&path)?,
                 false => self.create(path)?,
@@ -205,6 +224,19 @@ impl Import {
             self.disk.sync_dir("")?;
         }
         Ok(is_complete)
+    }
+
+    /// Adds the checksums of the received transaction indexes to the checkpoint.
+    fn with_checksums(&self, checkpoint: Bytes) -> io::Result<Bytes> {
+        let disk = self.disk.as_ref();
+        let mut checkpoint = Checkpoint::decode(disk, checkpoint).map_err(io::Error::other)?;
+        for (at, log) in &mut checkpoint.partitions {
+            let segments = Arc::make_mut(log).segments.iter_mut();
+            for segment in segments.filter(|it| it.txn_index_crc.is_none()) {
+                segment.txn_index_crc = txn_index_crc(disk, *at, segment);
+            }
+        }
+        Ok(checkpoint.encode().into())
     }
 
     fn create(&mut self, path: String) -> io::Result<Arc<dyn DiskFile>> {

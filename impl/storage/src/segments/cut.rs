@@ -2,7 +2,7 @@
 
 use std::io;
 
-use fencepost::partition::{ENTRY_LEN, ProducerStates};
+use fencepost::partition::ProducerStates;
 use fencepost::types::Offset;
 
 use super::files::LogFiles;
@@ -46,8 +46,7 @@ impl LogFiles<'_> {
         })?;
         self.truncate_indexes(&last, &mut kept);
         let aborted = self.aborted_in(log, number)?;
-        let kept_entries = aborted.iter().filter(|it| it.last_offset < to).count();
-        kept.txn_index_bytes = (kept_entries * ENTRY_LEN) as u64;
+        kept.set_txn_index(&aborted.of_segment(Offset::ZERO, to).to_bytes());
         kept.end = to;
         cut.segments.push(kept);
         Ok((cut, producers))

@@ -41,9 +41,6 @@ impl LogFiles<'_> {
                     mended += 1;
                 }
             }
-            if is_last && self.lacks(segment, Kind::TxnIndex, names, is_last)? {
-                self.aborted_in(log, number)?;
-            }
         }
         if mended > 0 {
             let says = format!(

@@ -19,6 +19,7 @@ mod read;
 mod segment;
 mod stored_log;
 mod tools;
+mod txn_index;
 mod writer;
 
 pub(crate) use append::Appender;

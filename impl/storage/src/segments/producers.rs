@@ -1,11 +1,11 @@
-//! Producer snapshots and transaction indexes, both derived from the log.
+//! Producer snapshots, which are derived from the log.
 //!
 //! A missing or corrupt file is rebuilt from the previous snapshot and the batches after it.
 
 use std::io;
 use std::ops::Deref;
 
-use fencepost::partition::{AbortedIndex, AbortedTxn, ProducerStates, Snapshot};
+use fencepost::partition::{ProducerStates, Snapshot};
 use fencepost::types::Offset;
 
 use super::files::{LogFiles, invalid, is_unusable, unless_full};
@@ -140,57 +140,6 @@ impl LogFiles<'_> {
             return Ok(());
         }
         self.write_snapshot(at, producers)
-    }
-
-    /// The transaction index of the whole log.
-    pub(crate) fn aborted(&self, log: &StoredLog) -> io::Result<AbortedIndex> {
-        let mut all = AbortedIndex::default();
-        for number in 0..log.segments.len() {
-            for entry in self.aborted_in(log, number)?.iter() {
-                all.append(*entry);
-            }
-        }
-        Ok(all)
-    }
-
-    /// The aborted transaction index of the segment with this number.
-    pub(super) fn aborted_in(&self, log: &StoredLog, number: usize) -> io::Result<AbortedIndex> {
-        let segment = &log.segments[number];
-        if segment.txn_index_bytes == 0 {
-            return Ok(AbortedIndex::default());
-        }
-        let name = Kind::TxnIndex.name(segment.base);
-        let read = self.read_front(&name, segment.txn_index_bytes);
-        let read = read.and_then(|bytes| {
-            AbortedIndex::from_bytes(&bytes).map_err(|it| invalid(&self.display(&name), it))
-        });
-        let error = match read {
-            Err(error) if is_unusable(&error) => error,
-            other => return other,
-        };
-        let index = self.index_aborted(log, number)?;
-        let bytes = index.to_bytes();
-        // Older files have entries for transactions without records, and more entries may follow this one.
-        if bytes.len() as u64 == segment.txn_index_bytes {
-            unless_full(self.replace(&name, &bytes))?;
-            self.sync_names()?;
-        }
-        let says = format!("{error}. It was rebuilt from the records. Check the disk");
-        self.found(Finding::new(self.at, says));
-        Ok(index)
-    }
-
-    fn index_aborted(&self, log: &StoredLog, number: usize) -> io::Result<AbortedIndex> {
-        let mut producers = self.producers_before(log, number)?;
-        let mut index = AbortedIndex::default();
-        self.scan(&log.segments[number], |batch| {
-            let completed = producers.apply(&batch).map_err(io::Error::other)?;
-            if let Some(entry) = completed.and_then(|it| AbortedTxn::of(it, &producers)) {
-                index.append(entry);
-            }
-            Ok(())
-        })?;
-        Ok(index)
     }
 }
 

@@ -22,6 +22,8 @@ pub(crate) struct Segment {
     pub(crate) offset_index_bytes: u64,
     pub(crate) time_index_bytes: u64,
     pub(crate) txn_index_bytes: u64,
+    /// The CRC-32C of the transaction index. `None` for a segment from format 1 or 2, until its index has been verified.
+    pub(crate) txn_index_crc: Option<u32>,
     /// Bytes of batches since the last index entry.
     pub(crate) unindexed_bytes: u64,
     /// The time of its first batch. Where no record has a time, that of the last write.
@@ -53,6 +55,7 @@ impl Segment {
             offset_index_bytes: 0,
             time_index_bytes: 0,
             txn_index_bytes: 0,
+            txn_index_crc: Some(0),
             unindexed_bytes: 0,
             first_timestamp: -1,
             max_timestamp: -1,
@@ -71,6 +74,20 @@ impl Segment {
             Kind::TxnIndex => self.txn_index_bytes,
             Kind::Snapshot => 0,
         }
+    }
+
+    /// Records the whole content of the transaction index.
+    pub(super) fn set_txn_index(&mut self, bytes: &[u8]) {
+        self.txn_index_bytes = bytes.len() as u64;
+        self.txn_index_crc = Some(crc32c::crc32c(bytes));
+    }
+
+    /// Accounts for an entry appended to the transaction index.
+    pub(super) fn push_txn_index(&mut self, entry: &[u8]) {
+        self.txn_index_bytes += entry.len() as u64;
+        self.txn_index_crc = self
+            .txn_index_crc
+            .map(|it| crc32c::crc32c_append(it, entry));
     }
 
     /// Records the time of a write, if no record has a timestamp.

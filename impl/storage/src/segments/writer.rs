@@ -184,7 +184,7 @@ impl<'a> SegmentWriter<'a> {
         let mut index = AbortedIndex::default();
         index.append(aborted);
         let entry = index.to_bytes();
-        self.last().txn_index_bytes += entry.len() as u64;
+        self.last().push_txn_index(&entry);
         self.output(Kind::TxnIndex)?.push(&entry)
     }
 

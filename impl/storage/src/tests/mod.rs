@@ -23,3 +23,4 @@ mod simulation;
 mod support;
 mod topic;
 mod topic_configs;
+mod txn_index;
