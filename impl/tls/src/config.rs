@@ -5,25 +5,19 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::CertificateDer;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{CipherSuite, ClientConfig, ProtocolVersion, RootCertStore, ServerConfig};
+use rustls::{CipherSuite, ClientConfig, ProtocolVersion, ServerConfig};
 
 use crate::error::Error;
+use crate::private_key;
+use crate::provider::provider;
+use crate::rejection::{Rejection, Role};
 use crate::secret::Secret;
 use crate::store::Store;
-use crate::verifier::ServerVerifier;
-
-/// The cryptography of every TLS connection: ring.
-#[must_use]
-#[allow(
-    deprecated,
-    reason = "ring has no post-quantum key exchange, but builds with a C compiler alone"
-)]
-pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
-}
+use crate::trust::Trusted;
+use crate::verifier::{ClientVerifier, ServerVerifier, verify_host_name};
 
 /// The value of `ssl.client.auth`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -186,28 +180,20 @@ impl SslConfig {
     /// A store is missing or unusable. Client authentication needs a trust store: with the system's, anyone could buy a
     /// trusted certificate.
     pub fn server_config(&self, client_auth: ClientAuth) -> Result<Arc<ServerConfig>, Error> {
-        let key = self.certified_key()?.ok_or_else(|| {
-            Error::new(
-                "ssl.keystore.location",
-                "a TLS listener needs it, or ssl.keystore.key",
-            )
-        })?;
+        let key = self.server_key()?;
         let verifier = if client_auth == ClientAuth::None {
             WebPkiClientVerifier::no_client_auth()
         } else {
-            let store = self.truststore.as_ref().ok_or_else(|| {
+            self.truststore.as_ref().ok_or_else(|| {
                 Error::new(
                     "ssl.truststore.location",
                     "client authentication needs it, or ssl.truststore.certificates",
                 )
             })?;
-            let roots = self.roots(&self.trusted_certificates()?)?;
-            let mut builder =
-                WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider());
-            if client_auth == ClientAuth::Requested {
-                builder = builder.allow_unauthenticated();
-            }
-            builder.build().map_err(|cause| store.error(cause))?
+            Arc::new(ClientVerifier::new(
+                self.trusted()?,
+                client_auth == ClientAuth::Required,
+            ))
         };
         let builder = ServerConfig::builder_with_provider(self.restricted_provider())
             .with_safe_default_protocol_versions()
@@ -215,7 +201,7 @@ impl SslConfig {
         Ok(Arc::new(
             builder
                 .with_client_cert_verifier(verifier)
-                .with_cert_resolver(key),
+                .with_cert_resolver(Arc::new(SingleCertAndKey::from(key))),
         ))
     }
 
@@ -224,12 +210,9 @@ impl SslConfig {
     /// # Errors
     /// A store is unusable.
     pub fn client_config(&self) -> Result<Arc<ClientConfig>, Error> {
-        let trusted = self.trusted_certificates()?;
         let verifier = ServerVerifier {
-            roots: self.roots(&trusted)?,
-            trusted,
+            trusted: self.trusted()?,
             check_host_name: !self.skip_host_name_check,
-            algorithms: provider().signature_verification_algorithms,
         };
         let builder = ClientConfig::builder_with_provider(self.restricted_provider())
             .with_safe_default_protocol_versions()
@@ -237,7 +220,7 @@ impl SslConfig {
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));
         Ok(Arc::new(match self.certified_key()? {
-            Some(key) => builder.with_client_cert_resolver(key),
+            Some(key) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key))),
             None => builder.with_no_client_auth(),
         }))
     }
@@ -260,16 +243,59 @@ impl SslConfig {
         Ok(system)
     }
 
-    fn roots(&self, trusted: &[CertificateDer<'static>]) -> Result<RootCertStore, Error> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(trusted.iter().cloned());
-        match &self.truststore {
-            Some(store) if roots.is_empty() => Err(store.error("contains no valid certificate")),
-            _ => Ok(roots),
+    /// Checks this node's certificate as its peers at `host` will, assuming that they have the same settings. Returns a warning
+    /// if only the issuer is unknown, because their trust stores may differ.
+    ///
+    /// # Errors
+    /// No peer would accept the certificate.
+    #[doc(hidden)]
+    pub fn check_as_peer(&self, host: &str) -> Result<Option<String>, Error> {
+        let (key, trusted) = (self.server_key()?, self.trusted()?);
+        let (certificate, intermediates) = (&key.cert[0], &key.cert[1..]);
+        let verify = |role| trusted.verify(certificate, intermediates, role, UnixTime::now());
+        let message = |cause| Error::new("peers will reject this node's certificate", cause);
+        let is_named = || {
+            ServerName::try_from(host).is_ok_and(|it| verify_host_name(certificate, &it).is_ok())
+        };
+        if !self.skip_host_name_check && !is_named() {
+            return Err(message(Rejection::HostName(host.to_owned())));
+        }
+        match [Role::Server, Role::Client].map(verify) {
+            [Ok(()), Ok(())] => Ok(None),
+            [Err(cause), Err(other)] if cause == other && cause.depends_on_trust_store() => {
+                Ok(Some(format!(
+                    "peers with this node's trust store will reject its certificate: {cause}"
+                )))
+            }
+            [Err(cause), Ok(())] | [Ok(()), Err(cause)] => Err(message(cause)),
+            [Err(cause), Err(other)] => Err(message(if cause.depends_on_trust_store() {
+                other
+            } else {
+                cause
+            })),
         }
     }
 
-    fn certified_key(&self) -> Result<Option<Arc<SingleCertAndKey>>, Error> {
+    fn trusted(&self) -> Result<Trusted, Error> {
+        Trusted::new(self.trusted_certificates()?).ok_or_else(|| match &self.truststore {
+            Some(store) => store.error("contains no valid certificate"),
+            None => Error::new(
+                "ssl.truststore.location",
+                "not set, and the system has no valid CA certificate",
+            ),
+        })
+    }
+
+    fn server_key(&self) -> Result<CertifiedKey, Error> {
+        self.certified_key()?.ok_or_else(|| {
+            Error::new(
+                "ssl.keystore.location",
+                "a TLS listener needs it, or ssl.keystore.key",
+            )
+        })
+    }
+
+    fn certified_key(&self) -> Result<Option<CertifiedKey>, Error> {
         let store = match (&self.keystore, &self.chain) {
             (Some(store), _) => store,
             (None, Some(chain)) => return Err(chain.error("no private key is configured")),
@@ -284,21 +310,9 @@ impl SslConfig {
                 .ok_or_else(|| store.error("the key has no certificate"))?
                 .certificates(None)?;
         }
-        if x509_parser::parse_x509_certificate(&chain[0]).is_ok_and(|(_, it)| it.version().0 == 0) {
-            return Err(store.error(
-                "X.509 version 1 is not supported; reissue the certificate with a subjectAltName",
-            ));
-        }
-        match CertifiedKey::from_der(chain, key, &provider()) {
-            Ok(key) => Ok(Some(Arc::new(key.into()))),
-            Err(rustls::Error::InconsistentKeys(_)) => {
-                Err(store.error("the key does not match the first certificate"))
-            }
-            Err(rustls::Error::General(_)) => Err(store.error(
-                "the key is not RSA (2,048 to 4,096 bits), ECDSA (P-256 or P-384) or Ed25519",
-            )),
-            Err(cause) => Err(store.error(cause)),
-        }
+        private_key::certified_key(&key, chain)
+            .map(Some)
+            .map_err(|cause| store.error(cause))
     }
 
     /// rustls negotiates only versions for which it has a cipher suite.

@@ -31,7 +31,7 @@ pub(crate) fn private_key(
     if label == "ENCRYPTED PRIVATE KEY" {
         let password = password.ok_or("the key is encrypted and ssl.key.password is not set")?;
         key = decrypt(&key, password).ok_or(
-            "ssl.key.password is wrong, or the key is encrypted with neither AES nor PBE-SHA1-3DES",
+            "ssl.key.password is wrong, or the key is encrypted with neither AES nor 3DES",
         )?;
     }
     PrivateKeyDer::try_from(key).map_err(|_| "the private key is not PKCS#8, PKCS#1 or SEC1")

@@ -1,22 +1,60 @@
-//! Verifies a server's certificate as Kafka's clients do.
+//! rustls's verifiers of servers and clients.
 //!
-//! Unlike rustls's default, they can skip the host name check, accept a certificate that is itself in the trust store,
-//! and match the common name of a certificate that has no subjectAltName.
+//! As in Kafka's clients, the host name check can be skipped, and it matches the common name of a certificate that has no
+//! subjectAltName.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::client::verify_server_name;
+use rustls::crypto::verify_tls13_signature_with_raw_key;
+use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, PeerMisbehaved,
+    SignatureScheme,
+};
 use x509_parser::certificate::X509Certificate;
+
+use crate::algorithms::ALGORITHMS;
+use crate::rejection::{Rejection, Role};
+use crate::trust::{Trusted, parse};
+
+/// The methods that both of rustls's traits have. They use the bare key, because webpki cannot parse every accepted certificate.
+macro_rules! handshake_signatures {
+    () => {
+        fn verify_tls12_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls12_signature(message, &public_key(certificate)?, signature)
+        }
+
+        fn verify_tls13_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls13_signature_with_raw_key(
+                message,
+                &public_key(certificate)?,
+                signature,
+                &ALGORITHMS,
+            )
+        }
+
+        fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+            ALGORITHMS.supported_schemes()
+        }
+    };
+}
 
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
-    pub(crate) trusted: Vec<CertificateDer<'static>>,
-    pub(crate) roots: RootCertStore,
+    pub(crate) trusted: Trusted,
     pub(crate) check_host_name: bool,
-    pub(crate) algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl ServerCertVerifier for ServerVerifier {
@@ -28,44 +66,100 @@ impl ServerCertVerifier for ServerVerifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let parsed = ParsedCertificate::try_from(end_entity)?;
-        let (_, fields) = x509_parser::parse_x509_certificate(end_entity)
-            .map_err(|_| CertificateError::BadEncoding)?;
-        if !(self.trusted.contains(end_entity) && fields.validity().is_valid()) {
-            verify_server_cert_signed_by_trust_anchor(
-                &parsed,
-                &self.roots,
-                intermediates,
-                now,
-                self.algorithms.all,
-            )?;
-        }
-        if self.check_host_name && !common_name_matches(&fields, name) {
-            verify_server_name(&parsed, name)?;
+        self.trusted
+            .verify(end_entity, intermediates, Role::Server, now)?;
+        if self.check_host_name {
+            verify_host_name(end_entity, name)?;
         }
         Ok(ServerCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+    handshake_signatures!();
+}
+
+#[derive(Debug)]
+pub(crate) struct ClientVerifier {
+    trusted: Trusted,
+    names: Vec<DistinguishedName>,
+    is_mandatory: bool,
+}
+
+impl ClientVerifier {
+    pub(crate) fn new(trusted: Trusted, is_mandatory: bool) -> Self {
+        Self {
+            names: trusted.names(),
+            trusted,
+            is_mandatory,
+        }
+    }
+}
+
+impl ClientCertVerifier for ClientVerifier {
+    fn client_auth_mandatory(&self) -> bool {
+        self.is_mandatory
     }
 
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &self.names
     }
 
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+    fn verify_client_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.trusted
+            .verify(end_entity, intermediates, Role::Client, now)?;
+        Ok(ClientCertVerified::assertion())
+    }
+
+    handshake_signatures!();
+}
+
+fn public_key<'a>(
+    certificate: &'a CertificateDer<'_>,
+) -> Result<SubjectPublicKeyInfoDer<'a>, Error> {
+    Ok(parse(certificate)?.tbs_certificate.subject_pki.raw.into())
+}
+
+/// In TLS 1.2 an ECDSA scheme names no curve, so it has several algorithms.
+fn verify_tls12_signature(
+    message: &[u8],
+    key: &SubjectPublicKeyInfoDer<'_>,
+    signed: &DigitallySignedStruct,
+) -> Result<HandshakeSignatureValid, Error> {
+    let key = webpki::RawPublicKeyEntity::try_from(key).map_err(|_| Rejection::Malformed)?;
+    let (_, algorithms) = ALGORITHMS
+        .mapping
+        .iter()
+        .find(|(scheme, _)| *scheme == signed.scheme)
+        .ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
+    let signature = algorithms[0].signature_alg_id();
+    let mut algorithms = ALGORITHMS
+        .all
+        .iter()
+        .filter(|it| it.signature_alg_id() == signature);
+    match algorithms.any(|it| {
+        key.verify_signature(*it, message, signed.signature())
+            .is_ok()
+    }) {
+        true => Ok(HandshakeSignatureValid::assertion()),
+        false => Err(CertificateError::BadSignature.into()),
+    }
+}
+
+pub(crate) fn verify_host_name(
+    certificate: &CertificateDer<'_>,
+    name: &ServerName<'_>,
+) -> Result<(), Error> {
+    if common_name_matches(&parse(certificate)?, name) {
+        return Ok(());
+    }
+    match ParsedCertificate::try_from(certificate) {
+        Ok(parsed) => verify_server_name(&parsed, name),
+        Err(_) if alternative_name_matches(&parse(certificate)?, name) => Ok(()),
+        Err(_) => Err(Rejection::HostName(name.to_str().into_owned()).into()),
     }
 }
 
@@ -79,4 +173,19 @@ fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>)
     common_name
         .and_then(|it| it.as_str().ok())
         .is_some_and(|it| it.eq_ignore_ascii_case(host.as_ref()))
+}
+
+/// Without wildcards, for a certificate that webpki cannot parse.
+fn alternative_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>) -> bool {
+    use rustls::pki_types::IpAddr::{V4, V6};
+    use x509_parser::extensions::GeneralName::{DNSName, IPAddress};
+    let Ok(Some(names)) = certificate.subject_alternative_name() else {
+        return false;
+    };
+    names.value.general_names.iter().any(|it| match (it, name) {
+        (DNSName(it), ServerName::DnsName(host)) => it.eq_ignore_ascii_case(host.as_ref()),
+        (IPAddress(it), ServerName::IpAddress(V4(address))) => *it == address.as_ref(),
+        (IPAddress(it), ServerName::IpAddress(V6(address))) => *it == address.as_ref(),
+        _ => false,
+    })
 }

@@ -4,6 +4,7 @@ mod ask;
 mod bad_input;
 mod bench;
 mod browser;
+mod certificates;
 mod command_config;
 mod explorer;
 mod fixed;

@@ -48,7 +48,10 @@ fn handshake_failure(error: io::Error) -> Ending {
                 "expected a TLS handshake; check the client's security.protocol".to_owned(),
             )
         }
-        Ok(error) => Ending::Unauthenticated(format!("TLS handshake: {error}")),
+        Ok(error) => Ending::Unauthenticated(format!(
+            "TLS handshake: {}",
+            fencepost_tls::describe(&error)
+        )),
         // Health checks connect and disconnect.
         Err(_) => Ending::ByClient,
     }
