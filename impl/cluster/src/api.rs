@@ -163,6 +163,8 @@ pub struct Status {
     pub committed: u64,
     /// Whether this node has applied all committed entries at some time since it started.
     pub has_caught_up: bool,
+    /// Whether this node has a leader, and has applied what that leader had committed at most [`Config::unreachable_after`] ago.
+    pub is_in_sync: bool,
     /// Voters and learners, by ID.
     pub replicas: Vec<ReplicaStatus>,
 }

@@ -19,6 +19,7 @@ pub(crate) struct Reporter {
     machine: StateMachine,
     metrics: WatchReceiverOf<Types, Metrics>,
     has_caught_up: bool,
+    freshness: Freshness,
     reported: Option<(Instant, Summary)>,
 }
 
@@ -29,6 +30,27 @@ struct Summary {
     leader: Option<i32>,
     membership: Option<LogId>,
     has_caught_up: bool,
+    is_in_sync: bool,
+}
+
+/// How recent the applied state is. Under load a follower always trails the newest commit, so it pursues an earlier one.
+#[derive(Default)]
+struct Freshness {
+    /// A commit that is not applied yet, and when it was the leader's newest.
+    target: Option<(LogId, Instant)>,
+    /// Everything that was committed by this time is applied.
+    as_of: Option<Instant>,
+}
+
+impl Freshness {
+    fn update(&mut self, applied: Option<LogId>, newest: Option<(LogId, Instant)>) {
+        let is_applied = |(commit, _): &(LogId, Instant)| applied >= Some(*commit);
+        let reached = self.target.take_if(|it| is_applied(it));
+        if let Some((_, at)) = newest.filter(is_applied).or(reached) {
+            self.as_of = Some(at);
+        }
+        self.target = self.target.or(newest.filter(|it| !is_applied(it)));
+    }
 }
 
 impl Reporter {
@@ -38,6 +60,7 @@ impl Reporter {
             machine,
             metrics: raft.metrics(),
             has_caught_up: false,
+            freshness: Freshness::default(),
             reported: None,
         }
     }
@@ -56,17 +79,27 @@ impl Reporter {
             return host.fail(corrupt(&problem));
         }
         // A new leader's commit index is a lower bound until it reaches that leader's own term.
-        if metrics.cluster_committed.is_some_and(|it| {
-            it.leader_id.term == metrics.current_term && metrics.last_applied >= Some(it)
-        }) {
+        let committed = metrics
+            .cluster_committed
+            .filter(|it| it.leader_id.term == metrics.current_term);
+        if committed.is_some() && metrics.last_applied >= committed {
             self.machine.caught_up();
             self.has_caught_up = true;
         }
+        let leader = self.leader(&metrics);
+        let contact = match leader == Some(metrics.id.node) {
+            true => Some(Instant::now()),
+            false => self.rpc.leader_seen.get(),
+        };
+        self.freshness
+            .update(metrics.last_applied, committed.zip(contact));
+        let is_recent = |at: Instant| at.elapsed() < host.config.unreachable_after();
         let summary = Summary {
             term: metrics.current_term,
-            leader: self.leader(&metrics),
+            leader,
             membership: *metrics.membership_config.log_id(),
             has_caught_up: self.has_caught_up,
+            is_in_sync: leader.is_some() && self.freshness.as_of.is_some_and(is_recent),
         };
         if self
             .reported
@@ -88,6 +121,7 @@ impl Reporter {
             leader: summary.leader,
             committed: metrics.local_committed.next_index(),
             has_caught_up: summary.has_caught_up,
+            is_in_sync: summary.is_in_sync,
             replicas: replicas.collect(),
         }));
     }

@@ -233,6 +233,11 @@ impl Member {
         self.announcements.leader(&self.status)
     }
 
+    /// Whether this node's credentials and ACLs are current. The first leader commits the initial credentials with the cluster ID.
+    fn is_in_sync(&self) -> bool {
+        self.status.is_in_sync && self.follower.state().controller.is_founded()
+    }
+
     fn handle(&mut self, event: engine::Event) -> Result<(), StartError> {
         let (node, clock) = (self.config.topology.node, self.clock);
         match event {
@@ -390,10 +395,7 @@ impl Member {
             // Never an error response: the next leader may still commit what these requests appended (Redpanda #3616).
             self.close_where(|it| it.in_progress > 0, LEADER_CHANGED);
         }
-        let is_in_sync = self.status.has_caught_up
-            && self.status.leader.is_some()
-            && self.node().state().controller.is_founded();
-        self.config.credentials.set_may_be_stale(!is_in_sync);
+        self.config.credentials.set_may_be_stale(!self.is_in_sync());
         let mut brokers = self.announcements.brokers(&self.status, self.clock.elapsed);
         brokers.insert(node, self.config.endpoints());
         self.follower
@@ -415,6 +417,7 @@ impl Member {
     /// Starts the connection's queued requests, as far as they need not wait.
     fn dispatch(&mut self, connection: ConnectionId) {
         let (now, other_leader) = (self.clock.elapsed, self.other_leader());
+        let is_in_sync = self.is_in_sync();
         while let Some(client) = self.clients.get(connection)
             && let Some((request, arrived)) = client.queued.pop_front()
         {
@@ -428,6 +431,11 @@ impl Member {
                     let situation = Situation {
                         leader: other_leader,
                         has_caught_up: self.status.has_caught_up,
+                        can_authorize: is_in_sync
+                            || self
+                                .config
+                                .authorizer
+                                .allows_everything(&request.session.principal),
                         has_timed_out: now >= arrived + self.timeouts.unreachable_after(),
                         is_member: !self.status.replicas.is_empty()
                             && state.controller.is_founded(),
@@ -441,9 +449,10 @@ impl Member {
             client.saw_no_leader |= action == Action::ReportNoLeader;
             match (action, self.leader.as_mut().filter(|_| self.is_leading)) {
                 (Action::Wait, _) => return client.queued.push_front((request, arrived)),
-                (Action::Close, _) => {
-                    self.close(connection, "the cluster has no reachable leader".to_owned())
-                }
+                (Action::Close, _) => self.close(
+                    connection,
+                    "this node is not in sync with a leader".to_owned(),
+                ),
                 (Action::Forward(to), _) => {
                     let id = self.ids.number();
                     client.forwarded = Some((id, now + FORWARD_TIMEOUT));

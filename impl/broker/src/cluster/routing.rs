@@ -14,6 +14,8 @@ const BROKER_RESOURCES: [i8; 2] = [4, 8];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Route {
+    /// As [`Self::Local`], but no ACL applies.
+    Unrestricted,
     /// On the follower, which mostly responds NOT_LEADER_OR_FOLLOWER or NOT_COORDINATOR.
     Local,
     /// On the follower, but the response names the leader, so it waits briefly for an election.
@@ -42,6 +44,8 @@ pub(super) struct Situation {
     pub(super) leader: Option<i32>,
     /// Until then, outdated ACLs and credentials could cause errors that clients treat as fatal.
     pub(super) has_caught_up: bool,
+    /// The node's ACLs are current, or none can affect this client.
+    pub(super) can_authorize: bool,
     /// The request has waited as long as an election should take.
     pub(super) has_timed_out: bool,
     /// The node has some committed state.
@@ -54,16 +58,22 @@ pub(super) struct Situation {
 
 impl Situation {
     pub(super) fn decide(self, route: Route) -> Action {
-        use Route::{Discovery, Leader, Local, PreferLeader, Quorum};
+        use Route::{Discovery, Leader, Local, PreferLeader, Quorum, Unrestricted};
+        let may_serve = self.can_authorize || route == Unrestricted;
         match (route, self.leader) {
-            (Local, _) | (Discovery, Some(_)) if self.has_caught_up => Action::Serve,
+            (Unrestricted | Local, _) | (Discovery, Some(_)) if self.has_caught_up && may_serve => {
+                Action::Serve
+            }
             (Discovery | PreferLeader | Quorum | Leader, Some(leader)) => Action::Forward(leader),
             _ if !self.has_timed_out => Action::Wait,
-            (Local | Quorum, None) if self.is_member => Action::Serve,
+            _ if !may_serve => Action::Close,
+            (Unrestricted | Local | Quorum, None) if self.is_member => Action::Serve,
             (Discovery | PreferLeader, None) if self.may_report_no_leader && self.knows_brokers => {
                 Action::ReportNoLeader
             }
-            (Local, _) | (Discovery | PreferLeader | Quorum | Leader, None) => Action::Close,
+            (Unrestricted | Local, _) | (Discovery | PreferLeader | Quorum | Leader, None) => {
+                Action::Close
+            }
         }
     }
 }
@@ -79,7 +89,9 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
     let api = Api::find(head.api_key, head.version)?;
     api.check(head.version, &body).ok()?;
     Some(match api.key {
-        ApiVersions | SaslHandshake | SaslAuthenticate | DescribeLogDirs
+        ApiVersions | SaslHandshake | SaslAuthenticate => Route::Unrestricted,
+
+        DescribeLogDirs
         | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | DescribeProducers | WriteTxnMarkers
         | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | DescribeTransactions | ListTransactions
         | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat
@@ -117,4 +129,34 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
 fn null_string<R: kafka_protocol::protocol::HeaderVersion>(version: i16) -> &'static [u8] {
     let is_flexible = R::header_version(version) >= 2;
     if is_flexible { &[0] } else { &[0xff, 0xff] }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_request_is_authorized_from_acls_that_may_be_stale() {
+        use Route::{Discovery, Leader, Local, PreferLeader, Quorum};
+        for bits in 0..1 << 6 {
+            let bit = |number: u8| bits & 1 << number != 0;
+            let situation = Situation {
+                leader: bit(0).then_some(1),
+                has_caught_up: bit(1),
+                has_timed_out: bit(2),
+                is_member: bit(3),
+                may_report_no_leader: bit(4),
+                knows_brokers: bit(5),
+                can_authorize: false,
+            };
+            for route in [Local, Discovery, PreferLeader, Quorum, Leader] {
+                let action = situation.decide(route);
+                assert!(
+                    !matches!(action, Action::Serve | Action::ReportNoLeader),
+                    "{route:?} in {situation:?}"
+                );
+                assert!(action != Action::Wait || !situation.has_timed_out);
+            }
+        }
+    }
 }

@@ -159,6 +159,7 @@ impl RequestReader<'_> {
             true => Exchange::raw_sasl(Instant::now()),
             false => Exchange::begin(&frame, Instant::now()),
         };
+        self.login.await_credentials().await;
         match self.login.receive(&frame) {
             Verdict::Forward => self.forward(exchange, (frame, memory)).await,
             Verdict::Respond(response) => self.respond(exchange, response).await,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use tokio::time::sleep;
 use tracing::debug;
 
 use super::ending::Ending;
@@ -14,6 +15,9 @@ use crate::security::credentials::random_text;
 use crate::security::listener::ListenerSecurity;
 use crate::security::sasl::{Authenticator, Step};
 use crate::security::session::{ANONYMOUS, Endpoint, Session};
+
+const MAX_CREDENTIAL_WAIT: Duration = Duration::from_secs(2);
+const CREDENTIAL_POLL: Duration = Duration::from_millis(20);
 
 /// State shared by the connections of one listener.
 pub(super) struct ListenerContext {
@@ -98,6 +102,20 @@ impl<'a> Login<'a> {
 
     pub(super) fn expects_raw(&self) -> bool {
         self.sasl.as_ref().is_some_and(Authenticator::expects_raw)
+    }
+
+    /// Holds an exchange for as long as an election or a restart usually takes, so that the client need not reconnect.
+    pub(super) async fn await_credentials(&mut self) {
+        let mut waited = Duration::ZERO;
+        while waited < MAX_CREDENTIAL_WAIT
+            && self
+                .sasl
+                .as_ref()
+                .is_some_and(Authenticator::awaits_credentials)
+        {
+            sleep(CREDENTIAL_POLL).await;
+            waited += CREDENTIAL_POLL;
+        }
     }
 
     pub(super) fn receive(&mut self, frame: &Bytes) -> Verdict {

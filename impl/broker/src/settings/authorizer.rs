@@ -11,3 +11,10 @@ pub(crate) struct AuthorizerConfig {
     /// `allow.everyone.if.no.acl.found`.
     pub(crate) allows_without_acl: bool,
 }
+
+impl AuthorizerConfig {
+    /// Whether no ACL can deny this principal anything.
+    pub(crate) fn allows_everything(&self, principal: &str) -> bool {
+        !self.is_enabled || self.super_users.contains(principal)
+    }
+}

@@ -57,8 +57,7 @@ impl Authorizer {
         resource: Resource<'_>,
     ) -> bool {
         let config = &self.0.config;
-        !config.is_enabled
-            || config.super_users.contains(&session.principal)
+        config.allows_everything(&session.principal)
             || self
                 .acls()
                 .decide(session, operation, resource)

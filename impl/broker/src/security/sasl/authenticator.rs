@@ -101,6 +101,11 @@ impl<'a> Authenticator<'a> {
         matches!(self.state, State::Exchanging(Attempt { is_raw: true, .. }))
     }
 
+    /// Whether the next frame would end the connection only because the credentials may be outdated.
+    pub(crate) fn awaits_credentials(&self) -> bool {
+        matches!(&self.state, State::Exchanging(it) if it.enabled.mechanism.may_be_stale())
+    }
+
     pub(crate) fn receive(&mut self, frame: &Bytes, clock: Clock) -> Step {
         let is = |key: ApiKey| frame.starts_with(&(key as i16).to_be_bytes());
         // Any path that does not set another state ends the session (KAFKA-13848).
@@ -176,7 +181,17 @@ impl<'a> Authenticator<'a> {
         } else {
             return failed(None, "expected SaslAuthenticate");
         };
-        let may_be_stale = attempt.enabled.mechanism.may_be_stale();
+        // A replaced password must not log in, nor a new one fail. Clients treat SASL_AUTHENTICATION_FAILED as fatal, but try
+        // another broker after a disconnect.
+        if attempt.enabled.mechanism.may_be_stale() {
+            let name = &attempt.enabled.name;
+            return failed(
+                None,
+                &format!(
+                    "{name}: this node is not in sync with a leader, so its credentials may be outdated"
+                ),
+            );
+        }
         let progress = match (&mut attempt.exchange, str::from_utf8(&message)) {
             (Ok(exchange), Ok(message)) => exchange.step(message, clock.now.as_millis()),
             (Ok(_), Err(_)) => Err(MALFORMED),
@@ -212,11 +227,6 @@ impl<'a> Authenticator<'a> {
                     response: server_message(head, message, lifetime),
                     principal: format!("User:{user}"),
                 };
-            }
-            // Clients treat SASL_AUTHENTICATION_FAILED as fatal, but try another broker after a disconnect.
-            Err(rejection) if may_be_stale => {
-                let reason = format!("{name}: {rejection}, but this node is not in sync");
-                return failed(None, &reason);
             }
             Err(rejection) => return rejected(head, name, rejection),
         };
