@@ -105,12 +105,7 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
     let file = file.transpose()?;
     // The settings name the data directory, which determines whether they may enable replication.
     let (mut settings, mut errors) = apply(args, file.as_ref(), Settings::for_cluster());
-    if args.nodes == 1
-        && !settings
-            .data_dir
-            .as_deref()
-            .is_some_and(Broker::is_cluster_member)
-    {
+    if args.nodes == 1 && !Broker::will_be_cluster_member(&settings) {
         (settings, errors) = apply(args, file.as_ref(), Settings::default());
     }
     if !errors.is_empty() {

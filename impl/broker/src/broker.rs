@@ -11,6 +11,7 @@ use fencepost_storage::{Config, MetadataImage};
 use tracing::{info, warn};
 
 use crate::data::{BrokerError, Data};
+use crate::founding;
 use crate::metrics::{Listener, Metrics};
 use crate::node::NodeConfig;
 use crate::security::credentials::CredentialStore;
@@ -52,16 +53,7 @@ impl Broker {
             let names = passed_over.join(", ");
             warn!("ignoring Kafka settings that have no effect on this broker: {names}");
         }
-        let is_member = settings
-            .data_dir
-            .as_deref()
-            .is_some_and(Self::is_cluster_member);
-        if settings.cluster.needs_member() && !is_member {
-            return Err(io::Error::other(
-                "the data directory belongs to no cluster; run `fencepost cluster init`",
-            )
-            .into());
-        }
+        let is_member = founding::prepare(settings)?;
         let journal = settings
             .data_dir
             .as_ref()
@@ -101,7 +93,15 @@ impl Broker {
     /// Whether `fencepost cluster init` has made this data directory a member of a cluster.
     #[must_use]
     pub fn is_cluster_member(directory: &Path) -> bool {
-        directory.join(fencepost_storage::replica::MEMBER).exists()
+        founding::is_member(directory)
+    }
+
+    /// Whether a broker with these settings starts as a cluster member: its directory is one's, or it is new and
+    /// `controller.quorum.voters` lists several nodes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn will_be_cluster_member(settings: &Settings) -> bool {
+        founding::will_be_member(settings)
     }
 
     /// Whether the broker knows a leader and sees every voter online. It blocks, so do not call it from an async task.

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
-use fencepost_cluster::Replica;
+use fencepost_cluster::{Identity, Replica};
 use fencepost_storage::replica::{FollowerState, ReplicaStore};
 use fencepost_storage::{
     Background, Disk, MetadataImage, OpenError, Options, RealDisk, Recovered, RecoveredPartition,
@@ -17,7 +17,7 @@ use crate::cluster::{Member, engine_config};
 use crate::metrics::Measured;
 use crate::node::{Node, NodeConfig, StartError, Unwatched};
 use crate::security::tls;
-use crate::server::replication::{self, PeerListener};
+use crate::server::replication::{self, PeerListener, PeerSecurity};
 use crate::server::{Threads, Wiring, start_single};
 use crate::settings::Settings;
 
@@ -149,12 +149,6 @@ pub(crate) struct ClusterMember {
 
 impl ClusterMember {
     fn open(disk: Arc<dyn Disk>, settings: &Settings) -> io::Result<Self> {
-        let tls = tls::for_peers(settings).map_err(io::Error::other)?;
-        if tls.is_none() && settings.listeners.secures_clients() {
-            warn!(
-                "peers do not use TLS, so any process on this machine can bypass authentication and ACLs"
-            );
-        }
         let mut engine = engine_config(disk.random());
         settings.cluster.apply(&mut engine);
         let (mut replica, mut store, committed) =
@@ -166,10 +160,7 @@ impl ClusterMember {
             .cluster
             .check(identity.id.node, voters)
             .map_err(io::Error::other)?;
-        let address = Some(&settings.cluster.listen)
-            .filter(|it| !it.is_empty())
-            .unwrap_or(&identity.address);
-        let peers = PeerListener::bind(address, tls)?;
+        let (address, peers) = listen_for_peers(settings, identity)?;
         info!(
             cluster = identity.cluster,
             node = identity.id.node,
@@ -201,6 +192,39 @@ impl ClusterMember {
             self.peers,
         )?)
     }
+}
+
+/// Returns the listener with its address.
+fn listen_for_peers(
+    settings: &Settings,
+    identity: &Identity,
+) -> io::Result<(String, PeerListener)> {
+    let follows_kafka = settings.quorum.lists(identity.id.node, &identity.address);
+    let address = Some(settings.cluster.listen.clone())
+        .filter(|it| !it.is_empty())
+        .or_else(|| {
+            settings
+                .listeners
+                .controller_address()
+                .filter(|_| follows_kafka)
+        })
+        .unwrap_or_else(|| identity.address.clone());
+    let is_secured = settings.listeners.secures_clients() || settings.authorizer.is_enabled;
+    let security = match tls::for_peers(settings, &identity.address).map_err(io::Error::other)? {
+        Some(tls) => PeerSecurity::Tls(tls),
+        // Kafka's examples have no security at all. Their peer port then grants no more than their client port.
+        None if follows_kafka && !is_secured => PeerSecurity::Plaintext,
+        None => {
+            if is_secured {
+                warn!(
+                    "peers do not use TLS, so any process on this machine can bypass authentication and ACLs"
+                );
+            }
+            PeerSecurity::Loopback
+        }
+    };
+    let listener = PeerListener::bind(&address, security)?;
+    Ok((address, listener))
 }
 
 fn options(settings: &Settings) -> Options {

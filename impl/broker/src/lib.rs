@@ -20,6 +20,7 @@ mod clock;
 mod compat;
 mod data;
 mod faults;
+mod founding;
 mod metadata_log;
 mod metrics;
 pub mod node;

@@ -11,6 +11,8 @@ use crate::{journal, segments};
 const LOCK: &str = "lock";
 /// The identity of a cluster member. Its presence makes the directory a replica.
 pub(crate) const MEMBER: &str = "member";
+/// Exists from the start of a conversion to a replica until it is renamed to [`MEMBER`].
+pub(crate) const UNFINISHED_MEMBER: &str = "member.tmp";
 
 pub(crate) fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
     let names = disk.list("").map_err(|it| OpenError::io(disk, "", it))?;
@@ -63,7 +65,7 @@ pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
 }
 
 /// Whether a broker has used the directory; `false` if it is effectively empty.
-fn is_ours(disk: &dyn Disk) -> Result<bool, OpenError> {
+pub(crate) fn is_ours(disk: &dyn Disk) -> Result<bool, OpenError> {
     let names = disk.list("").map_err(|it| OpenError::io(disk, "", it))?;
     if names.iter().any(|name| name == format::NAME) {
         return Ok(true);
@@ -82,6 +84,7 @@ fn is_ignorable(name: &str) -> bool {
     const NAMES: &[&str] = &[
         LOCK,
         format::UNFINISHED,
+        UNFINISHED_MEMBER,
         "lost+found",
         ".snapshot",
         ".snapshots",

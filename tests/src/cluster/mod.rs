@@ -16,8 +16,7 @@ use tempfile::TempDir;
 
 use crate::program::program;
 use crate::serve::Serve;
-pub use network::Network;
-use network::free_address;
+pub use network::{Network, free_address};
 
 /// Bounds each wait. Only a failing test waits this long.
 pub const TIMEOUT: Duration = Duration::from_secs(90);

@@ -10,7 +10,8 @@ use std::thread;
 /// A free address below the system's ephemeral range, so that it is still free when a killed node restarts.
 ///
 /// It is probed by connecting. A socket bound for the probe could be inherited by another thread's child process until its exec.
-pub(super) fn free_address() -> SocketAddr {
+#[must_use]
+pub fn free_address() -> SocketAddr {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     loop {
         let offset = std::process::id() * 503 + NEXT.fetch_add(1, Ordering::Relaxed);

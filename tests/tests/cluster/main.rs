@@ -2,6 +2,7 @@
 
 mod clients;
 mod faults;
+mod kafka_settings;
 mod operations;
 mod security;
 mod support;

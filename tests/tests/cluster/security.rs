@@ -45,13 +45,13 @@ fn connect(cluster: &Cluster, node: i32, user: &str) -> Attempt<Connection> {
     Ok(Connection::connect(&endpoint, TIMEOUT)?)
 }
 
-fn create_bob(admin: &mut Connection) -> Attempt {
+fn set_bobs_password(admin: &mut Connection, password: &str) -> Attempt {
     let mut salted = vec![0; 32];
     pbkdf2::derive(
         pbkdf2::PBKDF2_HMAC_SHA256,
         4096.try_into()?,
         b"salt",
-        PASSWORD.as_bytes(),
+        password.as_bytes(),
         &mut salted,
     );
     let user = ScramCredentialUpsertion::default()
@@ -61,7 +61,11 @@ fn create_bob(admin: &mut Connection) -> Attempt {
         .with_salt("salt".into())
         .with_salted_password(salted.into());
     let request = AlterUserScramCredentialsRequest::default().with_upsertions(vec![user]);
-    expect(call(admin, 0, &request)?.results[0].error_code, 0)?;
+    expect(call(admin, 0, &request)?.results[0].error_code, 0)
+}
+
+fn create_bob(admin: &mut Connection) -> Attempt {
+    set_bobs_password(admin, PASSWORD)?;
     const LITERAL: i8 = 3;
     const ALL: i8 = 2;
     const ALLOW: i8 = 3;
@@ -115,6 +119,19 @@ fn assert_bobs_view(cluster: &Cluster, node: i32) {
     });
 }
 
+/// SCRAM over TLS, with `admin` as the super user.
+fn client_settings() -> Vec<String> {
+    vec![
+        "listener.security.protocol.map=PLAINTEXT:SASL_SSL".to_owned(),
+        format!("ssl.keystore.location={}", store("server-keystore.pem")),
+        "sasl.enabled.mechanisms=SCRAM-SHA-256".to_owned(),
+        format!("sasl.scram.initial.credentials=SCRAM-SHA-256=[name=admin,password={PASSWORD}]"),
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer".to_owned(),
+        "super.users=User:admin".to_owned(),
+        SLOW_ELECTIONS.to_owned(),
+    ]
+}
+
 fn peer_settings() -> Vec<String> {
     vec![
         format!(
@@ -130,20 +147,11 @@ fn peer_settings() -> Vec<String> {
 
 #[test]
 fn credentials_acls_and_configs_replicate_over_mutual_tls() {
-    let mut cluster = Cluster::new(
-        3,
-        &[
-            "listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SSL",
-            &format!("ssl.keystore.location={}", store("server-keystore.pem")),
-            "sasl.enabled.mechanisms=SCRAM-SHA-256",
-            &format!(
-                "sasl.scram.initial.credentials=SCRAM-SHA-256=[name=admin,password={PASSWORD}]"
-            ),
-            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "super.users=User:admin",
-            SLOW_ELECTIONS,
-        ],
-    );
+    let mut cluster = Cluster::new(3, &[]);
+    cluster.settings = client_settings();
+    cluster
+        .settings
+        .push("listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SSL".to_owned());
     cluster.settings.extend(peer_settings());
     let file = NamedTempFile::new().unwrap();
     fs::write(&file, properties("admin")).unwrap();
@@ -207,6 +215,88 @@ fn credentials_acls_and_configs_replicate_over_mutual_tls() {
     assert!(error.to_string().contains("not authorized"), "{error}");
 }
 
+/// A member that is cut off, and one that restarts from its checkpoint, cannot know what has changed.
+#[test]
+fn a_member_that_is_not_in_sync_neither_authenticates_nor_authorizes() {
+    let mut cluster = Cluster::new(3, &[]);
+    cluster.settings = client_settings();
+    let file = NamedTempFile::new().unwrap();
+    fs::write(&file, properties("admin")).unwrap();
+    cluster.command_config = Some(file.path().to_owned());
+    cluster.found(&[1, 2, 3]);
+    cluster.await_replicas();
+    let leader = cluster.leader();
+    let member = followers(&cluster, leader)[0];
+    let mut admin = eventually(|| connect(&cluster, leader, "admin"));
+    admin
+        .create_topic(&TopicSpec::one_partition("allowed"))
+        .unwrap();
+    create_bob(&mut admin).unwrap();
+    let mut bob = eventually(|| {
+        let mut bob = connect(&cluster, member, "bob")?;
+        expect(bob.list_topics()?, vec!["allowed".to_owned()]).map(|()| bob)
+    });
+
+    cluster.network.isolate(&[member]);
+    set_bobs_password(&mut admin, "new").unwrap();
+    eventually(|| expect(connect(&cluster, member, "bob").is_err(), true));
+    assert!(bob.list_topics().is_err(), "the ACL may have been deleted");
+
+    cluster.process(member).stop().unwrap();
+    cluster.process(member).restart().unwrap();
+    assert!(connect(&cluster, member, "bob").is_err());
+    cluster.network.heal();
+    eventually(|| {
+        let error = connect(&cluster, member, "bob").expect_err("the password was replaced");
+        expect(
+            error.to_string().contains("SASL_AUTHENTICATION_FAILED"),
+            true,
+        )
+    });
+}
+
+#[test]
+fn a_peer_certificate_that_no_member_would_accept_stops_the_start() {
+    let data = TempDir::new().unwrap();
+    let run = |arguments: &[&str]| {
+        Command::new(program())
+            .args(arguments)
+            .arg("--data-dir")
+            .arg(data.path())
+            .output()
+            .unwrap()
+    };
+    let voters = "--voters=1@127.0.0.2:9191";
+    assert!(
+        run(&[
+            "cluster",
+            "init",
+            "--cluster-id=test",
+            "--node-id=1",
+            voters
+        ])
+        .status
+        .success()
+    );
+    let settings = peer_settings();
+    let output = run(&[
+        "serve",
+        "--orders",
+        "--listen=127.0.0.1:0",
+        "--set=listener.security.protocol.map=CONTROLLER:SSL",
+        "--set",
+        &settings[0],
+        "--set",
+        &settings[1],
+    ]);
+    assert_eq!(output.status.code(), Some(2));
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        error.contains("does not name the host 127.0.0.2"),
+        "{error}"
+    );
+}
+
 #[test]
 fn only_a_node_with_a_trusted_certificate_can_join() {
     let mut cluster = Cluster::new(
@@ -229,7 +319,9 @@ fn only_a_node_with_a_trusted_certificate_can_join() {
         "listener.name.controller.ssl.keystore.location={}",
         keys.path().display()
     );
-    for settings in [Vec::new(), [&trusted[..], &[self_signed]].concat()] {
+    // Otherwise the node would not start, because its certificate lacks its address.
+    let unnamed = "listener.name.controller.ssl.endpoint.identification.algorithm=".to_owned();
+    for settings in [Vec::new(), [&trusted[..], &[self_signed, unnamed]].concat()] {
         cluster.settings = settings;
         cluster.join(2);
         let error = cluster

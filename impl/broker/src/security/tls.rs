@@ -8,7 +8,7 @@ use std::time::Duration;
 use fencepost_tls::{ClientAuth, Error, SslConfig};
 use ring::digest;
 use rustls::{ClientConfig, ServerConfig};
-use tracing::info;
+use tracing::{info, warn};
 
 use super::refreshed::{Refreshed, Schedule};
 use crate::settings::Settings;
@@ -33,8 +33,11 @@ pub(crate) struct PeerTls {
     pub(crate) client: Arc<ClientConfig>,
 }
 
-/// `None` if the controller listener is PLAINTEXT.
-pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>>, String> {
+/// `None` if the controller listener is PLAINTEXT. Peers connect to this node at `address`.
+pub(crate) fn for_peers(
+    settings: &Settings,
+    address: &str,
+) -> Result<Option<Refreshed<PeerTls>>, String> {
     let name = settings.listeners.controller();
     match settings.listeners.protocol(name) {
         None | Some(Protocol::Plaintext) => return Ok(None),
@@ -59,7 +62,11 @@ pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>
             "set {key}: a peer has full access, so its trust store must not accept client certificates"
         ));
     }
-    let configs = watch(name, &scope, |ssl| {
+    let host = host_of(address).to_owned();
+    let configs = watch(name, &scope, move |ssl| {
+        if let Some(warning) = ssl.check_as_peer(&host)? {
+            warn!("{warning}");
+        }
         Ok(PeerTls {
             server: ssl.server_config(ClientAuth::Required)?,
             client: ssl.client_config()?,
@@ -68,6 +75,12 @@ pub(crate) fn for_peers(settings: &Settings) -> Result<Option<Refreshed<PeerTls>
     configs
         .map(Some)
         .map_err(|why| format!("listener {name}: {why}"))
+}
+
+/// The host of `HOST:PORT`, as a certificate names it.
+pub(crate) fn host_of(address: &str) -> &str {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host.trim_matches(['[', ']'])
 }
 
 pub(super) fn watch<T: Send + Sync + 'static>(

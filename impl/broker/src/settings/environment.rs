@@ -18,3 +18,7 @@ pub(super) fn kafka_key(variable: &str) -> Option<String> {
     // A listener can have any name.
     (!is_other || name.starts_with("LISTENER_NAME_")).then(|| key(name))
 }
+
+pub(super) fn is_cluster_id(variable: &str) -> bool {
+    matches!(variable, "CLUSTER_ID" | "KAFKA_CLUSTER_ID")
+}

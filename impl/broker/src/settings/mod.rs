@@ -9,6 +9,7 @@ mod environment;
 mod key;
 mod keys;
 pub(crate) mod listeners;
+pub(crate) mod quorum;
 pub(crate) mod security;
 pub(crate) mod sockets;
 pub(crate) mod topic;
@@ -196,6 +197,7 @@ pub struct Settings {
     pub(crate) protocol_fixes: bool,
     pub(crate) any_replication_factor: bool,
     pub(crate) cluster: cluster::ClusterSettings,
+    pub(crate) quorum: quorum::QuorumSettings,
     pub(crate) max_partitions: usize,
     pub(crate) max_client_state_bytes: usize,
     pub(crate) max_queued_requests: usize,
@@ -253,6 +255,7 @@ impl Default for Settings {
             protocol_fixes: false,
             any_replication_factor: false,
             cluster: cluster::ClusterSettings::default(),
+            quorum: quorum::QuorumSettings::default(),
             max_partitions: 100_000,
             max_client_state_bytes: 512 << 20,
             max_queued_requests: 500,
@@ -297,6 +300,7 @@ impl Settings {
             self.explicit.extend(keys::find(key).map(|it| it.key.name));
             return Ok(());
         }
+        self.quorum.note(key, text);
         if self.cluster.expect(key, text) {
             return Ok(());
         }
@@ -419,6 +423,9 @@ impl Settings {
     ) -> Vec<SettingError> {
         let mut source = Vec::new();
         for (name, value) in variables {
+            if environment::is_cluster_id(&name) && !value.trim().is_empty() {
+                self.quorum.cluster_id = Some(value.trim().to_owned());
+            }
             let origin = format!("environment variable {name}");
             match environment::kafka_key(&name) {
                 Some(key) if is_foreign(&key) => self.security.set(&key, Some(""), &origin),
@@ -535,7 +542,8 @@ impl Settings {
         let names = self.listeners.names();
         let is_used = names.iter().any(|it| self.listeners.is_secured(it));
         let security = self.security.ignored(&names, is_used);
-        itertools::merge(self.ignored.iter().map(String::as_str), security)
+        let ignored = self.ignored.iter().map(String::as_str);
+        itertools::merge(ignored.filter(|it| !self.quorum.uses(it)), security)
     }
 
     /// Invalid values that were skipped instead of rejected, because a released version starts with them.

@@ -12,15 +12,16 @@ mod store;
 mod subdirectory;
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use fencepost::types::Timestamp;
 
 use crate::checkpoint::Checkpoint;
-use crate::directory;
+use crate::directory::{self, UNFINISHED_MEMBER};
 use crate::disk::read_file;
-use crate::format::Format;
+use crate::format::{self, Format};
 use crate::settings::Defaults;
 use crate::{Config, Disk, FormatError, Lock, OpenError, Options, Position, Storage, journal};
 use subdirectory::Subdirectory;
@@ -40,6 +41,12 @@ pub fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
     directory::is_replica(disk)
 }
 
+/// Whether a single node has used the directory. An interrupted [`convert`] of an empty directory does not count.
+pub fn holds_single_node(path: &Path) -> bool {
+    let has = |name| path.join(name).exists();
+    has(format::NAME) && !has(MEMBER) && !has(UNFINISHED_MEMBER)
+}
+
 /// The data that a standalone node left in its directory.
 #[derive(Clone, Copy, Debug)]
 pub struct Inherited {
@@ -57,8 +64,14 @@ pub fn convert(
     identity: &str,
     first_record: impl FnOnce(Inherited) -> io::Result<Bytes>,
 ) -> Result<(), OpenError> {
-    let (mut storage, recovered) = Storage::open(disk.clone(), options)?;
     let failed = |error| OpenError::io(disk.as_ref(), "", error);
+    if !directory::is_ours(disk.as_ref())? {
+        let marked = disk
+            .create(UNFINISHED_MEMBER)
+            .and_then(|_| disk.sync_dir(""));
+        marked.map_err(failed)?;
+    }
+    let (mut storage, recovered) = Storage::open(disk.clone(), options)?;
     let position = storage.journal.last();
     let record = first_record(Inherited {
         position,
@@ -79,11 +92,10 @@ pub fn convert(
     let write = || {
         let raft = Subdirectory::create(disk, RAFT)?;
         RecordLog::create(raft, options, salt)?.append(&[record])?;
-        let unfinished = format!("{MEMBER}.tmp");
-        let file = disk.create(&unfinished)?;
+        let file = disk.create(UNFINISHED_MEMBER)?;
         file.write_at(identity.as_bytes(), 0)?;
         file.sync()?;
-        disk.rename(&unfinished, MEMBER)?;
+        disk.rename(UNFINISHED_MEMBER, MEMBER)?;
         disk.sync_dir("")
     };
     write().map_err(failed)

@@ -241,7 +241,7 @@ fn unusable_tls_settings_stop_the_start() {
 fn peers_never_inherit_the_trust_store_of_clients() {
     let error = |own: &str| {
         let more = format!("listener.security.protocol.map=A:SSL,CONTROLLER:SSL\n{own}");
-        for_peers(&settings(&file(&more))).err()
+        for_peers(&settings(&file(&more)), "localhost:9093").err()
     };
     let key = "listener.name.controller.ssl.truststore";
     for own in [

@@ -20,7 +20,7 @@ use super::workers::Workers;
 use crate::cluster::Member;
 use driver::MemberDriver;
 use engine::EngineThread;
-pub(crate) use peers::PeerListener;
+pub(crate) use peers::{PeerListener, PeerSecurity};
 
 /// Starts the node's thread, the engine's and the maintenance thread. Each ends after the one before it.
 pub(crate) fn start(

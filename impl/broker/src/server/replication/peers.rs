@@ -17,7 +17,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::warn;
 
 use crate::security::refreshed::Refreshed;
-use crate::security::tls::PeerTls;
+use crate::security::tls::{PeerTls, host_of};
 use crate::server::ending::RateLimit;
 
 /// Opens each connection, so that a Kafka client on the wrong port is recognised.
@@ -35,17 +35,47 @@ const MAX_PREALLOCATED: usize = 8 << 20;
 const NEEDS_TLS: &str = "peers outside the loopback interface need mutual TLS: map CONTROLLER to SSL in listener.security.protocol.map \
                          and set listener.name.controller.ssl.*";
 
+/// What keeps others from posing as a member.
+pub(crate) enum PeerSecurity {
+    Tls(Refreshed<PeerTls>),
+    /// Only loopback addresses are used.
+    Loopback,
+    /// Nothing.
+    Plaintext,
+}
+
+impl PeerSecurity {
+    fn check(&self, addresses: &[SocketAddr]) -> io::Result<()> {
+        match self {
+            Self::Loopback if !is_loopback(addresses) => {
+                Err(io::Error::new(io::ErrorKind::PermissionDenied, NEEDS_TLS))
+            }
+            Self::Tls(_) | Self::Loopback | Self::Plaintext => Ok(()),
+        }
+    }
+}
+
+fn is_loopback(addresses: &[SocketAddr]) -> bool {
+    addresses.iter().all(|it| it.ip().is_loopback())
+}
+
 /// The bound peer address.
 pub(crate) struct PeerListener {
     socket: std::net::TcpListener,
-    tls: Option<Refreshed<PeerTls>>,
+    security: PeerSecurity,
 }
 
 impl PeerListener {
-    pub(crate) fn bind(address: &str, tls: Option<Refreshed<PeerTls>>) -> io::Result<Self> {
+    pub(crate) fn bind(address: &str, security: PeerSecurity) -> io::Result<Self> {
         let bind = || {
             let resolved: Vec<_> = address.to_socket_addrs()?.collect();
-            check_protected(&resolved, tls.is_some())?;
+            security.check(&resolved)?;
+            if matches!(security, PeerSecurity::Plaintext) && !is_loopback(&resolved) {
+                warn!(
+                    address,
+                    "peers do not use TLS, so any host that reaches this address can read and change all data"
+                );
+            }
             let socket = std::net::TcpListener::bind(&resolved[..])?;
             socket.set_nonblocking(true).map(|()| socket)
         };
@@ -55,27 +85,28 @@ impl PeerListener {
                 format!("cannot listen for peers on {address}: {error}"),
             )
         })?;
-        Ok(Self { socket, tls })
-    }
-}
-
-fn check_protected(addresses: &[SocketAddr], has_tls: bool) -> io::Result<()> {
-    match has_tls || addresses.iter().all(|it| it.ip().is_loopback()) {
-        true => Ok(()),
-        false => Err(io::Error::new(io::ErrorKind::PermissionDenied, NEEDS_TLS)),
+        Ok(Self { socket, security })
     }
 }
 
 struct Shared {
-    tls: Option<Refreshed<PeerTls>>,
+    security: PeerSecurity,
     warnings: RateLimit,
+    /// Separate, so that the failures which follow a rejected certificate do not suppress its cause.
+    certificate_warnings: RateLimit,
 }
 
 impl Shared {
     fn report(&self, peer: &str, result: io::Result<()>) {
-        if let Err(error) = result
-            && let Some(suppressed) = self.warnings.now(Instant::now())
-        {
+        let Err(error) = result else { return };
+        let (limit, error) = match error.downcast::<rustls::Error>() {
+            Ok(error @ rustls::Error::InvalidCertificate(_)) => {
+                (&self.certificate_warnings, fencepost_tls::describe(&error))
+            }
+            Ok(error) => (&self.warnings, fencepost_tls::describe(&error)),
+            Err(error) => (&self.warnings, error.to_string()),
+        };
+        if let Some(suppressed) = limit.now(Instant::now()) {
             warn!(peer, %error, suppressed, "a peer connection failed");
         }
     }
@@ -88,10 +119,11 @@ pub(super) struct Peers {
 }
 
 impl Peers {
-    pub(super) fn start(PeerListener { socket, tls }: PeerListener) -> io::Result<Self> {
+    pub(super) fn start(PeerListener { socket, security }: PeerListener) -> io::Result<Self> {
         let shared = Arc::new(Shared {
-            tls,
+            security,
             warnings: RateLimit::new(2, Duration::from_secs(10)),
+            certificate_warnings: RateLimit::new(2, Duration::from_secs(10)),
         });
         let (received, inbound) = mpsc::channel(MAX_QUEUED_RECEIVED);
         tokio::spawn(accept(
@@ -133,20 +165,16 @@ impl Peers {
 
 async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Bytes>) -> io::Result<()> {
     let resolved: Vec<_> = timeout(TIMEOUT, lookup_host(address)).await??.collect();
-    check_protected(&resolved, shared.tls.is_some())?;
+    shared.security.check(&resolved)?;
     let stream = timeout(TIMEOUT, TcpStream::connect(&resolved[..])).await??;
     stream.set_nodelay(true)?;
     // After a partition heals, a new connection is much faster than TCP's retransmission back-off.
     #[cfg(target_os = "linux")]
     socket2::SockRef::from(&stream).set_tcp_user_timeout(Some(TIMEOUT))?;
-    let Some(tls) = &shared.tls else {
+    let PeerSecurity::Tls(tls) = &shared.security else {
         return write_messages(stream, queued).await;
     };
-    let host = address
-        .rsplit_once(':')
-        .map_or(address, |(host, _)| host)
-        .trim_matches(['[', ']']);
-    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+    let name = ServerName::try_from(host_of(address).to_owned()).map_err(io::Error::other)?;
     let stream = timeout(
         TIMEOUT,
         TlsConnector::from(tls.get().client.clone()).connect(name, stream),
@@ -211,7 +239,7 @@ async fn serve(
     permit: OwnedSemaphorePermit,
     received: mpsc::Sender<Bytes>,
 ) -> io::Result<()> {
-    let Some(tls) = &shared.tls else {
+    let PeerSecurity::Tls(tls) = &shared.security else {
         return read_messages(stream, permit, received).await;
     };
     let stream = timeout(

@@ -83,6 +83,8 @@ pub(crate) struct ListenerSettings {
     /// `listener.security.protocol.map`.
     protocols: BTreeMap<String, Protocol>,
     bound: Vec<Bound>,
+    /// `listeners` as it was written, with the controller listener.
+    written: String,
     /// An entry without a name belongs to the first listener.
     advertised: Vec<(Option<String>, HostAndPort)>,
 }
@@ -104,6 +106,17 @@ impl ListenerSettings {
     /// The listener whose settings apply between the nodes of a cluster.
     pub(crate) fn controller(&self) -> &str {
         self.controllers.first().map_or(CONTROLLER, String::as_str)
+    }
+
+    /// The `HOST:PORT` of that listener in `listeners`.
+    pub(crate) fn controller_address(&self) -> Option<String> {
+        let (_, address) = entries(&self.written)
+            .filter_map(|it| it.split_once("://"))
+            .find(|(name, _)| name.eq_ignore_ascii_case(self.controller()))?;
+        Some(match address.starts_with(':') {
+            true => format!("0.0.0.0{address}"),
+            false => address.to_owned(),
+        })
     }
 
     fn is_controller(&self, name: &str) -> bool {
@@ -157,6 +170,8 @@ impl ListenerSettings {
         }
         if !text.contains("://") {
             bound.extend(self.bound.iter().skip(1).cloned());
+        } else {
+            text.clone_into(&mut self.written);
         }
         self.bound = bound;
         Ok(self.bound[0].address)
