@@ -38,6 +38,8 @@ pub(super) struct Life {
     left_behind: usize,
     /// How often a checkpoint step has deferred one.
     deferred: usize,
+    /// Whether the test has deleted or corrupted a transaction index. Otherwise none may need a repair.
+    has_damaged_txn_index: bool,
     /// The trace of actions, for diagnosing a failure.
     story: Vec<String>,
 }
@@ -67,6 +69,7 @@ impl Life {
             misled: Ok(()),
             left_behind: 0,
             deferred: 0,
+            has_damaged_txn_index: false,
             story: Vec::new(),
         }
     }
@@ -79,6 +82,16 @@ impl Life {
             return Err(format!(
                 "{last} of {all} entries were recovered, {answered} were acknowledged"
             ));
+        }
+        let mut findings = storage
+            .reader
+            .take_findings()
+            .into_iter()
+            .map(|it| it.to_string());
+        if let Some(repair) =
+            findings.find(|it| it.contains(".txnindex") && !self.has_damaged_txn_index)
+        {
+            return Err(repair);
         }
         self.entries.truncate(last);
         self.answered = last;
@@ -314,9 +327,9 @@ impl Life {
             return;
         };
         let path = found[self.random.below(last as u64 + 1) as usize];
-        // Corruption of a transaction index is undetectable, and that of a snapshot is detected only when it is read.
-        let must_go = path.ends_with(".txnindex") || path.ends_with(".snapshot");
-        if must_go || self.random.chance(50) {
+        self.has_damaged_txn_index |= path.ends_with(".txnindex");
+        // Corruption of a snapshot is detected only when it is read.
+        if path.ends_with(".snapshot") || self.random.chance(50) {
             self.tell(("lost", path));
             disk.remove(path).expect("the power is on");
         } else {
