@@ -122,13 +122,13 @@ pub fn open(
         ));
     }
     let root = disk.display("");
-    let directory = Directory::open(disk, options).map_err(describe)?;
-    let identity = Identity::parse(&directory.identity).ok_or_else(|| {
-        corrupt(&format!(
-            "the file `member` in {root} is corrupt or was edited"
-        ))
-    })?;
-    let log = Log::open(&directory, config.cache_bytes).map_err(describe)?;
+    let directory = Directory::open(disk.clone(), options).map_err(describe)?;
+    let mut identity = read_identity(&directory, disk.as_ref())?;
+    let mut log = Log::open(&directory, config.cache_bytes).map_err(describe)?;
+    // The file has the address that the member started with.
+    if let Some(node) = log.membership()?.get_node(&identity.id) {
+        identity.address.clone_from(&node.addr);
+    }
     let base = &log.state().base;
     let store = directory
         .store(base.generation, topic_defaults)
@@ -153,8 +153,17 @@ pub fn open(
     ))
 }
 
+pub(crate) fn read_identity(directory: &Directory, disk: &dyn Disk) -> io::Result<Identity> {
+    Identity::parse(&directory.identity).ok_or_else(|| {
+        corrupt(&format!(
+            "the file `member` in {} is corrupt or was edited",
+            disk.display("")
+        ))
+    })
+}
+
 /// Replaces the advice for a single node. A member that is truncated or restored from a backup forgets what it has acknowledged.
-fn describe(error: OpenError) -> io::Error {
+pub(crate) fn describe(error: OpenError) -> io::Error {
     use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
     match error {
         OpenError::Damaged { path, offset } => {

@@ -70,6 +70,7 @@ impl Engine {
             .map_err(|it| io::Error::other(it.to_string()))?;
         let admin = Rc::new(Admin::new(raft.clone(), rpc.clone()));
         let (proposals, proposed) = unbounded_channel();
+        spawn(leadership::send_heartbeats(host.clone(), raft.clone()));
         spawn(leadership::run(host, raft.clone(), proposed));
         spawn(founding::run(rpc.clone(), raft.clone(), store.clone()));
         spawn(retention::run(
@@ -79,6 +80,7 @@ impl Engine {
             machine.clone(),
         ));
         spawn(admin.clone().leave_joint_consensus());
+        spawn(admin.clone().hand_over_when_full());
         Ok(Self {
             inbound: Rc::new(Inbound::new(raft.clone(), rpc.clone(), store.clone())),
             reporter: Reporter::new(rpc.clone(), &raft, machine),
@@ -158,10 +160,15 @@ fn raft_config(config: &Config) -> io::Result<Arc<openraft::Config>> {
     let raft = openraft::Config {
         election_timeout_min: timeout,
         election_timeout_max: timeout * 3 / 2,
-        heartbeat_interval: config.heartbeat().as_millis() as u64,
+        // openraft discards a response that takes longer than this, so it is nearly as long as it may be. `leadership` sends the
+        // heartbeats.
+        heartbeat_interval: timeout * 4 / 5,
+        enable_heartbeat: false,
         // A restarted leader would otherwise keep its term, and reuse its leader and coordinator epochs.
         enable_leader_restore: Some(false),
         enable_pre_vote: Some(true),
+        // The harm is done when such a member starts. Without the entries it would also never catch up.
+        allow_log_reversion: Some(true),
         // `retention` decides when to purge.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: 0,

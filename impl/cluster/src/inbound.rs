@@ -10,6 +10,7 @@ use tokio::sync::Mutex;
 use crate::api::{Event, Lane};
 use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
+use crate::membership::NOT_A_MEMBER;
 use crate::message::{Body, Message, Request, Response};
 use crate::rpc::Rpc;
 use crate::runtime::{Instant, spawn};
@@ -34,9 +35,11 @@ impl Inbound {
     }
 
     pub(crate) fn receive(self: &Rc<Self>, bytes: Bytes) {
-        let message = Message::unseal(bytes).map_err(|it| it.to_string());
-        let Message { from, body, .. } = match message.and_then(|it| self.admit(it)) {
-            Ok(message) => message,
+        let unsealed = Message::unseal(bytes).map_err(|it| it.to_string());
+        let admitted = unsealed
+            .and_then(|(message, version, health)| Ok((self.admit(message)?, version, health)));
+        let (Message { from, to, body }, version, health) = match admitted {
+            Ok(admitted) => admitted,
             Err(reason) => {
                 return self
                     .rpc
@@ -44,17 +47,20 @@ impl Inbound {
                     .warn(format!("ignoring a peer's message: {reason}"));
             }
         };
+        // Anyone may probe.
+        if to.is_some() {
+            let offered = if let Body::Offer(it) = body {
+                it
+            } else {
+                version
+            };
+            self.rpc.received(&from, offered, health);
+        }
         match body {
+            Body::Offer(_) => {}
             Body::Response(id, response) => self.rpc.complete(from.id, id, response),
             Body::Broker(payload) => {
-                if self
-                    .raft
-                    .metrics()
-                    .borrow_watched()
-                    .membership_config
-                    .get_node(&from.id)
-                    .is_some()
-                {
+                if self.is_member(from.id) {
                     self.rpc.host.emit(Event::Received(from.id.node, payload));
                 }
             }
@@ -104,6 +110,15 @@ impl Inbound {
         Ok(message)
     }
 
+    fn is_member(&self, id: ReplicaId) -> bool {
+        self.raft
+            .metrics()
+            .borrow_watched()
+            .membership_config
+            .get_node(&id)
+            .is_some()
+    }
+
     /// Returns `None` if the sender must retry.
     async fn serve(&self, from: ReplicaId, request: Request) -> Option<Response> {
         let Self { raft, rpc, .. } = self;
@@ -119,6 +134,10 @@ impl Inbound {
                     rpc.leader_seen.set(Some(Instant::now()));
                 }
                 Some(Response::Append(response))
+            }
+            // The leader stops sending to a node when it appends its removal, so the node may never receive that entry.
+            Request::PreVote(_) if raft.is_leader() && !self.is_member(from) => {
+                Some(Response::Failed(NOT_A_MEMBER.to_owned()))
             }
             Request::PreVote(request) => raft.pre_vote(request).await.ok().map(Response::Vote),
             Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),

@@ -8,12 +8,12 @@ use fencepost_storage::Group;
 use fencepost_storage::replica::EncodedGroup;
 use openraft::impls::ProgressResponder;
 use openraft::{AsyncRuntime, ReadPolicy};
-use openraft_rt::{Select2, WatchReceiver};
+use openraft_rt::{Instant as _, Select2, WatchReceiver};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::api::Event;
 use crate::host::Host;
-use crate::runtime::{SteppedRuntime, sleep};
+use crate::runtime::{Instant, SteppedRuntime, sleep};
 use crate::state_machine::Raft;
 
 /// The term and the group of each [`crate::Input::Propose`].
@@ -39,6 +39,15 @@ pub(crate) async fn run(host: Rc<Host>, raft: Raft, mut proposals: UnboundedRece
             host.fail(error);
         }
         host.emit(Event::Deposed);
+    }
+}
+
+pub(crate) async fn send_heartbeats(host: Rc<Host>, raft: Raft) {
+    loop {
+        sleep(host.config.heartbeat()).await;
+        if raft.is_leader() && raft.trigger().heartbeat().await.is_err() {
+            return;
+        }
     }
 }
 
@@ -76,6 +85,7 @@ impl Term<'_> {
     /// A leader whose lease has lapsed rejects a proposal but accepts later ones in the same term. Skipping the rejected one
     /// would leave a gap in the journal.
     async fn commit(&self, group: EncodedGroup) {
+        let began = Instant::now();
         loop {
             let (responder, result) = ProgressResponder::complete_only();
             let proposed = self
@@ -87,22 +97,29 @@ impl Term<'_> {
             if proposed.is_ok() && matches!(result.await, Ok(Ok(_))) {
                 return;
             }
-            self.back_off().await;
+            self.back_off(began).await;
         }
     }
 
     /// ReadIndex (Raft dissertation, section 6.4): a majority acknowledges this term after the call began. It relies on no clock.
     async fn confirm(&self) {
+        let began = Instant::now();
         loop {
             let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex).await;
             if confirmed.is_ok_and(|it| it.committed_leader_id().term == self.term) {
                 return;
             }
-            self.back_off().await;
+            self.back_off(began).await;
         }
     }
 
-    async fn back_off(&self) {
+    async fn back_off(&self, began: Instant) {
+        if began.elapsed() > self.host.config.unreachable_after() {
+            self.host.warn(
+                "no majority confirms this leader in time, so requests wait. If the other voters run, their round trip is too long \
+                 for cluster.election.timeout.ms".to_owned(),
+            );
+        }
         sleep(self.host.config.heartbeat() / 8).await;
     }
 }

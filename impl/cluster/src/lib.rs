@@ -7,9 +7,9 @@
 //! |---|---|
 //! | `directory` | creates and opens a member's data directory |
 //! | `log`, `log_store`, `state_machine`, `network`, `runtime` | the interfaces that openraft requires |
-//! | `codec`, `message`, `rpc`, `inbound` | encodings, and requests between members |
+//! | `codec`, `message`, `versions`, `rpc`, `inbound` | encodings, and requests between members |
 //! | `leadership` | terms, proposals and quorum confirmation |
-//! | `founding`, `membership` | the first and later sets of voters |
+//! | `founding`, `membership`, `recovery` | the first and later sets of voters |
 //! | `retention`, `snapshot` | purging the log, and catching up without it |
 //!
 //! This package is internal to the broker. Its items are not covered by the compatibility promise.
@@ -28,6 +28,7 @@ mod log_store;
 mod membership;
 mod message;
 mod network;
+mod recovery;
 mod retention;
 mod rpc;
 mod runtime;
@@ -35,6 +36,7 @@ mod snapshot;
 mod state_machine;
 mod status;
 mod types;
+mod versions;
 
 pub use api::{
     Command, CommandError, Config, Event, Input, Lane, Output, ReplicaStatus, Status, Task,
@@ -43,3 +45,4 @@ pub use codec::Wire;
 pub use directory::{Replica, init, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
+pub use recovery::recover;

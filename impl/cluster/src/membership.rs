@@ -4,18 +4,21 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{BasicNode, ChangeMembers, LogIdOptionExt};
+use openraft::{BasicNode, ChangeMembers, LogIdOptionExt, ReadPolicy};
 use openraft_rt::WatchReceiver;
 use tokio::sync::Mutex;
 use uuid::Uuid;
 
-use crate::api::{Command, CommandError};
+use crate::api::{Command, CommandError, Lane};
 use crate::identity::ReplicaId;
-use crate::rpc::Rpc;
+use crate::rpc::{Peer, Rpc};
 use crate::runtime::{sleep, timeout};
 use crate::state_machine::Raft;
 use crate::types::{Membership, Metrics};
+
+pub(crate) const NOT_A_MEMBER: &str = "this node is not a member of the cluster: it was removed or replaced. Stop it, or run `fencepost cluster add`";
 
 pub(crate) struct Admin {
     raft: Raft,
@@ -86,6 +89,31 @@ impl Admin {
         }
     }
 
+    /// A leader that is low on space rejects Produce, although the other voters could commit without it.
+    pub(crate) async fn hand_over_when_full(self: Rc<Self>) {
+        let (rpc, host) = (&self.rpc, &self.rpc.host);
+        loop {
+            sleep(host.config.election_timeout).await;
+            if !(rpc.health.get().is_low_on_space && self.raft.is_leader()) {
+                continue;
+            }
+            let has_space = |id| rpc.health_of(id).is_some_and(|it| !it.is_low_on_space);
+            match self.successor(has_space) {
+                Some(successor) => {
+                    host.warn(format!(
+                        "the disk is nearly full, so node {} is asked to lead",
+                        successor.node
+                    ));
+                    // The next iteration retries.
+                    let _ = self.transfer_to(successor).await;
+                }
+                None => host.warn(
+                    "the disk is nearly full, and no other voter is known to have space".to_owned(),
+                ),
+            }
+        }
+    }
+
     fn membership(&self) -> Membership {
         self.raft
             .metrics()
@@ -150,12 +178,23 @@ impl Admin {
     ) -> Result<(), CommandError> {
         let is_replaced = |it: &ReplicaId| it.node == id.node && *it != id;
         let membership = self.membership();
-        if membership.get_node(&id).is_none() {
-            self.change(ChangeMembers::Batch(vec![
-                ChangeMembers::RemoveNodes(membership.learner_ids().filter(is_replaced).collect()),
-                ChangeMembers::AddNodes([(id, BasicNode { addr: address })].into()),
-            ]))
-            .await?;
+        let node = BasicNode { addr: address };
+        match membership.get_node(&id) {
+            Some(known) if *known == node => {}
+            // Messages name the directory ID, so no other node can stand in for this one at either address.
+            Some(_) => {
+                self.change(ChangeMembers::SetNodes([(id, node)].into()))
+                    .await?
+            }
+            None => {
+                self.change(ChangeMembers::Batch(vec![
+                    ChangeMembers::RemoveNodes(
+                        membership.learner_ids().filter(is_replaced).collect(),
+                    ),
+                    ChangeMembers::AddNodes([(id, node)].into()),
+                ]))
+                .await?;
+            }
         }
         let behind =
             |_| CommandError::Pending(format!("node {} is catching up as a learner", id.node));
@@ -202,9 +241,26 @@ impl Admin {
     }
 
     async fn set_voters(&self, voters: BTreeSet<ReplicaId>) -> Result<(), CommandError> {
-        let reachable = voters
-            .iter()
-            .filter(|it| self.rpc.is_reachable(**it))
+        // A voter that has just stopped still counts as reachable, so each is probed.
+        let membership = &self.membership();
+        let responds = |&id| async move {
+            let peer = membership.get_node(&id).map(|it| Peer {
+                id,
+                address: it.addr.clone(),
+            });
+            match peer {
+                _ if id == self.rpc.host.identity.id => true,
+                Some(peer) => {
+                    self.rpc.ping(&peer, Lane::Control).await
+                        || self.rpc.ping(&peer, Lane::Control).await
+                }
+                None => false,
+            }
+        };
+        let reachable = join_all(voters.iter().map(responds))
+            .await
+            .into_iter()
+            .filter(|it| *it)
             .count();
         if reachable <= voters.len() / 2 {
             return Err(CommandError::Invalid(format!(
@@ -219,6 +275,10 @@ impl Admin {
         &self,
         change: ChangeMembers<ReplicaId, BasicNode>,
     ) -> Result<(), CommandError> {
+        // Without a committed entry of its own term, two leaders could leave one joint membership towards disjoint quorums.
+        // openraft waits for one only from 0.10.2.
+        let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex).await;
+        confirmed.map_err(|_| CommandError::NotLeader)?;
         match self.raft.change_membership(change, false).await {
             Ok(_) => Ok(()),
             Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error))) => {
@@ -233,21 +293,30 @@ impl Admin {
         if to == Some(this.node) {
             return Ok(());
         }
-        let metrics = self.raft.metrics().borrow_watched().clone();
-        let candidates = self.voters().into_iter().filter(|it| {
-            *it != this && to.is_none_or(|node| node == it.node) && self.rpc.is_reachable(*it)
-        });
-        let Some(successor) = candidates.max_by_key(|it| {
-            (
-                replicated(&metrics, *it),
-                std::cmp::Reverse(self.rpc.silent_for(*it)),
-            )
-        }) else {
+        let Some(successor) = self.successor(|it| to.is_none_or(|node| node == it.node)) else {
             return Err(CommandError::Invalid(match to {
                 Some(node) => format!("node {node} is not a voter, or does not respond"),
                 None => "no other voter responds".to_owned(),
             }));
         };
+        self.transfer_to(successor).await
+    }
+
+    /// The most up-to-date of the other voters that respond and are eligible.
+    fn successor(&self, is_eligible: impl Fn(ReplicaId) -> bool) -> Option<ReplicaId> {
+        let metrics = self.raft.metrics().borrow_watched().clone();
+        self.voters()
+            .into_iter()
+            .filter(|it| *it != metrics.id && is_eligible(*it) && self.rpc.is_reachable(*it))
+            .max_by_key(|it| {
+                (
+                    replicated(&metrics, *it),
+                    std::cmp::Reverse(self.rpc.silent_for(*it)),
+                )
+            })
+    }
+
+    async fn transfer_to(&self, successor: ReplicaId) -> Result<(), CommandError> {
         // The cluster accepts no writes during a transfer, so the successor catches up first.
         let behind = |_| CommandError::Pending(format!("node {} is catching up", successor.node));
         timeout(

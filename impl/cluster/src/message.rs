@@ -1,4 +1,7 @@
 //! Messages between members.
+//!
+//! A sealed message is a CRC-32C of the rest (`u32`), the protocol version (`u8`), the Raft group (`u32`), the [`Message`], and from
+//! version 1 the sender's [`Health`]. The `wire!` declarations below give the order of the fields.
 
 use bytes::{Buf, Bytes};
 use fencepost_storage::FormatError;
@@ -8,9 +11,8 @@ use uuid::Uuid;
 use crate::codec::Wire;
 use crate::identity::ReplicaId;
 use crate::types::{Base, LogId, Types, Vote};
-use crate::wire;
+use crate::{versions, wire};
 
-const VERSION: u8 = 0;
 /// Reserved for sharding. There is one Raft group.
 pub(crate) const GROUP: u32 = 0;
 
@@ -31,12 +33,19 @@ pub(crate) struct Sender {
     pub(crate) address: String,
 }
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Health {
+    pub(crate) is_low_on_space: bool,
+}
+
 /// Requests and responses carry a correlation ID.
 #[derive(Debug)]
 pub(crate) enum Body {
     Request(u64, Request),
     Response(u64, Response),
     Broker(Bytes),
+    /// The newest protocol version that the sender reads.
+    Offer(u8),
 }
 
 #[derive(Debug)]
@@ -73,6 +82,7 @@ pub(crate) enum Response {
 
 wire!(struct Message { from, to, body });
 wire!(struct Sender { cluster, lineage, id, address });
+wire!(struct Health { is_low_on_space });
 wire!(struct Chunk { vote, base, transfer, sequence, bytes });
 wire!(struct AppendEntriesRequest<Types> { vote, prev_log_id, leader_commit, entries });
 wire!(struct VoteRequest<Types> { vote, last_log_id, leadership_transfer });
@@ -87,6 +97,7 @@ wire!(enum Body {
     0 => Request(id, request),
     1 => Response(id, response),
     2 => Broker(payload),
+    3 => Offer(version),
 });
 wire!(enum Request {
     0 => Probe,
@@ -106,22 +117,30 @@ wire!(enum Response {
 });
 
 impl Message {
-    /// Encodes the message behind a checksum and a version.
-    pub(crate) fn seal(&self) -> Bytes {
+    pub(crate) fn seal(&self, version: u8, health: Health) -> Bytes {
         let mut out = vec![0; 4];
-        (VERSION, GROUP).put(&mut out);
+        (version, GROUP).put(&mut out);
         self.put(&mut out);
+        if version > 0 {
+            health.put(&mut out);
+        }
         let checksum = crc32c::crc32c(&out[4..]);
         out[..4].copy_from_slice(&checksum.to_be_bytes());
         out.into()
     }
 
-    pub(crate) fn unseal(mut bytes: Bytes) -> Result<Self, FormatError> {
+    /// Returns the message with its version.
+    pub(crate) fn unseal(mut bytes: Bytes) -> Result<(Self, u8, Option<Health>), FormatError> {
         if bytes.try_get_u32()? != crc32c::crc32c(&bytes) {
             return Err(FormatError::Field("checksum"));
         }
         match Wire::take(&mut bytes)? {
-            (VERSION, GROUP) => Self::decode(bytes),
+            (0, GROUP) => Ok((Self::decode(bytes)?, 0, None)),
+            (version @ 1..=versions::NEWEST, GROUP) => Ok((
+                Self::take(&mut bytes)?,
+                version,
+                Some(Health::take(&mut bytes)?),
+            )),
             (version, _) => Err(FormatError::Unknown { kind: 0, version }),
         }
     }
@@ -174,12 +193,22 @@ mod tests {
 
     #[test]
     fn a_message_round_trips_and_every_corrupt_byte_is_detected() {
-        let sealed = append().seal();
-        assert_eq!(Message::unseal(sealed.clone()).unwrap().seal(), sealed);
-        for at in 0..sealed.len() {
-            let mut bytes = sealed.to_vec();
-            bytes[at] ^= 4;
-            assert!(Message::unseal(bytes.into()).is_err(), "byte {at}");
+        let health = Health {
+            is_low_on_space: true,
+        };
+        for version in 0..=versions::NEWEST {
+            let sealed = append().seal(version, health);
+            let (message, read_version, read_health) = Message::unseal(sealed.clone()).unwrap();
+            assert_eq!(
+                (read_version, read_health),
+                (version, (version > 0).then_some(health))
+            );
+            assert_eq!(message.seal(version, health), sealed);
+            for at in 0..sealed.len() {
+                let mut bytes = sealed.to_vec();
+                bytes[at] ^= 4;
+                assert!(Message::unseal(bytes.into()).is_err(), "byte {at}");
+            }
         }
     }
 

@@ -18,7 +18,7 @@ use crate::message::{Request, Response};
 use crate::rpc::{Peer, Rpc};
 use crate::runtime::SteppedRuntime;
 use crate::snapshot;
-use crate::types::{Base, Snapshot, Types, Vote};
+use crate::types::{Base, LogId, Snapshot, Types, Vote};
 
 pub(crate) struct Network(pub(crate) Rc<Rpc>);
 
@@ -32,6 +32,8 @@ impl RaftNetworkFactory<Types> for Network {
                 id,
                 address: node.addr.clone(),
             },
+            has_failed: false,
+            matched: None,
         }
     }
 }
@@ -39,6 +41,10 @@ impl RaftNetworkFactory<Types> for Network {
 pub(crate) struct Client {
     rpc: Rc<Rpc>,
     peer: Peer,
+    /// The last append with entries had no response.
+    has_failed: bool,
+    /// The last entry that the member has acknowledged to this client.
+    matched: Option<LogId>,
 }
 
 fn unreachable() -> Unreachable<Types> {
@@ -46,9 +52,37 @@ fn unreachable() -> Unreachable<Types> {
 }
 
 impl Client {
+    fn watch_for_reversion(
+        &mut self,
+        response: &AppendEntriesResponse<Types>,
+        previous: Option<LogId>,
+        last: Option<LogId>,
+    ) {
+        match response {
+            AppendEntriesResponse::Success => self.matched = self.matched.max(last),
+            AppendEntriesResponse::Conflict if previous <= self.matched => {
+                self.matched = None;
+                self.rpc.host.warn(format!(
+                    "node {} has lost entries that it acknowledged, and receives them again. Its disk ignores fsync, or was restored \
+                     from a backup: either can lose acknowledged writes",
+                    self.peer.id.node
+                ));
+            }
+            AppendEntriesResponse::Conflict
+            | AppendEntriesResponse::PartialSuccess(_)
+            | AppendEntriesResponse::HigherVote(_) => {}
+        }
+    }
+
     async fn request_vote(&self, request: Request) -> Result<VoteResponse<Types>, RPCError<Types>> {
         match self.rpc.call(&self.peer, Lane::Control, request).await {
             Some(Response::Vote(response)) => Ok(response),
+            Some(Response::Failed(reason)) => {
+                self.rpc
+                    .host
+                    .warn(format!("node {} reports: {reason:?}", self.peer.id.node));
+                Err(unreachable().into())
+            }
             _ => Err(unreachable().into()),
         }
     }
@@ -62,29 +96,28 @@ impl RaftNetworkV2<Types> for Client {
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        // Every append postpones the follower's election, and a probe does not. Otherwise a leader that can send but not
-        // receive would never be replaced.
-        if !self.rpc.is_reachable(self.peer.id) {
-            let probe = self.rpc.call(&self.peer, Lane::Control, Request::Probe);
-            probe.await.ok_or_else(unreachable)?;
-        }
         let lane = if request.entries.is_empty() {
             Lane::Control
         } else {
             Lane::Data
         };
-        match self
-            .rpc
-            .call(
-                &self.peer,
-                lane,
-                Request::Append(request, self.rpc.needed_from.get()),
-            )
-            .await
+        // Every append postpones the follower's election, and a probe does not. Otherwise a leader that can send but not
+        // receive would never be replaced. A probe also waits until the lane has delivered an earlier copy of the entries.
+        if (self.has_failed || !self.rpc.is_reachable(self.peer.id))
+            && !self.rpc.ping(&self.peer, lane).await
         {
-            Some(Response::Append(response)) => Ok(response),
-            _ => Err(unreachable().into()),
+            return Err(unreachable().into());
         }
+        let previous = request.prev_log_id;
+        let last = request.entries.last().map(|it| it.log_id).or(previous);
+        let request = Request::Append(request, self.rpc.needed_from.get());
+        let response = self.rpc.call(&self.peer, lane, request).await;
+        self.has_failed = response.is_none() && lane == Lane::Data;
+        let Some(Response::Append(response)) = response else {
+            return Err(unreachable().into());
+        };
+        self.watch_for_reversion(&response, previous, last);
+        Ok(response)
     }
 
     async fn vote(

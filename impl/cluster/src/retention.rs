@@ -11,6 +11,7 @@ use openraft_rt::WatchReceiver;
 use crate::log::Log;
 use crate::log_store::LogStore;
 use crate::membership::replicated;
+use crate::message::Health;
 use crate::rpc::Rpc;
 use crate::runtime::sleep;
 use crate::state_machine::{Raft, StateMachine};
@@ -24,7 +25,9 @@ pub(crate) async fn run(rpc: Rc<Rpc>, raft: Raft, store: LogStore, machine: Stat
             rpc.needed_from
                 .set(needed_from(&rpc, &metrics, &store.log()));
         }
-        machine.advance_base(if machine.is_low_on_space() {
+        let is_low_on_space = machine.is_low_on_space();
+        rpc.health.set(Health { is_low_on_space });
+        machine.advance_base(if is_low_on_space {
             u64::MAX
         } else {
             rpc.needed_from.get()

@@ -5,18 +5,19 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use openraft_rt::Instant as _;
+use openraft_rt::{AsyncRuntime, Instant as _, Select2};
 use tokio::sync::oneshot;
 
 use crate::api::{Lane, Output};
 use crate::host::Host;
 use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
-use crate::message::{Body, Message, Request, Response, Sender};
-use crate::runtime::{Instant, timeout};
+use crate::message::{Body, Health, Message, Request, Response, Sender};
+use crate::runtime::{Instant, SteppedRuntime, sleep, timeout};
+use crate::versions::{self, Versions};
 
-/// A request's timeout grows by a second for this many bytes.
-const SLOWEST_BYTES_PER_SECOND: f64 = 2e6;
+/// Before a request is reported as slow, its timeout grows by a second for this many bytes.
+const EXPECTED_BYTES_PER_SECOND: f64 = 2e6;
 
 /// The destination of a message.
 #[derive(Clone, Debug)]
@@ -31,6 +32,13 @@ pub(crate) struct Rpc {
     last_id: Cell<u64>,
     pending: RefCell<BTreeMap<u64, oneshot::Sender<Response>>>,
     responded: RefCell<BTreeMap<ReplicaId, Instant>>,
+    started: Instant,
+    versions: RefCell<Versions>,
+    /// From the last message of each member that reports it.
+    peer_health: RefCell<BTreeMap<ReplicaId, Health>>,
+    pub(crate) health: Cell<Health>,
+    /// From the newest membership. They take precedence, because openraft's clients keep the address that they started with.
+    pub(crate) addresses: RefCell<BTreeMap<ReplicaId, String>>,
     /// The first index that some member still needs. The leader computes it and sends it along with its appends.
     pub(crate) needed_from: Cell<u64>,
     /// When this node last accepted an append or a heartbeat.
@@ -42,6 +50,11 @@ impl Rpc {
         // A late response to a request from before a restart must not match a new request.
         let first_id = u64::from(store.log().starts().cast_unsigned()) << 44;
         Self {
+            started: Instant::now(),
+            versions: RefCell::default(),
+            peer_health: RefCell::default(),
+            health: Cell::default(),
+            addresses: RefCell::default(),
             host,
             store,
             last_id: Cell::new(first_id),
@@ -64,8 +77,13 @@ impl Rpc {
             cluster: identity.cluster.clone(),
             lineage: self.store.log().state().lineage,
             id: identity.id,
-            address: identity.address.clone(),
+            address: self.address_of(Some(identity.id), &identity.address),
         }
+    }
+
+    fn address_of(&self, id: Option<ReplicaId>, otherwise: &str) -> String {
+        let known = id.and_then(|it| self.addresses.borrow().get(&it).cloned());
+        known.unwrap_or_else(|| otherwise.to_owned())
     }
 
     /// Returns the size of the message.
@@ -76,12 +94,13 @@ impl Rpc {
         lane: Lane,
         body: Body,
     ) -> usize {
+        let version = to.map_or(0, |it| self.versions.borrow().towards(it));
         let message = Message {
             from: self.sender(),
             to,
             body,
         }
-        .seal();
+        .seal(version, self.health.get());
         let bytes = message.len();
         self.host.output(Output::Send {
             address: address.to_owned(),
@@ -91,39 +110,95 @@ impl Rpc {
         bytes
     }
 
-    /// Returns `None` after a timeout.
+    /// Notes what an admitted message reveals about its sender.
+    pub(crate) fn received(&self, from: &Sender, version: u8, health: Option<Health>) {
+        self.peer_health
+            .borrow_mut()
+            .extend(health.map(|it| (from.id, it)));
+        let offers = self
+            .versions
+            .borrow_mut()
+            .learn(from.id, version, self.started.elapsed());
+        if offers {
+            self.send(
+                Some(from.id),
+                &from.address,
+                Lane::Control,
+                Body::Offer(versions::NEWEST),
+            );
+        }
+    }
+
+    /// `None` for a member whose version does not report it.
+    pub(crate) fn health_of(&self, id: ReplicaId) -> Option<Health> {
+        self.peer_health.borrow().get(&id).copied()
+    }
+
+    /// Returns `None` if the request or its response is lost.
     pub(crate) async fn call(&self, peer: &Peer, lane: Lane, request: Request) -> Option<Response> {
-        self.exchange(Some(peer.id), &peer.address, lane, request)
+        let (response, bytes) = self.begin(Some(peer.id), &peer.address, lane, request);
+        match SteppedRuntime::select2(response, self.until_lost(peer, lane, bytes)).await {
+            Select2::First(response) => response.ok(),
+            Select2::Second(()) => None,
+        }
+    }
+
+    /// A large request may still be in transit after any timeout, and a retry would only queue behind it. A probe on the same
+    /// connection arrives after the request, so the request is lost only if that probe has a response, or the member is silent.
+    async fn until_lost(&self, peer: &Peer, lane: Lane, bytes: usize) {
+        let limit = self.host.config.election_timeout;
+        sleep(limit + Duration::from_secs_f64(bytes as f64 / EXPECTED_BYTES_PER_SECOND)).await;
+        while lane != Lane::Control && self.is_reachable(peer.id) {
+            if self.ping(peer, lane).await {
+                // The member responds to a probe at once, and to the request after an fsync.
+                return sleep(limit).await;
+            }
+            self.host.warn(format!(
+                "the link to node {} is slow or congested",
+                peer.id.node
+            ));
+        }
+    }
+
+    /// Whether a member responds now, after everything that was sent on this lane.
+    pub(crate) async fn ping(&self, peer: &Peer, lane: Lane) -> bool {
+        let (response, _) = self.begin(Some(peer.id), &peer.address, lane, Request::Probe);
+        timeout(self.host.config.election_timeout, response)
             .await
+            .is_ok()
     }
 
     /// Finds out which node listens at an address, and its list of founders.
     pub(crate) async fn probe(&self, address: &str) -> Option<(Sender, String)> {
-        match self
-            .exchange(None, address, Lane::Control, Request::Probe)
-            .await?
+        let (response, _) = self.begin(None, address, Lane::Control, Request::Probe);
+        match timeout(self.host.config.election_timeout, response)
+            .await
+            .ok()?
+            .ok()?
         {
             Response::Probe(sender, founders) => Some((sender, founders)),
             _ => None,
         }
     }
 
-    async fn exchange(
+    /// Sends a request, and returns its size too.
+    fn begin(
         &self,
         to: Option<ReplicaId>,
         address: &str,
         lane: Lane,
         request: Request,
-    ) -> Option<Response> {
+    ) -> (oneshot::Receiver<Response>, usize) {
         let (id, (sender, response)) = (self.unique_id(), oneshot::channel());
         self.pending
             .borrow_mut()
             .retain(|_, caller| !caller.is_closed());
         self.pending.borrow_mut().insert(id, sender);
-        let bytes = self.send(to, address, lane, Body::Request(id, request));
-        let limit = self.host.config.election_timeout
-            + Duration::from_secs_f64(bytes as f64 / SLOWEST_BYTES_PER_SECOND);
-        timeout(limit, response).await.ok()?.ok()
+        let address = self.address_of(to, address);
+        (
+            response,
+            self.send(to, &address, lane, Body::Request(id, request)),
+        )
     }
 
     pub(crate) fn complete(&self, from: ReplicaId, id: u64, response: Response) {

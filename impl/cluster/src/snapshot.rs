@@ -19,7 +19,8 @@ const MAX_SILENCE: u32 = 60;
 
 /// Returns the receiver's vote, or `None` if the transfer must start again.
 pub(crate) async fn send(rpc: &Rpc, peer: &Peer, vote: Vote, base: Base) -> Option<Vote> {
-    if !rpc.is_reachable(peer.id) {
+    // A leader whose transfer of leadership has failed sends no heartbeats, and this member may be its only successor.
+    if !rpc.is_reachable(peer.id) && !rpc.ping(peer, Lane::Control).await {
         return None;
     }
     tracing::info!(
@@ -108,7 +109,7 @@ impl Receiver {
         }
         let response = import(host, raft, chunk)
             .await
-            .unwrap_or_else(|error| Response::Failed(error.to_string()));
+            .unwrap_or_else(|error| reject(host, &error));
         if !matches!(response, Response::Accepted)
             && let Err(error) = host
                 .with_store(ReplicaStore::remove_other_generations)
@@ -119,6 +120,19 @@ impl Receiver {
         (self.transfer, self.last) = (transfer, Some((sequence, response.clone())));
         response
     }
+}
+
+fn reject(host: &Host, error: &io::Error) -> Response {
+    match error.kind() {
+        // Every further transfer would fail in the same way.
+        io::ErrorKind::StorageFull => host.fail(io::Error::new(
+            error.kind(),
+            "the disk has no room for a snapshot beside this node's outdated data. Free as much space as the leader's data takes, or \
+             replace the node: run `fencepost cluster init --join` on an empty directory, start it, then run `fencepost cluster add`",
+        )),
+        _ => host.warn(format!("cannot receive a snapshot: {error}")),
+    }
+    Response::Failed(error.to_string())
 }
 
 async fn import(host: &Host, raft: &Raft, chunk: Chunk) -> io::Result<Response> {

@@ -8,7 +8,7 @@ use openraft_rt::{Instant as _, WatchReceiver};
 
 use crate::api::{Event, ReplicaStatus, Status};
 use crate::directory::corrupt;
-use crate::membership::replicated;
+use crate::membership::{NOT_A_MEMBER, replicated};
 use crate::rpc::Rpc;
 use crate::runtime::Instant;
 use crate::state_machine::{Raft, StateMachine};
@@ -20,6 +20,8 @@ pub(crate) struct Reporter {
     metrics: WatchReceiverOf<Types, Metrics>,
     has_caught_up: bool,
     freshness: Freshness,
+    /// When this node became the leader, while it is.
+    leads_since: Option<Instant>,
     reported: Option<(Instant, Summary)>,
 }
 
@@ -61,6 +63,7 @@ impl Reporter {
             metrics: raft.metrics(),
             has_caught_up: false,
             freshness: Freshness::default(),
+            leads_since: None,
             reported: None,
         }
     }
@@ -109,6 +112,34 @@ impl Reporter {
         }
         self.reported = Some((Instant::now(), summary));
         let membership = &metrics.membership_config;
+        self.rpc.addresses.replace(
+            membership
+                .nodes()
+                .map(|(id, node)| (*id, node.addr.clone()))
+                .collect(),
+        );
+        // While it has a leader, a new member replays memberships from before it joined.
+        if leader.is_none()
+            && membership.log_id().is_some()
+            && membership.get_node(&metrics.id).is_none()
+        {
+            host.warn(NOT_A_MEMBER.to_owned());
+        }
+        self.leads_since = metrics
+            .state
+            .is_leader()
+            .then(|| self.leads_since.unwrap_or_else(Instant::now));
+        if self.leads_since.is_some_and(|it| !is_recent(it)) {
+            for (id, node) in membership
+                .nodes()
+                .filter(|(id, _)| !self.rpc.is_reachable(**id))
+            {
+                host.warn(format!(
+                    "node {} at {} does not respond",
+                    id.node, node.addr
+                ));
+            }
+        }
         let replicas = membership.nodes().map(|(id, node)| ReplicaStatus {
             id: *id,
             address: node.addr.clone(),

@@ -9,9 +9,11 @@ use fencepost_storage::replica::FollowerState;
 use tracing::{info, warn};
 
 use super::clients::{Client, Clients};
+use super::lag::Lag;
 use super::leader::{Leader, Recipient};
 use super::peer::{Announcement, Announcements, PeerMessage};
 use super::routing::{Action, Situation, route};
+use super::watchdog::Watchdog;
 use crate::maintenance::Report;
 use crate::node::{Clock, ConnectionId, Event, Job, JobDone, Node, NodeConfig, Reply, StartError};
 use crate::state::topology::Topology;
@@ -68,6 +70,8 @@ pub struct Member {
     clock: Clock,
     ids: Random,
     status: Status,
+    watchdog: Watchdog,
+    lag: Lag,
     announcements: Announcements,
     follower: Node,
     /// It is kept while the quorum is unreachable, because the term may continue.
@@ -98,6 +102,8 @@ impl Member {
             timeouts,
             clock,
             status: Status::default(),
+            watchdog: Watchdog::new(&timeouts, clock.elapsed),
+            lag: Lag::default(),
             announcements: Announcements::default(),
             leader: None,
             is_leading: false,
@@ -111,6 +117,14 @@ impl Member {
     /// Handles one input. After an error this replica's data is unusable, and the node must stop.
     pub fn step(&mut self, input: Input, clock: Clock) -> Result<(), StartError> {
         self.clock = clock;
+        if self.watchdog.has_expired(clock.elapsed) && self.status.leader.is_some() {
+            warn!(
+                "replication is stalled, probably by the disk; this node serves no clients until it resumes"
+            );
+            let mut status = self.status.clone();
+            (status.leader, status.is_in_sync) = (None, false);
+            self.update_status(status);
+        }
         match input {
             Input::Client(Event::Opened { connection, host }) => {
                 self.clients.open(connection, host);
@@ -198,11 +212,12 @@ impl Member {
 
     /// The monotonic time by which the member needs [`Event::Wake`].
     pub fn wakes(&self) -> Duration {
-        self.follower.wakes().min(
-            self.leader
-                .as_ref()
-                .map_or(Duration::MAX, |it| it.node.wakes()),
-        )
+        let leader = self.leader.as_ref().map(|it| it.node.wakes());
+        let watchdog = self.status.leader.map(|_| self.watchdog.wakes());
+        leader
+            .into_iter()
+            .chain(watchdog)
+            .fold(self.follower.wakes(), Duration::min)
     }
 
     /// Whether a shutdown is complete: another node leads, none is left, or the hand-over has failed.
@@ -280,26 +295,8 @@ impl Member {
                 self.refresh();
             }
             engine::Event::Status(status) => {
-                if (status.term, status.leader) != (self.status.term, self.status.leader) {
-                    match status.leader {
-                        Some(leader) => info!(node, term = status.term, leader, "leader elected"),
-                        None if self.status.leader.is_some() => {
-                            info!(node, term = status.term, "no leader is reachable")
-                        }
-                        None => {}
-                    }
-                    self.close_where(|it| it.forwarded.is_some(), LEADER_CHANGED);
-                }
-                self.close_where(
-                    |it| {
-                        it.forwarded
-                            .is_some_and(|(_, deadline)| deadline <= clock.elapsed)
-                    },
-                    "the leader did not respond",
-                );
-                self.status = status;
-                self.announce();
-                self.refresh();
+                self.watchdog.reported();
+                self.update_status(status);
             }
             engine::Event::Received(from, payload) => match PeerMessage::decode(payload) {
                 Ok(message) => self.receive(from, message),
@@ -320,6 +317,36 @@ impl Member {
             }
         }
         Ok(())
+    }
+
+    fn update_status(&mut self, status: Status) {
+        let (node, clock) = (self.config.topology.node, self.clock);
+        if (status.term, status.leader) != (self.status.term, self.status.leader) {
+            match status.leader {
+                Some(leader) => info!(node, term = status.term, leader, "leader elected"),
+                None if self.status.leader.is_some() => {
+                    info!(node, term = status.term, "no leader is reachable")
+                }
+                None => {}
+            }
+            self.close_where(|it| it.forwarded.is_some(), LEADER_CHANGED);
+        }
+        self.close_where(
+            |it| {
+                it.forwarded
+                    .is_some_and(|(_, deadline)| deadline <= clock.elapsed)
+            },
+            "the leader did not respond",
+        );
+        if self.lag.update(&status, &self.timeouts, clock.elapsed) && self.lag.is_excessive() {
+            warn!(
+                node,
+                "this node is 30 s behind the leader, and leaves the ISR until it has caught up"
+            );
+        }
+        self.status = status;
+        self.announce();
+        self.refresh();
     }
 
     fn receive(&mut self, from: i32, message: PeerMessage) {
@@ -373,7 +400,7 @@ impl Member {
                 .filter(|it| *it != node)
                 .collect();
             let message = match self.leader.as_ref().map(|it| it.term) {
-                None if self.stop_by.is_some() => PeerMessage::Leave,
+                None if self.stop_by.is_some() || self.lag.is_excessive() => PeerMessage::Leave,
                 term => PeerMessage::Announce(self.config.endpoints(), term),
             };
             others.into_iter().for_each(|to| self.send(to, &message));
@@ -430,7 +457,7 @@ impl Member {
                     let state = self.follower.state();
                     let situation = Situation {
                         leader: other_leader,
-                        has_caught_up: self.status.has_caught_up,
+                        has_caught_up: self.status.has_caught_up && !self.lag.is_excessive(),
                         can_authorize: is_in_sync
                             || self
                                 .config

@@ -5,10 +5,12 @@
 //! redirects clients.
 
 mod clients;
+mod lag;
 mod leader;
 mod member;
 mod peer;
 mod routing;
+mod watchdog;
 
 pub use member::{Input, Member, NodeTag, Output};
 

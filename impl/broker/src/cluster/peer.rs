@@ -17,7 +17,7 @@ pub(super) enum PeerMessage {
     /// A client's request for the leader, which authorizes it (as in KIP-590).
     Forward(u64, Envelope),
     Reply(u64, Reply),
-    /// The sender shuts down.
+    /// The sender shuts down, or lags too far behind.
     Leave,
 }
 

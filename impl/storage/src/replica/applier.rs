@@ -9,6 +9,7 @@ use crate::background::Background;
 use crate::codec::{FormatError, finish};
 use crate::journal::{Chunk, Entry, Group, Location, Position, StoredEnds};
 use crate::logs::{Logs, read};
+use crate::metadata::Metadata;
 use crate::segments;
 
 /// Consecutive journal entries: the payload of one Raft entry.
@@ -41,6 +42,17 @@ impl EncodedGroup {
                 bytes: bytes.into(),
             })
         })
+    }
+
+    /// A group of one metadata record.
+    pub fn of_metadata(previous: Position, record: Metadata) -> Self {
+        let mut bytes = Vec::new();
+        Entry::Metadata(record).put(&mut bytes);
+        Self {
+            previous,
+            last: previous.next(),
+            bytes: bytes.into(),
+        }
     }
 
     fn decode(&self) -> Result<Vec<Entry>, FormatError> {

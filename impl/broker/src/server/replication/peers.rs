@@ -28,6 +28,8 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const IDLE: Duration = Duration::from_secs(60);
 const MAX_HANDSHAKES: usize = 256;
 const MAX_QUEUED_TO_SEND: usize = 4096;
+/// Per connection. A larger message is sent if it is the only one.
+const MAX_QUEUED_BYTES: u32 = 256 << 20;
 const MAX_QUEUED_RECEIVED: usize = 16;
 /// A message's length is trusted for an allocation only up to this size.
 const MAX_PREALLOCATED: usize = 8 << 20;
@@ -112,9 +114,12 @@ impl Shared {
     }
 }
 
+/// A message with its share of [`MAX_QUEUED_BYTES`].
+type Queued = (Bytes, OwnedSemaphorePermit);
+
 pub(super) struct Peers {
     shared: Arc<Shared>,
-    outbound: HashMap<(String, Lane), mpsc::Sender<Bytes>>,
+    outbound: HashMap<(String, Lane), (mpsc::Sender<Queued>, Arc<Semaphore>)>,
     inbound: mpsc::Receiver<Bytes>,
 }
 
@@ -143,27 +148,30 @@ impl Peers {
     }
 
     pub(super) fn send(&mut self, address: String, lane: Lane, message: Bytes) {
-        self.outbound.retain(|_, queue| !queue.is_closed());
-        let queue = self
-            .outbound
-            .entry((address, lane))
-            .or_insert_with_key(|(address, _)| {
-                let (shared, address, (queue, queued)) = (
-                    self.shared.clone(),
-                    address.clone(),
-                    mpsc::channel(MAX_QUEUED_TO_SEND),
-                );
-                tokio::spawn(async move {
-                    shared.report(&address, connect(&shared, &address, queued).await)
+        self.outbound.retain(|_, (queue, _)| !queue.is_closed());
+        let (queue, capacity) =
+            self.outbound
+                .entry((address, lane))
+                .or_insert_with_key(|(address, _)| {
+                    let (shared, address, (queue, queued)) = (
+                        self.shared.clone(),
+                        address.clone(),
+                        mpsc::channel(MAX_QUEUED_TO_SEND),
+                    );
+                    tokio::spawn(async move {
+                        shared.report(&address, connect(&shared, &address, queued).await)
+                    });
+                    (queue, Arc::new(Semaphore::new(MAX_QUEUED_BYTES as usize)))
                 });
-                queue
-            });
-        // Raft retries.
-        let _ = queue.try_send(message);
+        let bytes = message.len().min(MAX_QUEUED_BYTES as usize) as u32;
+        // Raft retries what is dropped.
+        if let Ok(permit) = capacity.clone().try_acquire_many_owned(bytes) {
+            let _ = queue.try_send((message, permit));
+        }
     }
 }
 
-async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Bytes>) -> io::Result<()> {
+async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Queued>) -> io::Result<()> {
     let resolved: Vec<_> = timeout(TIMEOUT, lookup_host(address)).await??.collect();
     shared.security.check(&resolved)?;
     let stream = timeout(TIMEOUT, TcpStream::connect(&resolved[..])).await??;
@@ -185,7 +193,7 @@ async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Bytes>) 
 
 async fn write_messages(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
-    mut queued: mpsc::Receiver<Bytes>,
+    mut queued: mpsc::Receiver<Queued>,
 ) -> io::Result<()> {
     stream.write_all(PREAMBLE).await?;
     loop {
@@ -195,7 +203,7 @@ async fn write_messages(
             closed = stream.read_u8() => return unless_closed(closed.map(drop)),
             message = timeout(IDLE, queued.recv()) => message,
         };
-        let Ok(Some(message)) = message else {
+        let Ok(Some((message, _permit))) = message else {
             return Ok(());
         };
         let length = u32::try_from(message.len())

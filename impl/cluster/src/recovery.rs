@@ -1,0 +1,101 @@
+//! Makes a stopped member the only voter of a new cluster, after a majority of the old one is lost or has moved.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use fencepost_storage::replica::{self, Directory, EncodedGroup};
+use fencepost_storage::{Disk, Metadata, Options, Position};
+use openraft::{BasicNode, EntryPayload, LogIdOptionExt};
+use uuid::Uuid;
+
+use crate::directory::{describe, read_identity};
+use crate::identity::Identity;
+use crate::log::Log;
+use crate::types::{Entry, LogId, Membership, Vote};
+
+/// The lost members may have held later terms, and clients ignore metadata with an older leader epoch than they have seen.
+const TERM_GAP: u64 = 1000;
+/// They may also have issued producer IDs. The next one is the Unix time in seconds, shifted left by this many bits.
+const PRODUCER_ID_SHIFT: u32 = 20;
+
+/// Keeps every entry of the member's log, committed or not, because any of them may have been acknowledged. `voters` has this
+/// member with its peer address. The new cluster has its own lineage, so it and the old members ignore each other.
+///
+/// One write to the journal makes the change. After an interruption, the call can be repeated.
+pub fn recover(
+    disk: &Arc<dyn Disk>,
+    voters: &BTreeMap<i32, String>,
+    now: SystemTime,
+) -> io::Result<Identity> {
+    if !replica::is_replica(disk.as_ref()).map_err(io::Error::other)? {
+        return Err(io::Error::other(format!(
+            "{} is not the data directory of a cluster member",
+            disk.display("")
+        )));
+    }
+    let directory = Directory::open(disk.clone(), Options::default()).map_err(describe)?;
+    let mut identity = read_identity(&directory, disk.as_ref())?;
+    let id = identity.id;
+    identity.address = match voters.get(&id.node) {
+        Some(address) if voters.len() == 1 => address.clone(),
+        _ => {
+            return Err(io::Error::other(format!(
+                "the voters must be node {} alone, which this directory belongs to. Add the others afterwards, on empty directories",
+                id.node
+            )));
+        }
+    };
+    let mut log = Log::open(&directory, 0).map_err(describe)?;
+    let Some(last) = log.last() else {
+        return Err(io::Error::other(
+            "this member has never received data; recover another one",
+        ));
+    };
+    let term = log
+        .state()
+        .vote
+        .map_or(0, |it| it.leader_id.term)
+        .max(last.leader_id.term)
+        + TERM_GAP;
+    let seconds = now
+        .duration_since(UNIX_EPOCH)
+        .map_err(io::Error::other)?
+        .as_secs();
+    let producer_ids = Metadata::NextProducerId((seconds << PRODUCER_ID_SHIFT).cast_signed());
+    let membership = Membership::new(
+        vec![[id].into()],
+        BTreeMap::from([(id, BasicNode::new(&identity.address))]),
+    );
+    let payloads = [
+        EntryPayload::Normal(EncodedGroup::of_metadata(
+            last_position(&mut log)?,
+            producer_ids,
+        )),
+        EntryPayload::Membership(membership.map_err(io::Error::other)?),
+    ];
+    log.update(|state| {
+        state.lineage = Some(Uuid::from_u64_pair(disk.random(), disk.random()));
+        state.vote = Some(Vote::new(term, id));
+    });
+    for (index, payload) in (last.index + 1..).zip(payloads) {
+        log.append(Entry {
+            log_id: LogId::new_term_index(term, index),
+            payload,
+        });
+    }
+    log.flush()?;
+    log.confirm()?;
+    Ok(identity)
+}
+
+/// The journal position after the log's last entry.
+fn last_position(log: &mut Log) -> io::Result<Position> {
+    for index in (log.purged().next_index()..log.last().next_index()).rev() {
+        if let Some(EntryPayload::Normal(group)) = log.read(index)?.map(|it| it.payload) {
+            return Ok(group.last);
+        }
+    }
+    Ok(log.state().base.position)
+}
