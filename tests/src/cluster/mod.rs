@@ -55,6 +55,8 @@ pub struct Cluster {
     pub settings: Vec<String>,
     /// The `--command-config` of a secured cluster.
     pub command_config: Option<PathBuf>,
+    /// The binary of the nodes that are launched from now on.
+    pub program: PathBuf,
     /// The links between the nodes.
     pub network: Arc<Network>,
     addresses: BTreeMap<i32, Addresses>,
@@ -82,6 +84,7 @@ impl Cluster {
         Self {
             settings: settings.iter().map(ToString::to_string).collect(),
             command_config: None,
+            program: program().to_owned(),
             addresses: (1..=nodes).map(reserve).collect(),
             network,
             processes: BTreeMap::new(),
@@ -123,7 +126,7 @@ impl Cluster {
     /// Runs `cluster init` with these arguments and starts the node, after destroying any predecessor.
     pub fn launch(&mut self, node: i32, data: TempDir, init: &[&str]) {
         self.destroy(node);
-        run(Command::new(program())
+        run(Command::new(&self.program)
             .args([
                 "cluster",
                 "init",
@@ -148,9 +151,15 @@ impl Cluster {
                 .chain(&self.settings)
                 .flat_map(|it| ["--set", it]),
         );
-        let process = Serve::start_at(program(), &arguments, data, addresses.client);
+        let process = Serve::start_at(&self.program, &arguments, data, addresses.client);
         self.processes
             .insert(node, process.expect("the node starts"));
+    }
+
+    /// Gives a node another peer address, behind which it listens as before. The old address accepts no new connection.
+    pub fn move_peer_address(&mut self, node: i32) {
+        let addresses = self.addresses.get_mut(&node).expect("a known node");
+        addresses.peer = self.network.attach(node, addresses.behind_proxy);
     }
 
     /// Sends SIGKILL to a node, and deletes its data directory.

@@ -1,6 +1,7 @@
 //! Clusters of real processes, tested from outside. `.ci/nightly cluster` runs the ignored tests.
 
 mod clients;
+mod degraded;
 mod faults;
 mod kafka_settings;
 mod operations;

@@ -133,6 +133,13 @@ impl Injector {
                 nodes.record(node, &format!("the peer network is lossy for {duration:?}"));
                 nodes.peers.lossy_until = until;
             }
+            FaultKind::SlowNetwork {
+                delay,
+                bytes_per_second,
+            } => {
+                nodes.record(node, &format!("peer links take {delay:?} and carry {bytes_per_second} bytes/s for {duration:?}"));
+                nodes.peers.slow_down(until, delay, bytes_per_second);
+            }
             FaultKind::DropConnection => {
                 let shared = &mut *nodes.shared.borrow_mut();
                 nodes.outcome.counts.cuts += u64::from(shared.network.cut(&mut shared.queue));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use fencepost_cluster::Lane;
 use fencepost_storage::Random;
 
 use crate::broker::soon;
@@ -21,6 +22,16 @@ pub(super) struct Peers {
     /// Until when each directed link drops everything.
     blocked: BTreeMap<(i32, i32), Duration>,
     pub lossy_until: Duration,
+    slow: Slow,
+}
+
+#[derive(Default)]
+struct Slow {
+    until: Duration,
+    delay: Duration,
+    time_per_byte: Duration,
+    /// When each connection has transmitted its queue.
+    busy_until: BTreeMap<((i32, i32), Lane), Duration>,
 }
 
 impl Peers {
@@ -38,15 +49,29 @@ impl Peers {
         }
     }
 
+    pub(super) fn slow_down(&mut self, until: Duration, delay: Duration, bytes_per_second: u32) {
+        self.slow.until = until;
+        self.slow.delay = delay;
+        self.slow.time_per_byte = Duration::from_secs(1) / bytes_per_second;
+    }
+
     /// The arrival time of each copy of a message.
     pub(super) fn arrivals(
-        &self,
+        &mut self,
         link: (i32, i32),
+        lane: Lane,
+        bytes: usize,
         now: Duration,
         random: &mut Random,
     ) -> Vec<Duration> {
         if self.blocked.get(&link).is_some_and(|until| now < *until) {
             return Vec::new();
+        }
+        if now < self.slow.until {
+            let busy_until = self.slow.busy_until.entry((link, lane)).or_default();
+            *busy_until = (now.max(*busy_until) + self.slow.time_per_byte * bytes as u32)
+                .min(self.slow.until);
+            return vec![*busy_until + self.slow.delay + Duration::from_micros(1)];
         }
         let longest_micros: &[u64] = match (now < self.lossy_until).then(|| random.below(10)) {
             Some(0 | 1) => &[],

@@ -67,6 +67,11 @@ pub(super) enum FaultKind {
     PartialPartition,
     /// Peer messages are lost, delayed and duplicated.
     LossyNetwork,
+    /// Each peer connection has this delay and this bandwidth.
+    SlowNetwork {
+        delay: Duration,
+        bytes_per_second: u32,
+    },
     DropConnection,
     ClockStep(i64),
     IoError(u64),
@@ -181,7 +186,11 @@ fn fault(random: &mut Random, time: Duration, nodes: u8) -> Fault {
             inbound: random.chance(50),
         },
         63..68 => PartialPartition,
-        68..75 => LossyNetwork,
+        68..72 => LossyNetwork,
+        72..75 => SlowNetwork {
+            delay: Duration::from_millis(pick(random, &[0, 30, 70, 200])),
+            bytes_per_second: pick(random, &[5_000, 50_000, 1_000_000]),
+        },
         75..77 => DropConnection,
         77..79 => ClockStep(random.below(2_400_000) as i64 - 1_200_000),
         79..83 => IoError(1 + operations),

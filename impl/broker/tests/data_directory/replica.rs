@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, io};
 
 use fencepost_storage::replica::is_replica;
@@ -108,13 +109,54 @@ fn a_member_of_format_3_opens_without_data_loss() {
     member_opens_whole(3);
 }
 
+fn in_member_sample() -> String {
+    FORMAT_1
+        .replace("group audit orders-0 300 by hand\n", "")
+        .replace("40 aborted 1 from 36, 22", "41 aborted 1 from 36, 23")
+}
+
 fn member_opens_whole(version: u32) {
     let dir = tempfile::tempdir().unwrap();
     copy(&member_sample(version), dir.path());
-    let expected = FORMAT_1
-        .replace("group audit orders-0 300 by hand\n", "")
-        .replace("40 aborted 1 from 36, 22", "41 aborted 1 from 36, 23");
     for _ in 0..2 {
-        assert_holds(Arc::new(RealDisk::new(dir.path()).unwrap()), &expected);
+        assert_holds(
+            Arc::new(RealDisk::new(dir.path()).unwrap()),
+            &in_member_sample(),
+        );
+    }
+}
+
+#[test]
+fn a_member_is_recovered_with_a_crash_at_every_disk_operation() {
+    let recover = |disk: &SimDisk| {
+        let (disk, voters): (Arc<dyn Disk>, _) = (
+            Arc::new(disk.clone()),
+            [(1, "elsewhere:1".to_owned())].into(),
+        );
+        fencepost_cluster::recover(&disk, &voters, UNIX_EPOCH + Duration::from_secs(1 << 20))
+    };
+    for crash in [SimDisk::lose_power, SimDisk::kill_instead] {
+        let crashes = (1..).take_while(|&operation| {
+            println!("crash at operation {operation}");
+            let disk = SimDisk::new(operation);
+            load(&member_sample(2), &disk, "").unwrap();
+            disk.cut_power_at(disk.operations() + operation);
+            let result = recover(&disk);
+            if !disk.is_off() {
+                result.unwrap();
+                return false;
+            }
+            crash(&disk);
+            recover(&disk).unwrap();
+            disk.lose_power();
+            let mut broker = Broker::open(Arc::new(disk), options(), 1);
+            assert_eq!(
+                found::everything(&mut broker).join("\n"),
+                in_member_sample()
+            );
+            assert!(found::new_producer_id(&mut broker) >= 1 << 40);
+            true
+        });
+        assert!(crashes.count() > 10);
     }
 }

@@ -1,0 +1,55 @@
+//! A cluster with slow links or a stopped member serves clients, and reports what is wrong.
+
+use std::time::Duration;
+
+use fencepost_tests::cluster::{Cluster, eventually};
+
+use crate::support::{SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers};
+
+#[test]
+fn transactions_commit_with_round_trips_of_300_ms() {
+    let cluster = Cluster::start(3, &[]);
+    commit(&cluster, "before");
+    cluster
+        .network
+        .slow_down(Duration::from_millis(150), 100_000_000);
+    for value in ["a", "b", "c"] {
+        // A busy machine can add enough delay for an election, after which a commit has an unknown outcome.
+        eventually(|| Ok(begin(cluster.leader_address(), value)?.commit()?));
+    }
+    let mut values = committed(&cluster);
+    values.dedup();
+    assert_eq!(values, ["before", "a", "b", "c"]);
+}
+
+/// Each batch takes several times as long as a request may on a fast link.
+#[test]
+fn large_batches_commit_over_slow_links() {
+    let cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    let value = "x".repeat(900_000);
+    let mut producer = eventually(|| begin(cluster.leader_address(), "first"));
+    cluster.network.slow_down(Duration::ZERO, 150_000);
+    producer.set_patience(Duration::from_secs(60));
+    producer.send(TOPIC, 0, &value).unwrap();
+    producer.commit().unwrap();
+    // Copies of the batch would keep the links busy for a multiple of its transmission time.
+    producer.set_patience(Duration::from_secs(5));
+    producer.begin().unwrap();
+    producer.send(TOPIC, 0, "last").unwrap();
+    producer.commit().unwrap();
+    assert_eq!(committed(&cluster), ["first", &value, "last"]);
+}
+
+#[test]
+fn a_voter_is_not_removed_beside_one_that_has_just_stopped() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    let [stopped, running] = followers(&cluster, cluster.leader())[..] else {
+        unreachable!("there are three nodes")
+    };
+    cluster.process(stopped).kill().unwrap();
+    let error = cluster
+        .admin(&["remove", &running.to_string()])
+        .unwrap_err();
+    assert!(error.to_string().contains("lose its majority"), "{error}");
+    commit(&cluster, "value");
+}
