@@ -1,10 +1,10 @@
-//! `GET /metrics`, and nothing else.
+//! `GET /metrics`, and the probes `/livez` and `/readyz`.
 
 use std::convert::Infallible;
 use std::future::Future;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use bytes::Bytes;
 use http_body_util::Full;
@@ -24,8 +24,20 @@ use super::Listener;
 /// The maximum number of concurrent scrapes; further connections wait.
 const AT_ONCE: usize = 8;
 /// The timeout for one scrape.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Page {
+    Metrics,
+    /// The node's thread responds.
+    Live,
+    /// The node can serve clients.
+    Ready,
+}
+
+/// The text of a page, or why it is unavailable.
+pub(crate) type Content = Result<String, &'static str>;
 
 /// Serves the current output of `text` until dropped.
 ///
@@ -33,16 +45,16 @@ const TEXT: HeaderValue = HeaderValue::from_static("text/plain; version=0.0.4; c
 /// If the socket cannot be registered with this runtime.
 pub(crate) fn serve<F>(
     listener: Listener,
-    text: impl Fn() -> F + Send + Sync + 'static,
+    text: impl Fn(Page) -> F + Send + Sync + 'static,
 ) -> io::Result<impl Future<Output = ()> + Send>
 where
-    F: Future<Output = Result<String, fmt::Error>> + Send + 'static,
+    F: Future<Output = Content> + Send + 'static,
 {
     let listener = tokio::net::TcpListener::from_std(listener.0)?;
-    let (text, places) = (Arc::new(text), Arc::new(Semaphore::new(AT_ONCE)));
+    let (text, permits) = (Arc::new(text), Arc::new(Semaphore::new(AT_ONCE)));
     Ok(async move {
         // The semaphore is never closed.
-        while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+        while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
             let Ok((stream, _)) = listener.accept().await else {
                 // Usually file descriptor exhaustion.
                 sleep(Duration::from_millis(100)).await;
@@ -50,25 +62,30 @@ where
             };
             let text = Arc::clone(&text);
             tokio::spawn(async move {
-                if timeout(PATIENCE, connection(stream, &*text)).await.is_err() {
+                if timeout(TIMEOUT, connection(stream, &*text)).await.is_err() {
                     debug!("a metrics request timed out");
                 }
-                drop(place);
+                drop(permit);
             });
         }
     })
 }
 
-async fn connection<F>(stream: TcpStream, text: &(impl Fn() -> F + Sync))
+async fn connection<F>(stream: TcpStream, text: &(impl Fn(Page) -> F + Sync))
 where
-    F: Future<Output = Result<String, fmt::Error>>,
+    F: Future<Output = Content>,
 {
     let service = service_fn(|request: Request<Incoming>| {
-        let refused = refusal(request.method(), request.uri().path());
+        let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+        let page = page(request.uri().path());
         async move {
-            Ok::<_, Infallible>(match refused {
-                Some(refused) => refused,
-                None => answer(text().await),
+            Ok::<_, Infallible>(match page {
+                None => response(
+                    StatusCode::NOT_FOUND,
+                    "the pages are /metrics, /livez and /readyz\n",
+                ),
+                Some(page) if is_read => content(text(page).await),
+                Some(_) => wrong_method(),
             })
         }
     });
@@ -88,26 +105,28 @@ fn response(status: StatusCode, body: impl Into<Bytes>) -> Response<Full<Bytes>>
     response
 }
 
-fn refusal(method: &Method, path: &str) -> Option<Response<Full<Bytes>>> {
-    if path != "/metrics" {
-        return Some(response(StatusCode::NOT_FOUND, "metrics are at /metrics\n"));
+fn page(path: &str) -> Option<Page> {
+    match path {
+        "/metrics" => Some(Page::Metrics),
+        "/livez" => Some(Page::Live),
+        "/readyz" => Some(Page::Ready),
+        _ => None,
     }
-    if matches!(*method, Method::GET | Method::HEAD) {
-        return None;
-    }
-    let mut refused = response(StatusCode::METHOD_NOT_ALLOWED, "GET or HEAD\n");
-    let allowed = HeaderValue::from_static("GET, HEAD");
-    refused.headers_mut().insert(ALLOW, allowed);
-    Some(refused)
 }
 
-fn answer(text: Result<String, fmt::Error>) -> Response<Full<Bytes>> {
-    match text {
-        Ok(text) => {
-            let mut answer = response(StatusCode::OK, text);
-            answer.headers_mut().insert(CONTENT_TYPE, TEXT);
-            answer
-        }
-        Err(fmt::Error) => response(StatusCode::SERVICE_UNAVAILABLE, "the broker is stopping\n"),
-    }
+fn wrong_method() -> Response<Full<Bytes>> {
+    let mut response = response(StatusCode::METHOD_NOT_ALLOWED, "GET or HEAD\n");
+    response
+        .headers_mut()
+        .insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
+    response
+}
+
+fn content(content: Content) -> Response<Full<Bytes>> {
+    let mut response = match content {
+        Ok(text) => response(StatusCode::OK, text),
+        Err(reason) => response(StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
+    };
+    response.headers_mut().insert(CONTENT_TYPE, TEXT);
+    response
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use fencepost::types::TopicPartition;
+use fencepost::types::{GroupId, TopicName, TopicPartition};
 use kafka_protocol::messages::ApiKey;
 use prometheus_client::encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder};
 
@@ -19,6 +19,12 @@ pub(super) struct Failed(pub(super) i16, pub(super) i16);
 /// A partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Partition(pub(super) TopicPartition);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Topic(pub(super) TopicName);
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct GroupTopic(pub(super) GroupId, pub(super) TopicName);
 
 /// A group state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -49,6 +55,19 @@ impl EncodeLabelSet for Partition {
     fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
         ("topic", self.0.topic.as_str()).encode(to.encode_label())?;
         ("partition", self.0.partition).encode(to.encode_label())
+    }
+}
+
+impl EncodeLabelSet for Topic {
+    fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
+        ("topic", self.0.as_str()).encode(to.encode_label())
+    }
+}
+
+impl EncodeLabelSet for GroupTopic {
+    fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
+        ("group", self.0.as_str()).encode(to.encode_label())?;
+        ("topic", self.1.as_str()).encode(to.encode_label())
     }
 }
 

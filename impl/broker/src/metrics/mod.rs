@@ -6,6 +6,7 @@ mod labels;
 mod process;
 mod quorum;
 mod snapshot;
+mod usage;
 
 #[cfg(test)]
 mod tests;
@@ -29,7 +30,7 @@ use crate::protocol::ResponseFrame;
 use labels::{Failed, OnListener, Partition, Request, State};
 
 pub(crate) use error_codes::error_codes;
-pub(crate) use http::serve;
+pub(crate) use http::{Content, Page, serve};
 pub(crate) use labels::Authentication;
 pub(crate) use snapshot::Measured;
 
@@ -80,6 +81,7 @@ pub(crate) struct Metrics {
     partitions: Gauge,
     acls: Gauge,
     quorum: quorum::QuorumMetrics,
+    usage: usage::UsageMetrics,
     denials: Family<Request, Counter>,
     journal_bytes: Gauge,
     uptime: Seconds,
@@ -197,6 +199,7 @@ impl Metrics {
                 Gauge::default(),
             ),
             quorum: quorum::QuorumMetrics::new(all),
+            usage: usage::UsageMetrics::new(all),
             acls: add(all, "fencepost_acls", "Stored ACLs", Gauge::default()),
             denials: add(
                 all,
@@ -286,6 +289,7 @@ impl Metrics {
             counter.inc_by(total.saturating_sub(counter.get()));
         }
         self.quorum.update(&node.topology);
+        self.usage.update(&node.usage);
         self.lags.clear();
         for (at, lag) in &node.lags {
             self.lags.get_or_create(&Partition(at.clone())).set(*lag);

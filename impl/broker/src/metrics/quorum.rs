@@ -16,6 +16,7 @@ pub(super) struct QuorumMetrics {
     term: Gauge,
     committed: Gauge,
     lag: ByNode<Gauge>,
+    in_sync: ByNode<Gauge>,
     silence: ByNode<Gauge<f64, AtomicU64>>,
 }
 
@@ -47,6 +48,11 @@ impl QuorumMetrics {
             "On the leader: time since each node's last response",
             this.silence.clone(),
         );
+        registry.register(
+            "fencepost_cluster_replica_in_sync",
+            "On the leader: 1 for each node that runs and is less than 30 s behind, otherwise 0",
+            this.in_sync.clone(),
+        );
         this
     }
 
@@ -59,12 +65,16 @@ impl QuorumMetrics {
         self.committed.set(status.committed.cast_signed());
         self.lag.clear();
         self.silence.clear();
+        self.in_sync.clear();
         for replica in status
             .replicas
             .iter()
             .filter(|_| topology.leader == Some(topology.node))
         {
             let label = [("node", replica.id.node)];
+            self.in_sync
+                .get_or_create(&label)
+                .set(topology.is_online(replica.id.node.into()).into());
             self.lag.get_or_create(&label).set(
                 status
                     .committed

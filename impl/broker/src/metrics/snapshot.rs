@@ -9,6 +9,7 @@ use fencepost::group::consumer::ConsumerGroupState;
 use fencepost::group::{GroupCoordinator, GroupPhase};
 use fencepost::types::{Timestamp, TopicPartition};
 
+use super::usage::Usage;
 use crate::state::State;
 use crate::state::replicas::{Groups, Replicas};
 use crate::state::topics::{Topics, is_internal};
@@ -37,6 +38,7 @@ pub(crate) struct Measured {
     pub(crate) lags: Vec<(TopicPartition, i64)>,
     /// How many groups are in each state.
     pub(crate) groups: [(&'static str, usize); 6],
+    pub(super) usage: Usage,
     pub(crate) acls: usize,
     /// Denied operations by API key.
     pub(crate) denials: BTreeMap<i16, u64>,
@@ -61,6 +63,7 @@ impl Measured {
             lags: lags(topics),
             topology: state.config.topology.clone(),
             groups: groups_by_state(groups),
+            usage: Usage::of(state),
             acls: state.metadata.authorizer().acls().len(),
             denials: state.config.denials.counts(),
             now: state.timers.now(),

@@ -4,6 +4,12 @@ use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
+use kafka_protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use kafka_protocol::messages::{GroupId, OffsetCommitRequest, TopicName};
+
+use crate::testing::connection::Connection;
 use crate::testing::{Error, Producer};
 use crate::{Broker, Settings};
 use fencepost::types::TransactionVersion;
@@ -130,6 +136,32 @@ fn metrics_reflect_a_transaction() -> Result<(), Error> {
         assert!(number(&done, series) > number(&open, series), "{series}");
     }
 
+    assert_eq!(
+        number(&done, r#"fencepost_topic_end_offsets{topic="orders"}"#),
+        3.0
+    );
+    assert!(done.contains_key(r#"fencepost_topic_size_bytes{topic="orders"}"#));
+    let available = number(&done, "fencepost_disk_available_bytes");
+    assert!(0.0 < available && available < number(&done, "fencepost_disk_total_bytes"));
+
+    let partition = OffsetCommitRequestPartition::default().with_committed_offset(1);
+    let topic = OffsetCommitRequestTopic::default()
+        .with_name(TopicName("orders".into()))
+        .with_partitions(vec![partition]);
+    let request = OffsetCommitRequest::default()
+        .with_group_id(GroupId("a\"b\nc".into()))
+        .with_topics(vec![topic]);
+    let response = Connection::open(broker.address())?.call(8, &request)?;
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+    let page = get(address, "GET /metrics");
+    assert!(
+        page.contains(r#"fencepost_consumer_group_lag{group="a\"b\nc",topic="orders"} 2"#),
+        "{page}"
+    );
+
+    for probe in ["GET /livez", "GET /readyz"] {
+        assert!(get(address, probe).starts_with("HTTP/1.1 200 "));
+    }
     assert!(get(address, "GET /").starts_with("HTTP/1.1 404 "));
     assert!(get(address, "POST /metrics").starts_with("HTTP/1.1 405 "));
     Ok(())

@@ -27,7 +27,6 @@ mod unsent;
 mod workers;
 mod writer;
 
-use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -42,7 +41,7 @@ use tracing::info;
 
 use crate::faults::Fault;
 use crate::maintenance::Schedule;
-use crate::metrics::{self, Metrics};
+use crate::metrics::{self, Metrics, Page};
 use crate::node::{Clock, Node, Order, Refusal};
 pub(crate) use accept::Listeners;
 use checking::Checking;
@@ -169,9 +168,9 @@ impl Server {
         let inside = runtime.enter();
         if let Some((endpoint, metrics)) = endpoint.zip(metrics.clone()) {
             let (inbox, permits) = (inbox.clone(), Arc::clone(&permits));
-            let text = move || {
+            let text = move |page| {
                 let open = config.max_connections - permits.available_permits();
-                measure(inbox.clone(), Arc::clone(&metrics), open)
+                render(page, inbox.clone(), Arc::clone(&metrics), open)
             };
             runtime.spawn(metrics::serve(endpoint, text)?);
         }
@@ -347,16 +346,22 @@ impl Drop for Server {
 }
 
 /// Renders the metrics, off the network threads.
-async fn measure(
+async fn render(
+    page: Page,
     inbox: mpsc::Sender<Message>,
     metrics: Arc<Metrics>,
     connections: usize,
-) -> Result<String, fmt::Error> {
+) -> metrics::Content {
+    const STOPPING: &str = "the broker is stopping";
     let (sender, node) = oneshot::channel();
-    inbox
-        .send(Message::Measure(sender))
-        .map_err(|_| fmt::Error)?;
-    let node = node.await.map_err(|_| fmt::Error)?;
-    let text = tokio::task::spawn_blocking(move || metrics.text(&node, connections));
-    text.await.map_err(|_| fmt::Error)?
+    inbox.send(Message::Measure(sender)).map_err(|_| STOPPING)?;
+    let node = node.await.map_err(|_| STOPPING)?;
+    match page {
+        Page::Metrics => {
+            let text = tokio::task::spawn_blocking(move || metrics.text(&node, connections));
+            text.await.ok().and_then(Result::ok).ok_or(STOPPING)
+        }
+        Page::Live => Ok("ok\n".to_owned()),
+        Page::Ready => node.topology.readiness().map(|()| "ok\n".to_owned()),
+    }
 }

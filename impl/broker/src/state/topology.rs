@@ -97,6 +97,15 @@ impl Topology {
             .is_none_or(|it| it.brokers.contains_key(&broker.0))
     }
 
+    /// Whether clients should be sent to this node, and whether another voter may be stopped as far as this one is concerned.
+    pub(crate) fn readiness(&self) -> Result<(), &'static str> {
+        match &self.cluster {
+            Some(_) if self.leader.is_none() => Err("no leader is reachable"),
+            Some(it) if !it.status.is_in_sync => Err("this node has not caught up with the leader"),
+            Some(_) | None => Ok(()),
+        }
+    }
+
     pub(crate) fn knows_other_brokers(&self) -> bool {
         self.cluster.as_ref().is_some_and(|it| it.brokers.len() > 1)
     }

@@ -28,7 +28,7 @@ mod answers;
 mod behind;
 #[cfg(test)]
 mod configured;
-mod connection;
+pub(crate) mod connection;
 #[cfg(test)]
 mod consumer_groups;
 mod control;
