@@ -1,4 +1,4 @@
-//! The value of `sasl.jaas.config` (KIP-85), which Kafka reads with `java.io.StreamTokenizer`.
+//! The value of `sasl.jaas.config` (KIP-85) and JAAS files, which Kafka reads with `java.io.StreamTokenizer`.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +21,8 @@ enum Token {
     Text(String),
     Equals,
     Semicolon,
+    Open,
+    Close,
 }
 
 impl JaasConfig {
@@ -29,9 +31,42 @@ impl JaasConfig {
     /// # Errors
     /// The syntax is invalid. The message quotes nothing: after a misplaced quote, any token may be a password.
     pub fn parse(text: &str) -> Result<Self, Error> {
-        tokenize(text)
+        tokenize(text, "")
             .and_then(|tokens| Self::from_tokens(&tokens))
             .map_err(|cause| Error::new("invalid JAAS configuration", cause))
+    }
+
+    /// Parses `(NAME { (MODULE FLAG (KEY=VALUE)*;)* };)*`.
+    ///
+    /// # Errors
+    /// As [`Self::parse`].
+    #[doc(hidden)]
+    pub fn parse_file(text: &str) -> Result<BTreeMap<String, Vec<Self>>, Error> {
+        let parse = || {
+            let (tokens, mut sections) = (tokenize(text, "{}")?, BTreeMap::new());
+            let mut rest = &tokens[..];
+            while !rest.is_empty() {
+                let end = rest
+                    .iter()
+                    .position(|it| matches!(it, Token::Close))
+                    .unwrap_or(0);
+                let (
+                    [Token::Text(name), Token::Open, modules @ ..],
+                    [Token::Close, Token::Semicolon, tail @ ..],
+                ) = rest.split_at(end)
+                else {
+                    return Err("expected a section of the form `KafkaServer { ... };`");
+                };
+                let modules = modules.split_inclusive(|it| matches!(it, Token::Semicolon));
+                sections.insert(
+                    name.clone(),
+                    modules.map(Self::from_tokens).collect::<Result<_, _>>()?,
+                );
+                rest = tail;
+            }
+            Ok(sections)
+        };
+        parse().map_err(|cause| Error::new("invalid JAAS file", cause))
     }
 
     fn from_tokens(tokens: &[Token]) -> Result<Self, &'static str> {
@@ -59,7 +94,8 @@ impl JaasConfig {
     }
 }
 
-fn tokenize(mut text: &str) -> Result<Vec<Token>, &'static str> {
+/// `braces` are the characters that delimit a section.
+fn tokenize(mut text: &str, braces: &str) -> Result<Vec<Token>, &'static str> {
     let mut tokens = Vec::new();
     while let Some(first) = text.chars().next() {
         let rest = &text[first.len_utf8()..];
@@ -67,6 +103,8 @@ fn tokenize(mut text: &str) -> Result<Vec<Token>, &'static str> {
             '\0'..=' ' => (None, rest),
             '=' => (Some(Token::Equals), rest),
             ';' => (Some(Token::Semicolon), rest),
+            '{' if braces.contains(first) => (Some(Token::Open), rest),
+            '}' if braces.contains(first) => (Some(Token::Close), rest),
             '/' => match rest.strip_prefix('*') {
                 Some(comment) => (
                     None,
@@ -79,7 +117,7 @@ fn tokenize(mut text: &str) -> Result<Vec<Token>, &'static str> {
                 (Some(Token::Text(value)), rest)
             }
             _ => {
-                let end = text.find(|it| it <= ' ' || "=;/\"'".contains(it));
+                let end = text.find(|it| it <= ' ' || "=;/\"'".contains(it) || braces.contains(it));
                 let (word, rest) = text.split_at(end.unwrap_or(text.len()));
                 (Some(Token::Text(word.to_owned())), rest)
             }
@@ -152,6 +190,19 @@ mod tests {
             assert!(
                 error.contains(cause) && !error.contains("hunter2"),
                 "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn no_part_of_a_file_section_parses() {
+        let text = "A{M required p=\"};\"; N optional q=r;};";
+        assert_eq!(JaasConfig::parse_file(text).unwrap()["A"].len(), 2);
+        for end in 1..text.len() {
+            assert!(
+                JaasConfig::parse_file(&text[..end]).is_err(),
+                "{}",
+                &text[..end]
             );
         }
     }

@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 pub(crate) mod describe;
 pub(crate) mod dynamic;
 mod environment;
+mod image;
 mod key;
 mod keys;
 pub(crate) mod listeners;
@@ -19,7 +20,7 @@ pub(crate) mod value;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fencepost::coordinator;
@@ -34,7 +35,7 @@ use thiserror::Error;
 use authorizer::AuthorizerConfig;
 pub use key::Key;
 pub use keys::KEYS;
-use listeners::{Listener, ListenerSettings};
+use listeners::{Listener, ListenerSettings, Protocol};
 use security::SecuritySettings;
 use sockets::SocketSettings;
 use topic_defaults::TopicDefaults;
@@ -421,19 +422,66 @@ impl Settings {
         &mut self,
         variables: impl Iterator<Item = (String, String)>,
     ) -> Vec<SettingError> {
-        let mut source = Vec::new();
+        let (mut source, mut errors) = (Vec::new(), Vec::new());
+        let variables: Vec<_> = variables.collect();
+        let by_name: BTreeMap<_, _> = variables.iter().cloned().collect();
         for (name, value) in variables {
             if environment::is_cluster_id(&name) && !value.trim().is_empty() {
                 self.quorum.cluster_id = Some(value.trim().to_owned());
             }
             let origin = format!("environment variable {name}");
-            match environment::kafka_key(&name) {
-                Some(key) if is_foreign(&key) => self.security.set(&key, Some(""), &origin),
-                Some(key) => source.push((key, Some(value), origin)),
-                None => {}
+            match (
+                image::secret(&name, &value, Path::new(image::SECRETS)),
+                environment::kafka_key(&name),
+            ) {
+                (Some(Ok((key, value))), _) => source.push((key.to_owned(), Some(value), origin)),
+                // Without a secured listener, the file is not needed.
+                (Some(Err(why)), _) => errors.push(SettingError::Line { origin, why }),
+                (None, Some(key)) if is_foreign(&key) => self.security.set(&key, Some(""), &origin),
+                (None, Some(key)) => source.push((key, Some(value), origin)),
+                (None, None) => {}
             }
         }
-        self.apply_source(source.into_iter())
+        if !self.explicit.contains("listeners") && !by_name.contains_key("KAFKA_LISTENERS") {
+            let listeners = by_name
+                .get("KAFKA_ADVERTISED_LISTENERS")
+                .and_then(|it| image::listeners(it));
+            let origin = "environment variable KAFKA_ADVERTISED_LISTENERS".to_owned();
+            source.extend(listeners.map(|it| ("listeners".to_owned(), Some(it), origin)));
+        }
+        let mut all = self.apply_source(source.into_iter());
+        if self.listeners.secures_clients() {
+            all.extend(errors);
+            all.extend(self.take_jaas_file(&by_name).err());
+        }
+        all
+    }
+
+    /// As in Kafka, the file applies only to a listener without a `sasl.jaas.config`.
+    fn take_jaas_file(&mut self, variables: &BTreeMap<String, String>) -> Result<(), SettingError> {
+        let origin = "environment variable KAFKA_OPTS";
+        for name in self.listeners.names() {
+            let listener = self.security.of_listener(name);
+            let mechanisms = listener.explicit(&["sasl.enabled.mechanisms"]).pop();
+            let has_plain =
+                mechanisms.is_some_and(|(_, list)| value::items(list).any(|it| it == "PLAIN"));
+            let key = listener
+                .of_mechanism("PLAIN")
+                .own_key(security::JAAS_CONFIG);
+            let uses_sasl = matches!(
+                self.listeners.protocol(name),
+                Some(Protocol::SaslPlaintext | Protocol::SaslSsl)
+            );
+            if uses_sasl && has_plain && self.security.get(&key).is_none() {
+                let users =
+                    image::plain_users(variables, name).map_err(|why| SettingError::Line {
+                        origin: origin.to_owned(),
+                        why,
+                    })?;
+                users.inspect(|it| self.security.set(&key, Some(it), origin));
+            }
+        }
+        Ok(())
     }
 
     /// The errors that show only after all sources are applied: inconsistent listeners and, if security is enabled,
