@@ -1,4 +1,5 @@
-//! AlterPartitionReassignments (KIP-455). Every voter holds every partition, so the only valid assignment is the current one.
+//! AlterPartitionReassignments (KIP-455). Every voter holds every partition, so any assignment that CreateTopics accepts
+//! succeeds and changes nothing.
 
 use fencepost::types::TopicPartition;
 use kafka_protocol::ResponseError;
@@ -15,7 +16,7 @@ use crate::state::replicas::Replicas;
 use crate::state::topology::Topology;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Topology) -> Handled {
-    let (is_valid, voters) = (topology.assignment_test(), topology.replicas().len());
+    let is_valid = topology.assignment_test();
     let request: AlterPartitionReassignmentsRequest = cx.decode()?;
     let denied = cx
         .access
@@ -33,7 +34,7 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Top
                 (None, _) => ResponseError::UnknownTopicOrPartition.code(),
                 // Null cancels a reassignment.
                 (Some(_), None) => ResponseError::NoReassignmentInProgress.code(),
-                (Some(_), Some(brokers)) if brokers.len() == voters && is_valid(brokers) => 0,
+                (Some(_), Some(brokers)) if is_valid(brokers) => 0,
                 (Some(_), Some(_)) => ResponseError::InvalidReplicaAssignment.code(),
             };
             ReassignablePartitionResponse::default()

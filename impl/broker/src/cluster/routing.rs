@@ -92,7 +92,7 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
         ApiVersions | SaslHandshake | SaslAuthenticate => Route::Unrestricted,
 
         DescribeLogDirs
-        | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | DescribeProducers | WriteTxnMarkers
+        | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | WriteTxnMarkers
         | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | DescribeTransactions | ListTransactions
         | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat
         | OffsetCommit | OffsetFetch | OffsetDelete | TxnOffsetCommit
@@ -100,6 +100,8 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
 
         FindCoordinator | DescribeCluster => Route::Discovery,
         DescribeQuorum => Route::Quorum,
+        // Kafka's followers respond, and `kafka-transactions.sh` queries each broker. Ours have no producer state.
+        DescribeProducers => Route::Leader,
 
         // Only the leader knows that a topic does not exist, and only it can create one.
         Metadata => {
