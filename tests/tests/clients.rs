@@ -1,4 +1,4 @@
-//! Unmodified clients run transactions on Apache Kafka, which validates the test programs, and on our broker.
+//! Unmodified clients run transactions on our broker. `.ci/nightly kafka` validates the test programs on Apache Kafka.
 //!
 //! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
@@ -74,8 +74,12 @@ fn groups_of_kip_848(broker: &Running) -> Vec<String> {
 }
 
 #[test]
-fn every_step_passes_on_apache_kafka() {
+#[ignore = "nightly"]
+fn every_program_passes_on_apache_kafka() {
     every_step_is_as_known(Broker::Kafka, &[]);
+    java_program_passes(Broker::Kafka, "tutorial");
+    java_program_passes(Broker::Kafka, "migration");
+    early_commit_fails(Broker::Kafka);
 }
 
 #[test]
@@ -118,46 +122,37 @@ fn every_client_commits_over_sasl_ssl() {
     assert!(failures.is_empty(), "{failures:#?}");
 }
 
+fn java_program_passes(broker: Broker, step: &str) {
+    let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
+    let Some(running) = start(broker) else { return };
+    match CLIENTS[0].run(running.address, &[step]) {
+        Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{step} on {broker:?}"),
+        Err(Missing(what)) => skip(step, &what),
+    }
+}
+
 #[test]
 fn the_tutorials_producer_commits_to_both_topics() {
-    let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
-    for broker in [Broker::Kafka, Broker::Ours] {
-        let Some(running) = start(broker) else {
-            continue;
-        };
-        match CLIENTS[0].run(running.address, &["tutorial"]) {
-            Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{broker:?}"),
-            Err(Missing(what)) => skip("the tutorial's producer", &what),
-        }
-    }
+    java_program_passes(Broker::Ours, "tutorial");
 }
 
 /// Classic and KIP-848 members replace each other in a running group, and each record is copied exactly once.
 #[test]
 fn a_running_group_migrates_between_classic_and_kip_848() {
+    java_program_passes(Broker::Ours, "migration");
+}
+
+fn early_commit_fails(broker: Broker) {
     let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
-    for broker in [Broker::Kafka, Broker::Ours] {
-        let Some(running) = start(broker) else {
-            continue;
-        };
-        match CLIENTS[0].run(running.address, &["migration"]) {
-            Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{broker:?}"),
-            Err(Missing(what)) => skip("a group that changes its protocol", &what),
-        }
+    let Some(running) = start(broker) else { return };
+    match early_commit(running.address) {
+        Ok(outcome) => assert_eq!(outcome, "InvalidTxnStateException", "{broker:?}"),
+        Err(Missing(what)) => skip("the producer's early commit", &what),
     }
 }
 
 /// A client bug (docs/results/kafka-violations.md), which a broker cannot distinguish from an empty commit. A fixed client would commit here.
 #[test]
 fn kafkas_producer_may_end_a_transaction_before_it_writes_to_it() {
-    let _alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
-    for broker in [Broker::Kafka, Broker::Ours] {
-        let Some(running) = start(broker) else {
-            continue;
-        };
-        match early_commit(running.address) {
-            Ok(outcome) => assert_eq!(outcome, "InvalidTxnStateException", "{broker:?}"),
-            Err(Missing(what)) => skip("the producer's early commit", &what),
-        }
-    }
+    early_commit_fails(Broker::Ours);
 }

@@ -1,5 +1,5 @@
-//! Real clients under load while the broker is killed, paused, and restarted with a clock step. Running on Apache Kafka too
-//! validates the workload and its checker.
+//! Real clients under load while the broker is killed, paused, and restarted with a clock step. `.ci/nightly kafka`
+//! validates the workload and its checker on Apache Kafka.
 
 use std::net::SocketAddr;
 use std::thread::sleep;
@@ -60,6 +60,7 @@ fn keeps_its_word(
 const PAUSE: Trouble = Trouble::Pause(Duration::from_millis(1500));
 
 #[test]
+#[ignore = "nightly"]
 fn apache_kafka_keeps_transactions_atomic_and_durable_through_crashes() {
     match KafkaServer::start(&KafkaConfig::one_node(2)) {
         Ok(server) => {
