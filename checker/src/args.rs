@@ -8,10 +8,10 @@ mod conform;
 mod simulate;
 mod txn;
 
-pub(crate) use broker::Serve;
+pub(crate) use broker::{LogFormat, Serve};
 pub(crate) use chaos::{Chaos, Compared};
 pub(crate) use client::ClientArgs;
-pub(crate) use cluster::{Cluster, ClusterAccess, ClusterInit};
+pub(crate) use cluster::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 pub(crate) use conform::{Conform, ConformProfile};
 pub(crate) use simulate::Simulate;
 pub(crate) use txn::{Audit, Hanging, Txn, TxnCommand};

@@ -16,7 +16,8 @@ use fencepost_model::input;
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_CONFIG_MIB: u64 = 4;
 
-/// The endpoints of `[PROTOCOL://]HOST:PORT[,...]`: at least one.
+/// The endpoints of `[PROTOCOL://]HOST:PORT[,...]`: at least one. As in Kafka's clients, a host name that does not resolve, such as
+/// a stopped container's, is skipped unless none does.
 pub(crate) fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endpoint>, Failure> {
     let config = client
         .command_config
@@ -24,16 +25,31 @@ pub(crate) fn endpoints(bootstrap: &str, client: &ClientArgs) -> Result<Vec<Endp
         .map(load)
         .transpose()?
         .unwrap_or_default();
-    let mut endpoints = Vec::new();
+    let (mut endpoints, mut unresolved) = (Vec::new(), Vec::new());
     for entry in bootstrap.split(',') {
         let entry = without_protocol(entry, config.protocol())?;
-        let addresses = resolved(entry)?;
+        let has_port = entry
+            .rsplit_once(':')
+            .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok());
+        let addresses = match resolved(entry) {
+            Err(failure) if has_port => {
+                unresolved.push(failure);
+                continue;
+            }
+            addresses => addresses?,
+        };
         match entry.rsplit_once(':') {
             Some((host, _)) if config.is_secured() => {
                 endpoints.push(Endpoint::new(host, addresses[0].port(), &config))
             }
             _ => endpoints.extend(addresses.into_iter().map(Endpoint::from)),
         }
+    }
+    if endpoints.is_empty() {
+        return Err(unresolved.remove(0));
+    }
+    for failure in unresolved {
+        let _ = writeln!(io::stderr(), "warning: {failure}");
     }
     Ok(endpoints)
 }
@@ -66,9 +82,11 @@ pub(crate) fn first_reachable(bootstrap: &str, client: &ClientArgs) -> Result<En
 /// The addresses of a plaintext `HOST:PORT`: at least one.
 pub(crate) fn resolved(text: &str) -> Result<Vec<SocketAddr>, Failure> {
     let text = without_protocol(text, "PLAINTEXT")?;
-    let resolved = text
-        .to_socket_addrs()
-        .map_err(|error| Failure::Usage(format!("`{text}` is not HOST:PORT: {error}")))?;
+    let resolved = text.to_socket_addrs().map_err(|error| {
+        Failure::Usage(format!(
+            "`{text}` is not HOST:PORT with a host that resolves: {error}"
+        ))
+    })?;
     let addresses: Vec<_> = resolved.collect();
     match addresses.is_empty() {
         true => Err(Failure::Usage(format!("`{text}` resolves to no address"))),

@@ -38,7 +38,10 @@ pub(crate) struct Serve {
     /// Defaults to RUST_LOG, or else `info`.
     #[arg(long, value_name = "LEVEL|FILTER")]
     pub log: Option<String>,
-    /// Serve Prometheus metrics at /metrics on this address; a bare port binds 127.0.0.1. Disabled by default.
+    /// The format of the log: text, or one JSON object per line.
+    #[arg(long, value_name = "FORMAT", default_value = "text")]
+    pub log_format: LogFormat,
+    /// Serve /metrics for Prometheus, /livez and /readyz on this address; a bare port binds 127.0.0.1. Disabled by default.
     #[arg(long, value_name = "HOST:PORT")]
     pub metrics: Option<String>,
     /// Read fault-injection commands from stdin, one per line; `help` lists them. The broker stops when stdin closes.
@@ -53,4 +56,10 @@ pub(crate) struct Serve {
     /// Print every setting with its effective value, then exit.
     #[arg(long)]
     pub settings: bool,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub(crate) enum LogFormat {
+    Text,
+    Json,
 }

@@ -21,10 +21,26 @@ pub(crate) enum Cluster {
         after_help = "Example:\n  fencepost cluster init --data-dir n1 --cluster-id shop --node-id 1 --voters 1@127.0.0.1:9191,2@127.0.0.1:9192,3@127.0.0.1:9193"
     )]
     Init(ClusterInit),
+    /// Make a stopped member the only voter of a new cluster, after a majority is lost or has moved.
+    ///
+    /// Writes that had not reached this member are lost, even if they were acknowledged. The other members cannot join with
+    /// their data: add them again on empty directories.
+    #[command(
+        after_help = "Example:\n  fencepost cluster recover --data-dir n1 --voters 1@127.0.0.1:9191 --accept-data-loss"
+    )]
+    Recover(ClusterRecover),
     /// Show the leader, the members and their lag. Exits with 1 if there is no leader.
     #[command(after_help = "Example:\n  fencepost cluster status --bootstrap localhost:9092")]
-    Status(ClusterAccess),
-    /// Add a running node as a voter once it has caught up. It replaces a stopped member with the same ID.
+    Status {
+        /// Wait until every voter runs and has caught up, and exit with 1 if that takes longer.
+        #[arg(long, value_name = "TIME", value_parser = time)]
+        wait: Option<Duration>,
+        /// The connection.
+        #[command(flatten)]
+        access: ClusterAccess,
+    },
+    /// Add a running node as a voter once it has caught up. It replaces a stopped member with the same ID, or changes a
+    /// member's peer address.
     #[command(
         after_help = "Example:\n  fencepost cluster add 4@127.0.0.1:9194 --bootstrap localhost:9092"
     )]
@@ -78,6 +94,20 @@ pub(crate) struct ClusterInit {
     /// Do not found a cluster, but wait for `cluster add`. Only this node's entry in --voters is used.
     #[arg(long)]
     pub join: bool,
+}
+
+/// `fencepost cluster recover`.
+#[derive(Debug, Args)]
+pub(crate) struct ClusterRecover {
+    /// The member's data directory, or a backup of it.
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: PathBuf,
+    /// This member with its peer address, which may be a new one.
+    #[arg(long, value_name = "ID@HOST:PORT", value_parser = parse_members)]
+    pub voters: BTreeMap<i32, String>,
+    /// Confirm that no member of the old cluster runs, and that writes which this member lacks may be lost.
+    #[arg(long, required = true)]
+    pub accept_data_loss: bool,
 }
 
 /// How the other subcommands reach the cluster.

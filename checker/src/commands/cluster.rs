@@ -1,20 +1,27 @@
 //! `fencepost cluster`: founds a replicated cluster, and shows or changes its members.
 
+use std::path::Path;
 use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
 use fencepost_storage::{Disk, RealDisk};
 use serde_json::json;
 
-use crate::args::{Cluster, ClusterAccess, ClusterInit};
+use crate::args::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 use crate::{bootstrap, failure};
-use fencepost_admin::cluster::Admin;
+use fencepost_admin::cluster::{Admin, Status};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 
 pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     let status = match args {
         Cluster::Init(args) => return report_init(args, json),
-        Cluster::Status(access) => admin(access)?.status(),
+        Cluster::Recover(args) => return recover(args, json),
+        Cluster::Status {
+            wait: Some(timeout),
+            access,
+        } => return await_voters(access, *timeout, json),
+        Cluster::Status { wait: None, access } => admin(access)?.status(),
         Cluster::Add {
             member: (node, address),
             access,
@@ -23,12 +30,34 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
         Cluster::TransferLeader { node, access } => admin(access)?.transfer_leader(*node),
     };
     let status = status.map_err(failure::of)?;
-    let has_leader = status.leader.is_some();
+    report(status.leader.is_some(), &status, json)
+}
+
+fn report(is_ok: bool, status: &Status, json: bool) -> Result<Exit, Failure> {
     match json {
-        true => print_json(has_leader, &status)?,
+        true => print_json(is_ok, status)?,
         false => print_text(&status.to_string())?,
     }
-    Ok(Exit::of_report(has_leader))
+    Ok(Exit::of_report(is_ok))
+}
+
+fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result<Exit, Failure> {
+    match admin(access)?.await_voters(timeout) {
+        Ok((is_done, status)) => {
+            if !is_done {
+                eprintln!("not every voter has responded and caught up within {timeout:?}");
+            }
+            report(is_done, &status, json)
+        }
+        Err(fencepost_admin::Error::Unreachable(reason)) => {
+            eprintln!("no member has responded within {timeout:?}: {reason}");
+            if json {
+                print_json(false, &json!({ "leader": null, "members": [] }))?;
+            }
+            Ok(Exit::of_report(false))
+        }
+        Err(error) => Err(failure::of(error)),
+    }
 }
 
 fn admin(access: &ClusterAccess) -> Result<Admin, Failure> {
@@ -36,12 +65,15 @@ fn admin(access: &ClusterAccess) -> Result<Admin, Failure> {
     Ok(Admin::new(endpoints, access.timeout))
 }
 
+fn open(directory: &Path) -> Result<Arc<dyn Disk>, Failure> {
+    let disk = RealDisk::new(directory)
+        .map_err(|error| Failure::Usage(format!("{}: {error}", directory.display())))?;
+    Ok(Arc::new(disk))
+}
+
 pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Failure> {
-    let disk = RealDisk::new(&args.data_dir)
-        .map_err(|error| Failure::Usage(format!("{}: {error}", args.data_dir.display())))?;
-    let disk: Arc<dyn Disk> = Arc::new(disk);
     fencepost_cluster::init(
-        &disk,
+        &open(&args.data_dir)?,
         &args.cluster_id,
         args.node_id,
         &args.voters,
@@ -52,7 +84,7 @@ pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Fa
 
 fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
     let identity = init(args)?;
-    let (cluster, node, address) = (&identity.cluster, identity.id.node, &identity.address);
+    let (node, address) = (identity.id.node, &identity.address);
     let next = match args.join {
         true => format!(
             "Start it with `fencepost serve`, then run `fencepost cluster add {node}@{address}`."
@@ -61,6 +93,31 @@ fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
             "The cluster forms once every voter has been started with `fencepost serve`.".to_owned()
         }
     };
+    report_identity(&args.data_dir, &identity, &next, json)
+}
+
+fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
+    // Opening the directory would create it.
+    if !args.data_dir.is_dir() {
+        return Err(Failure::Usage(format!(
+            "{} is not a directory",
+            args.data_dir.display()
+        )));
+    }
+    let identity =
+        fencepost_cluster::recover(&open(&args.data_dir)?, &args.voters, SystemTime::now())
+            .map_err(|error| Failure::Usage(error.to_string()))?;
+    let next = "It is now the only voter. Start it with `fencepost serve`, add the other nodes on empty directories, and restart all clients.";
+    report_identity(&args.data_dir, &identity, next, json)
+}
+
+fn report_identity(
+    directory: &Path,
+    identity: &fencepost_cluster::Identity,
+    next: &str,
+    json: bool,
+) -> Result<Exit, Failure> {
+    let (cluster, node, address) = (&identity.cluster, identity.id.node, &identity.address);
     match json {
         true => print_json(
             true,
@@ -68,7 +125,7 @@ fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
         )?,
         false => print_text(&format!(
             "{} is node {node} of cluster {cluster}. {next}\n",
-            args.data_dir.display()
+            directory.display()
         ))?,
     }
     Ok(Exit::AsExpected)

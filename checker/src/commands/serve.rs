@@ -29,7 +29,7 @@ pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
         list(&settings, json)?;
         return Ok(Exit::AsExpected);
     }
-    logs::begin(args.log.as_deref())?;
+    logs::begin(args.log.as_deref(), args.log_format)?;
     let temporary = match settings.data_dir {
         Some(_) => None,
         None if args.in_memory => None,

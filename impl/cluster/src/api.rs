@@ -181,6 +181,8 @@ pub struct ReplicaStatus {
     pub is_voter: bool,
     /// The number of entries that it has fsynced. Only the leader knows.
     pub replicated: Option<u64>,
+    /// Whether it has responded to this node within [`Config::unreachable_after`].
+    pub is_reachable: bool,
     /// The time since its last response to this node.
     pub silent_for: Option<Duration>,
 }

@@ -38,7 +38,7 @@ impl Inbound {
         let unsealed = Message::unseal(bytes).map_err(|it| it.to_string());
         let admitted = unsealed
             .and_then(|(message, version, health)| Ok((self.admit(message)?, version, health)));
-        let (Message { from, to, body }, version, health) = match admitted {
+        let (Message { from, body, .. }, version, health) = match admitted {
             Ok(admitted) => admitted,
             Err(reason) => {
                 return self
@@ -47,8 +47,8 @@ impl Inbound {
                     .warn(format!("ignoring a peer's message: {reason}"));
             }
         };
-        // Anyone may probe.
-        if to.is_some() {
+        // Probes and their responses also come from nodes that are not in this cluster.
+        if from.lineage.is_some() && from.lineage == self.store.log().state().lineage {
             let offered = if let Body::Offer(it) = body {
                 it
             } else {

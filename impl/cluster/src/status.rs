@@ -145,6 +145,7 @@ impl Reporter {
             address: node.addr.clone(),
             is_voter: membership.voter_ids().any(|it| it == *id),
             replicated: replicated(&metrics, *id),
+            is_reachable: self.rpc.is_reachable(*id),
             silent_for: self.rpc.silent_for(*id),
         });
         host.emit(Event::Status(Status {

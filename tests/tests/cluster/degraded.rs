@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use fencepost_tests::cluster::{Cluster, eventually};
 
-use crate::support::{SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers};
+use crate::support::{
+    SLOW_ELECTIONS, TOPIC, begin, commit, committed, expect, followers, http_get, metric,
+};
 
 #[test]
 fn transactions_commit_with_round_trips_of_300_ms() {
@@ -52,4 +54,53 @@ fn a_voter_is_not_removed_beside_one_that_has_just_stopped() {
         .unwrap_err();
     assert!(error.to_string().contains("lose its majority"), "{error}");
     commit(&cluster, "value");
+}
+
+#[test]
+fn a_stopped_voter_shows_in_the_status_the_metrics_and_the_probes() {
+    let mut cluster = Cluster::start(3, &[]);
+    let is_ready = |cluster: &Cluster, node| {
+        Ok::<_, Box<dyn std::error::Error>>(
+            http_get(cluster, node, "/readyz")?.starts_with("HTTP/1.1 200"),
+        )
+    };
+    let [stopped, running] = followers(&cluster, cluster.leader())[..] else {
+        unreachable!("there are three nodes")
+    };
+    eventually(|| expect(is_ready(&cluster, running)?, true));
+    cluster.process(stopped).kill().unwrap();
+    let error = cluster
+        .admin(&["status", "--wait", "1s"])
+        .unwrap_err()
+        .to_string();
+    assert!(error.starts_with("exit status: 1"), "{error}");
+    eventually(|| {
+        let status = cluster.admin(&["status"])?;
+        expect(
+            status["members"][stopped as usize - 1]["lag"].is_null(),
+            true,
+        )?;
+        expect(
+            metric(
+                &cluster,
+                cluster.leader(),
+                &format!("replica_in_sync{{node=\"{stopped}\"}}"),
+            )?,
+            0.0,
+        )
+    });
+
+    let leader = 6 - stopped - running;
+    cluster.process(leader).kill().unwrap();
+    eventually(|| expect(is_ready(&cluster, running)?, false));
+    assert!(
+        http_get(&cluster, running, "/livez")
+            .unwrap()
+            .starts_with("HTTP/1.1 200")
+    );
+
+    for node in [stopped, leader] {
+        cluster.process(node).restart().unwrap();
+    }
+    cluster.admin(&["status", "--wait", "90s"]).unwrap();
 }

@@ -1,13 +1,17 @@
 //! Java clients through kills, pauses and network partitions, checked by the history checker.
 
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
 use std::thread::sleep;
 use std::time::Duration;
 
 use fencepost_tests::cluster::Cluster;
 use fencepost_tests::crashes::Load;
+use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 
-use crate::support::followers;
+use crate::support::{followers, transfer_leader};
 use Fault::*;
 
 /// Per producer and wait. At most one can have been acknowledged before the fault.
@@ -186,4 +190,53 @@ fn no_transaction_fails_in_a_rolling_restart_or_when_the_leader_loses_its_disk()
     load.await_transactions(TRANSACTIONS);
     assert_eq!(load.failures(), 0);
     assert_exactly_once(&cluster, load, 4);
+}
+
+/// `.ci/nightly upgrade` builds the earlier release, and names its binary in `FENCEPOST_PREVIOUS`.
+#[test]
+#[ignore = "nightly"]
+fn no_transaction_fails_in_a_rolling_upgrade() {
+    let previous = std::env::var_os("FENCEPOST_PREVIOUS").expect("FENCEPOST_PREVIOUS is set");
+    let links = tempfile::tempdir().unwrap();
+    let link = links.path().join("fencepost");
+    symlink(previous, &link).unwrap();
+    // Node 4 keeps the earlier release. Without retention it may need a snapshot from the new one.
+    let mut cluster = Cluster::new(4, &["cluster.journal.retention.bytes=0"]);
+    cluster.program.clone_from(&link);
+    cluster.found(&[1, 2, 3]);
+    cluster.await_replicas();
+    let load = Load::start(&cluster.bootstrap()).unwrap();
+    load.await_transactions(TRANSACTIONS);
+    for node in 1..=3 {
+        cluster.process(node).stop().unwrap();
+        load.await_transactions(TRANSACTIONS);
+        with_link(&link, program(), || {
+            cluster.process(node).restart().unwrap()
+        });
+        cluster.await_replicas();
+        // Each version leads the other.
+        transfer_leader(&cluster, node);
+        load.await_transactions(TRANSACTIONS);
+        if node == 1 {
+            cluster.join(4);
+            cluster.add(4);
+        }
+    }
+    transfer_leader(&cluster, 4);
+    load.await_transactions(TRANSACTIONS);
+    assert_eq!(load.failures(), 0);
+    assert_exactly_once(&cluster, load, 4);
+}
+
+/// Points a symbolic link to `target` during `action`.
+fn with_link(link: &Path, target: &Path, action: impl FnOnce()) {
+    let point_to = |target: &Path| {
+        fs::remove_file(link)
+            .and_then(|()| symlink(target, link))
+            .unwrap()
+    };
+    let before = fs::read_link(link).unwrap();
+    point_to(target);
+    action();
+    point_to(&before);
 }

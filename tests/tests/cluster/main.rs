@@ -5,5 +5,6 @@ mod degraded;
 mod faults;
 mod kafka_settings;
 mod operations;
+mod recovery;
 mod security;
 mod support;

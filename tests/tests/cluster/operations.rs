@@ -1,7 +1,6 @@
 //! The procedures of docs/guides/run-a-cluster.md, and operators' mistakes.
 
 use std::fs;
-use std::io::{self, BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -9,32 +8,18 @@ use std::time::Duration;
 use fencepost_conformance::suite::wire::{
     Connection, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
 };
-use fencepost_tests::cluster::{Attempt, Cluster, TIMEOUT, eventually};
+use fencepost_tests::cluster::{Cluster, TIMEOUT, eventually};
 use fencepost_tests::program::{program, root};
 use tempfile::TempDir;
 
 use crate::support::{
-    SLOW_ELECTIONS, TOPIC, begin, commit, committed, expect, followers, log, topic_config,
+    SLOW_ELECTIONS, TOPIC, begin, commit, committed, expect, followers, log, metric, topic_config,
     transfer_leader,
 };
 
 fn crash(cluster: &mut Cluster, node: i32) {
     cluster.process(node).kill().unwrap();
     cluster.process(node).restart().unwrap();
-}
-
-fn metric(cluster: &Cluster, node: i32, name: &str) -> Attempt<f64> {
-    let mut stream = TcpStream::connect(cluster.addresses(node).metrics)?;
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
-    let (page, name) = (
-        io::read_to_string(stream)?,
-        format!("fencepost_cluster_{name} "),
-    );
-    Ok(page
-        .lines()
-        .find_map(|it| it.strip_prefix(&name))
-        .ok_or(page.as_str())?
-        .parse()?)
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Requests that several tests send.
 
 use std::fmt::Debug;
-use std::net::SocketAddr;
+use std::io::{self, Write};
+use std::net::{SocketAddr, TcpStream};
 
 use fencepost_broker::testing::{Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{
@@ -124,4 +125,26 @@ pub fn topic_config(
         .first()
         .and_then(|it| it.value.as_ref());
     Ok(value.ok_or("no value")?.to_string())
+}
+
+/// The whole HTTP response of the node's metrics listener.
+pub fn http_get(cluster: &Cluster, node: i32, path: &str) -> Attempt<String> {
+    let mut stream = TcpStream::connect(cluster.addresses(node).metrics)?;
+    write!(
+        stream,
+        "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    )?;
+    Ok(io::read_to_string(stream)?)
+}
+
+pub fn metric(cluster: &Cluster, node: i32, name: &str) -> Attempt<f64> {
+    let (page, name) = (
+        http_get(cluster, node, "/metrics")?,
+        format!("fencepost_cluster_{name} "),
+    );
+    Ok(page
+        .lines()
+        .find_map(|it| it.strip_prefix(&name))
+        .ok_or(page.as_str())?
+        .parse()?)
 }

@@ -10,12 +10,13 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::{Layer, Registry};
 
+use crate::args::LogFormat;
 use fencepost_model::exit::Failure;
 
 const VARIABLE: &str = "RUST_LOG";
 
 /// Installs the logger. The filter is `--log`, or else RUST_LOG, or else `info`.
-pub(super) fn begin(asked: Option<&str>) -> Result<(), Failure> {
+pub(super) fn begin(asked: Option<&str>, format: LogFormat) -> Result<(), Failure> {
     let environment = env::var(VARIABLE).ok().filter(|it| !it.is_empty());
     let (origin, text) = match (asked, &environment) {
         (Some(asked), _) => ("--log", asked),
@@ -28,7 +29,7 @@ pub(super) fn begin(asked: Option<&str>) -> Result<(), Failure> {
              a comma-separated list of TARGET=LEVEL"
         ))
     })?;
-    tracing::subscriber::set_global_default(subscriber(filter, io::stderr))
+    tracing::subscriber::set_global_default(subscriber(filter, format, io::stderr))
         .map_err(|error| Failure::Internal(error.to_string()))
 }
 
@@ -47,13 +48,18 @@ fn filter(text: &str) -> Option<Targets> {
 
 fn subscriber<W: Write + 'static>(
     filter: Targets,
+    format: LogFormat,
     out: impl Fn() -> W + Send + Sync + 'static,
 ) -> impl Subscriber + Send + Sync {
     let lines = tracing_subscriber::fmt::layer()
         .with_ansi(false)
         // A closed stderr must not stop the broker.
-        .log_internal_errors(false)
-        .with_writer(Lines(out));
+        .log_internal_errors(false);
+    let lines = match format {
+        LogFormat::Text => lines.with_writer(Lines(out)).boxed(),
+        // JSON escapes line breaks itself.
+        LogFormat::Json => lines.json().flatten_event(true).with_writer(out).boxed(),
+    };
     Registry::default().with(lines.with_filter(filter))
 }
 
@@ -110,10 +116,14 @@ mod tests {
     }
 
     fn logged(filter: &str, log: impl FnOnce()) -> String {
+        logged_as(LogFormat::Text, filter, log)
+    }
+
+    fn logged_as(format: LogFormat, filter: &str, log: impl FnOnce()) -> String {
         let memory = Memory::default();
         let out = memory.clone();
         let filter = super::filter(filter).expect("a filter");
-        tracing::subscriber::with_default(subscriber(filter, move || out.clone()), log);
+        tracing::subscriber::with_default(subscriber(filter, format, move || out.clone()), log);
         let bytes = memory.0.lock().expect("one thread").clone();
         String::from_utf8(bytes).expect("text")
     }
@@ -130,6 +140,21 @@ mod tests {
             text.contains(r#"name="a\nERROR b\r\u{1b}[2J\u{2028}\u{202e}c\"""#),
             "{text}"
         );
+    }
+
+    #[test]
+    fn a_json_event_is_one_line_with_its_fields() {
+        let name = "a\n{\"level\":\"ERROR\"}";
+        let text = logged_as(LogFormat::Json, "info", || {
+            tracing::warn!(name, node = 3, "text")
+        });
+        assert_eq!(text.lines().count(), 1, "{text}");
+        let event: serde_json::Value = serde_json::from_str(&text).expect("JSON");
+        assert_eq!(
+            [&event["level"], &event["message"], &event["name"]],
+            ["WARN", "text", name]
+        );
+        assert!(event["node"] == 3 && event["timestamp"].is_string());
     }
 
     #[test]

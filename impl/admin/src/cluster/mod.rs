@@ -4,7 +4,7 @@
 
 mod status;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fencepost_wire::{Backoff, Connection, Endpoint, WireError};
 use kafka_protocol::ResponseError;
@@ -53,6 +53,28 @@ impl Admin {
             best = self.describe().or(best);
         }
         best
+    }
+
+    /// Waits until every voter has responded to the leader, and has what was committed when the wait began. Returns whether that
+    /// happened in time, and the last status.
+    pub fn await_voters(&mut self, timeout: Duration) -> Result<(bool, Status), Error> {
+        let (mut backoff, mut goal) = (Backoff::constant(BACKOFF, timeout), None);
+        loop {
+            let requested = Instant::now();
+            let result = self.status().map(|status| {
+                let is_done = status.leader.is_some() && {
+                    let (entries, since) =
+                        *goal.get_or_insert((status.committed_entries, Instant::now()));
+                    status
+                        .have_voters_replicated(entries, requested.saturating_duration_since(since))
+                };
+                (is_done, status)
+            });
+            match result {
+                Ok((false, _)) | Err(Error::Unreachable(_)) if backoff.wait() => {}
+                result => return result,
+            }
+        }
     }
 
     /// Adds a voter. Calls `on_progress` before each attempt while the node is catching up.

@@ -1,6 +1,7 @@
 //! The state of a cluster, from DescribeQuorum.
 
 use std::fmt;
+use std::time::Duration;
 
 use kafka_protocol::messages::DescribeQuorumResponse;
 use serde::Serialize;
@@ -9,7 +10,7 @@ use serde::Serialize;
 pub struct Status {
     pub leader: Option<i32>,
     pub(super) term: i32,
-    committed_entries: i64,
+    pub(super) committed_entries: i64,
     members: Vec<Member>,
 }
 
@@ -80,6 +81,20 @@ impl Status {
 
     pub(super) fn has(&self, node: i32) -> bool {
         self.members.iter().any(|it| it.node_id == node)
+    }
+
+    /// Whether every voter has this many entries, and has responded to the leader within this time.
+    pub(super) fn have_voters_replicated(&self, entries: i64, within: Duration) -> bool {
+        self.members
+            .iter()
+            .filter(|it| it.role != "learner")
+            .all(|it| {
+                it.lag
+                    .is_some_and(|lag| self.committed_entries - lag >= entries)
+                    && it
+                        .silent_ms
+                        .is_some_and(|ms| Duration::from_millis(ms.cast_unsigned()) < within)
+            })
     }
 
     /// Whether the node is a learner that responds to the leader.

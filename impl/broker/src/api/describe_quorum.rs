@@ -91,9 +91,11 @@ fn replica(cx: &RequestContext<'_>, status: &Status, replica: &ReplicaStatus) ->
     let responded = replica
         .silent_for
         .map_or(-1, |it| cx.now.as_millis() - it.as_millis() as i64);
+    // In an idle cluster, a stopped member would seem to have no lag.
+    let replicated = replica.replicated.filter(|_| replica.is_reachable);
     let mut state = ReplicaState::default()
         .with_replica_id(replica.id.node.into())
-        .with_log_end_offset(replica.replicated.map_or(-1, u64::cast_signed))
+        .with_log_end_offset(replicated.map_or(-1, u64::cast_signed))
         .with_last_fetch_timestamp(responded)
         .with_last_caught_up_timestamp(if replica.replicated >= Some(status.committed) {
             responded
