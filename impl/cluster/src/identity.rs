@@ -1,4 +1,7 @@
 //! A member's identity: the contents of the file `member`.
+//!
+//! It has one `KEY=VALUE` line for each of `cluster.id`, `node.id`, `directory.id`, `address` and `founders`, in that order. The last line,
+//! `checksum`, is the CRC-32C of the others in hexadecimal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

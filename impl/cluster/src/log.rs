@@ -1,6 +1,14 @@
 //! Raft's log and vote, as records in the replica's journal.
 //!
 //! The journal is append-only: a vote, a truncation and a purge are records too, so one fsync makes them durable in order.
+//!
+//! A record is the Raft group (`u32`, always 0), a tag (`u8`) and fields in the encoding of [`crate::codec`]:
+//!
+//! | tag | record | fields |
+//! |---|---|---|
+//! | 0 | state | lineage, vote, and the base: its last log ID, membership, journal position and generation |
+//! | 1 | entry | term, index, and a payload that is blank, a group of journal entries or a membership |
+//! | 2 | truncation | the first index to remove |
 
 use std::collections::VecDeque;
 use std::io;

@@ -1,4 +1,9 @@
 //! The file `format`: the data directory's format version, and the salt that identifies its journal.
+//!
+//! ```text
+//! fencepost data 3
+//! salt 0123456789abcdef
+//! ```
 
 use std::io;
 

@@ -5,6 +5,11 @@
 //!
 //! A second record follows, which releases that did not compact compressed batches neither read nor overwrite. It repeats
 //! the term, so a start of such a release invalidates it.
+//!
+//! ```text
+//! 0    "FPI1"   checksum (u32)   term (i32)   next producer ID (i64)
+//! 20   "FPI1"   checksum (u32)   term (i32)   the term since which compressed batches are compacted (i64)
+//! ```
 
 use std::io;
 

@@ -1,4 +1,19 @@
 //! A node's persistent metadata: one record per change, and the image that results from applying them.
+//!
+//! A record is its kind (`u8`), the version 0 (`u8`) and these fields. Integers are big-endian and IDs have 16 bytes. A string follows
+//! its `u32` length, and a config is a `u32` count of pairs of strings.
+//!
+//! | kind | record | fields |
+//! |---|---|---|
+//! | 1 | `Cluster` | cluster ID |
+//! | 2 | `TopicCreated` | topic ID, name, partitions (`i32`), config |
+//! | 3 | `PartitionsAdded` | topic ID, partitions (`i32`) |
+//! | 4 | `TopicDeleted` | topic ID |
+//! | 5 | `TopicConfigured` | topic ID, config |
+//! | 6 | `TransactionVersion` | level (`i16`) |
+//! | 7 | `NextProducerId` | producer ID (`i64`) |
+//! | 8 | `LogStart` | topic ID, partition (`i32`), offset (`i64`) |
+//! | 9 | `Truncated` | topic ID, partition (`i32`), offset (`i64`) |
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,15 @@
 //!
 //! A key is a kind byte followed by fields, and a value is a version byte followed by fields. Strings and byte strings have a
 //! 32-bit length. A tombstone deletes its key.
+//!
+//! | kind | key | value |
+//! |---|---|---|
+//! | 1 | resource type, pattern type, operation, permission (a byte each, Kafka's codes), name, principal, host | |
+//! | 2 | SCRAM mechanism (a byte), user | iterations (`u32`), salt, stored key, server key |
+//! | 3 | | the cluster's configs, as pairs of strings |
+//! | 4 | broker ID (`i32`) | its configs |
+//! | 5 | group | its configs |
+//! | 6 | a user from `sasl.scram.initial.credentials` | |
 
 use bytes::{Buf, BufMut, Bytes};
 use fencepost_storage::Config;

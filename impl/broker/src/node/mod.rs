@@ -51,6 +51,21 @@ pub use event::Event;
 pub use fencepost_storage::Position;
 
 /// A broker that leads every partition and coordinates every transaction and group.
+///
+/// # Calling order
+///
+/// Create it with [`Self::new`] or [`Self::open`], then repeat:
+///
+/// 1. **Input.** Pass one or more events to [`Self::step`], with a clock whose monotonic time never decreases. A connection's events
+///    are [`Event::Opened`], its requests, and [`Event::Closed`]. Results of the maintenance thread go to [`Self::stored`],
+///    [`Self::expire`] and [`Self::low_on_space`].
+/// 2. **Responses.** Hold each [`Outgoing`] until its journal position is durable, and keep each connection's responses in order.
+///    Everything up to [`Self::recovered`] is durable from the start.
+/// 3. **Output.** Write what [`Self::take_group`] returns to the journal, in order. Run each job of [`Self::take_jobs`] on any thread,
+///    and return its result as [`Event::Done`]. Log [`Self::take_problems`].
+/// 4. **Waiting.** Wait for the next input until [`Self::wakes`], and then pass [`Event::Wake`].
+///
+/// [`Self::operate`] and [`Self::coordinate`] inject faults, and count as step 1. The other methods may be called at any point.
 pub struct Node {
     state: State,
     injector: Injector,

@@ -1,4 +1,9 @@
 //! Journal entries and their positions.
+//!
+//! ```text
+//! batch      0 (u8)   topic ID (16 bytes)   partition (i32)   length (u32)   Kafka's record batch, version 2
+//! metadata   1 (u8)   length (u32)   a record of `crate::metadata`
+//! ```
 
 use bytes::{Buf, BufMut, Bytes};
 use fencepost::batch::RecordBatch;

@@ -2,6 +2,18 @@
 //!
 //! Each write is a frame: a header, entries, and zero padding to the next sector. Frames are sector-aligned, so a torn write
 //! cannot corrupt an earlier, durable frame.
+//!
+//! | bytes | field (big-endian) |
+//! |---|---|
+//! | 0..4 | magic, `FPJ1` |
+//! | 4..8 | length of the frame, with its padding |
+//! | 8..12 | CRC-32C of the bytes from 12 to that length |
+//! | 12..20 | the directory's salt |
+//! | 20..24 | term |
+//! | 24..32 | position of the first entry |
+//! | 32..40 | position that was durable when the frame was written |
+//! | 40..44 | number of entries |
+//! | 44.. | the [entries](super::entry), or in a replica's journal records that each follow their `u32` length |
 
 use bytes::{Buf, BufMut, Bytes};
 
