@@ -1,6 +1,7 @@
 //! The procedures of docs/guides/run-a-cluster.md, and operators' mistakes.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::Duration;

@@ -5,7 +5,7 @@ use crate::settings::listeners::host_and_port;
 use crate::settings::value::{LONG_FROM_0, Type, integers};
 
 pub(super) const ALL: &[Definition] = &[
-    field!("cluster.election.timeout.ms", integers!(Int, 50..=60000), cluster.election_timeout_ms, "followers elect a new leader after 2.5 to 3 times this; a round trip with an fsync should take under a third of it"),
+    field!("cluster.election.timeout.ms", integers!(Int, 50..=60000), cluster.election_timeout_ms, "followers elect a new leader after 2.5 to 3 times this; a round trip with an fsync must take under 0.8 times this"),
     field!("cluster.journal.retention.bytes", LONG_FROM_0, cluster.retention_bytes, "how much of the journal is kept for an unreachable member; one that is further behind needs a snapshot"),
     Key {
         name: "cluster.listen",
