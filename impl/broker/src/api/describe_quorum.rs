@@ -1,6 +1,6 @@
 //! DescribeQuorum (KIP-595, KIP-836, KIP-853). Offsets count Raft entries, and the epoch is the Raft term.
 
-use fencepost_cluster::{ReplicaStatus, Status};
+use fencepost_cluster::ReplicaStatus;
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_quorum_response::{
@@ -15,18 +15,15 @@ use super::convert::text;
 use crate::metadata_log::METADATA_TOPIC;
 use crate::protocol::rejection::RequestError;
 use crate::security::authorization::acl::Resource;
-use crate::state::topology::Topology;
+use crate::state::topology::{Cluster, Topology};
 
 /// The first version with directory IDs and addresses.
 const ENDPOINTS_VERSION: i16 = 2;
 
 pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
     let request: DescribeQuorumRequest = cx.decode()?;
-    let status = &topology
-        .cluster
-        .as_ref()
-        .ok_or(RequestError::Unsupported)?
-        .status;
+    let cluster = topology.cluster.as_ref().ok_or(RequestError::Unsupported)?;
+    let status = &cluster.status;
     let mut response = DescribeQuorumResponse::default();
     if let Err(error) = cx.access.require(Resource::Cluster) {
         return cx.respond(&response.with_error_code(error.code()));
@@ -45,7 +42,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
             .replicas
             .iter()
             .filter(|it| it.is_voter == are_voters)
-            .map(|it| replica(&cx, status, it))
+            .map(|it| replica(&cx, cluster, it, it.id.node == topology.node))
             .collect()
     };
     let partition = PartitionData::default()
@@ -87,17 +84,23 @@ fn unknown(topic: &describe_quorum_request::TopicData) -> TopicData {
         .with_partitions(partitions.collect())
 }
 
-fn replica(cx: &RequestContext<'_>, status: &Status, replica: &ReplicaStatus) -> ReplicaState {
+fn replica(
+    cx: &RequestContext<'_>,
+    cluster: &Cluster,
+    replica: &ReplicaStatus,
+    is_own: bool,
+) -> ReplicaState {
+    let as_of = if is_own { cx.now } else { cluster.status_time };
     let responded = replica
         .silent_for
-        .map_or(-1, |it| cx.now.as_millis() - it.as_millis() as i64);
+        .map_or(-1, |it| as_of.as_millis() - it.as_millis() as i64);
     // In an idle cluster, a stopped member would seem to have no lag.
     let replicated = replica.replicated.filter(|_| replica.is_reachable);
     let mut state = ReplicaState::default()
         .with_replica_id(replica.id.node.into())
         .with_log_end_offset(replicated.map_or(-1, u64::cast_signed))
         .with_last_fetch_timestamp(responded)
-        .with_last_caught_up_timestamp(if replica.replicated >= Some(status.committed) {
+        .with_last_caught_up_timestamp(if replica.replicated >= Some(cluster.status.committed) {
             responded
         } else {
             -1

@@ -145,7 +145,11 @@ impl Node {
         leader: Option<i32>,
         brokers: &BTreeMap<i32, Vec<Endpoint>>,
     ) {
-        self.state.config.topology.update(status, leader, brokers);
+        let now = self.state.timers.now();
+        self.state
+            .config
+            .topology
+            .update(status, leader, brokers, now);
         let topics = &mut self.state.replicas.topics;
         if let Ok(term) = i32::try_from(status.term)
             && leader.is_some()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fencepost::types::Timestamp;
 use fencepost_cluster::{Identity, Status};
 use itertools::Itertools;
 use kafka_protocol::messages::BrokerId;
@@ -26,6 +27,8 @@ pub(crate) struct Cluster {
     /// The ID given to `cluster init`.
     pub(crate) name: String,
     pub(crate) status: Status,
+    /// When the status arrived. Its durations end then.
+    pub(crate) status_time: Timestamp,
     /// The listeners of the live brokers, including this one.
     pub(crate) brokers: BTreeMap<i32, Vec<Endpoint>>,
 }
@@ -45,6 +48,7 @@ impl Topology {
         let cluster = Cluster {
             name: identity.cluster.clone(),
             status: Status::default(),
+            status_time: Timestamp::from_millis(0),
             brokers: BTreeMap::new(),
         };
         Self {
@@ -59,10 +63,13 @@ impl Topology {
         status: &Status,
         leader: Option<i32>,
         brokers: &BTreeMap<i32, Vec<Endpoint>>,
+        now: Timestamp,
     ) {
         self.leader = leader;
         if let Some(cluster) = &mut self.cluster {
-            cluster.status.clone_from(status);
+            if cluster.status != *status {
+                (cluster.status, cluster.status_time) = (status.clone(), now);
+            }
             cluster.brokers.clone_from(brokers);
         }
     }
