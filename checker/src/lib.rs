@@ -4,8 +4,6 @@
 //! `fencepost-explorer`, `explain` in `fencepost-incident`, `txn` and `cluster` in `fencepost-admin`, and `bench` in
 //! `fencepost-bench`.
 
-#![warn(unreachable_pub)]
-
 mod args;
 mod bootstrap;
 mod commands;

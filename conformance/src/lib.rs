@@ -8,8 +8,6 @@
 //!
 //! The first two need the `broker` feature. [`fencepost_lockstep`] compares the model with the state machines in process.
 
-#![warn(unreachable_pub)]
-
 pub mod answers;
 
 #[cfg(feature = "broker")]

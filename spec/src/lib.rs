@@ -27,8 +27,6 @@
 //!
 //! A [`trace`] records a path, a [`query`] describes the states to search for, and [`spelling`] suggests corrections.
 
-#![warn(unreachable_pub)]
-
 pub mod actor_model;
 pub mod client;
 mod clone_in_place;

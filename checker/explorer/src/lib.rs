@@ -2,7 +2,6 @@
 //! Not a stable API.
 
 #![doc(hidden)]
-#![warn(unreachable_pub)]
 
 mod adapter;
 mod args;

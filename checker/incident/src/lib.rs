@@ -4,7 +4,6 @@
 //! traces that satisfy it.
 
 #![doc(hidden)]
-#![warn(unreachable_pub)]
 
 mod args;
 mod causes;

@@ -1,7 +1,6 @@
 //! Writes JUnit XML in the Jenkins dialect, for every command that has `--junit`. Not a stable API.
 
 #![doc(hidden)]
-#![warn(unreachable_pub)]
 
 const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
 

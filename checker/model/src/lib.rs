@@ -6,7 +6,6 @@
 //! The first verdict waits for this crate's build, so it must not depend on the implementation or the conformance suite.
 
 #![doc(hidden)]
-#![warn(unreachable_pub)]
 
 pub mod actor_model;
 pub mod address;

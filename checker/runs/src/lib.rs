@@ -3,8 +3,6 @@
 //! Generic code is compiled where it is used. Calling these functions instead of the engine's compiles it once, in parallel with
 //! the binary's other dependencies.
 
-#![warn(unreachable_pub)]
-
 mod cells;
 pub mod combined;
 mod compat;

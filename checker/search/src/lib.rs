@@ -11,8 +11,6 @@
 //! stateright's own search is not used: its counterexamples are not the shortest, it stops early, it checks no terminal states and
 //! it keeps whole paths in its frontier.
 
-#![warn(unreachable_pub)]
-
 mod bench;
 mod bfs;
 mod checks;

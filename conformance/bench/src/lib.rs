@@ -1,7 +1,6 @@
 //! `fencepost bench`: benchmarks of the search engine, lockstep, the state machines and the broker. Not a stable API.
 
 #![doc(hidden)]
-#![warn(unreachable_pub)]
 
 mod args;
 mod broker;

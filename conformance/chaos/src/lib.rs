@@ -12,8 +12,6 @@
 //! # Ok::<(), fencepost_chaos::Error>(())
 //! ```
 
-#![warn(unreachable_pub)]
-
 mod baseline;
 mod campaign;
 mod cluster;

@@ -5,8 +5,6 @@
 //! The copy is a separate workspace in `target/faults`, so production code needs no hooks. It is built in the same profile as
 //! this program. Arguments are passed to `cargo test`.
 
-#![warn(unreachable_pub)]
-
 mod edit;
 mod switch;
 mod table;

@@ -9,8 +9,6 @@
 //! | [`wait`] | polling with a timeout |
 //! | [`relay`] | the loops of a TCP proxy |
 
-#![warn(unreachable_pub)]
-
 pub mod kafka_server;
 mod port;
 pub mod process;

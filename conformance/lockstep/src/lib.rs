@@ -7,8 +7,6 @@
 //! After each step, copies of the state machines also receive what the model omits: stale responses, timers just before
 //! their deadline, and truncation at a fail-over. [`run_offsets_case`] compares the offsets model with the group coordinator.
 
-#![warn(unreachable_pub)]
-
 pub mod actors;
 pub mod map;
 

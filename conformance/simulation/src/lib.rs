@@ -10,8 +10,6 @@
 //! assert!(outcome.counts.commits_acknowledged > 0);
 //! ```
 
-#![warn(unreachable_pub)]
-
 mod broker;
 mod client;
 pub mod cluster;

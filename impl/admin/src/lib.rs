@@ -1,7 +1,5 @@
 //! Administration of Kafka transactions and Fencepost clusters.
 
-#![warn(unreachable_pub)]
-
 pub mod audit;
 #[doc(hidden)]
 pub mod cluster;

@@ -11,8 +11,6 @@
 //! The client keeps no producer or consumer state, and values are as on the wire (`-1` for none). [`Batch`] and
 //! [`read_batches`] share no code with the broker's batch codec, so that each can check the other.
 
-#![warn(unreachable_pub)]
-
 mod backoff;
 mod batch;
 mod client_config;
