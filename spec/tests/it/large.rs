@@ -9,7 +9,7 @@ use fencepost_spec::world::World;
 use std::fmt::Write;
 
 /// The default scenarios that the catalogue test omits because of their size.
-pub const DEFAULT: [&str; 5] = [
+pub(crate) const DEFAULT: [&str; 5] = [
     "markers",
     "election",
     "re-election",

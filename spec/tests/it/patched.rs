@@ -28,7 +28,7 @@ impl Model for Patched {
 }
 
 /// The properties that are violated with this step function.
-pub fn broken_with(world: World, step: Box<Step>) -> Vec<String> {
+pub(crate) fn broken_with(world: World, step: Box<Step>) -> Vec<String> {
     let checks = Checks::new(
         NAMES.iter().copied(),
         |it: &Patched, state| u64::from(violated(&it.0, state)),
@@ -41,7 +41,7 @@ pub fn broken_with(world: World, step: Box<Step>) -> Vec<String> {
 }
 
 /// The properties that are violated if only the steps that `allows` accepts can be taken.
-pub fn broken_if(world: &World, allows: fn(&State, &Action) -> bool) -> Vec<String> {
+pub(crate) fn broken_if(world: &World, allows: fn(&State, &Action) -> bool) -> Vec<String> {
     let step = move |world: &World, state: &State, action| {
         world
             .take(state, &action)

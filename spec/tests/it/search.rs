@@ -6,7 +6,7 @@ use fencepost_spec::scenario::{RuleSet, named};
 use fencepost_spec::world::{Action, State, World};
 
 /// The checks of a world, in the order of the properties' bits.
-pub fn checks() -> Checks<World> {
+pub(crate) fn checks() -> Checks<World> {
     Checks::new(
         properties::NAMES.iter().copied(),
         |w: &World, s| u64::from(properties::violated(w, s)),
@@ -17,7 +17,7 @@ pub fn checks() -> Checks<World> {
 }
 
 /// Searches `world` exhaustively.
-pub fn search(world: &World) -> Outcome<State, Action> {
+pub(crate) fn search(world: &World) -> Outcome<State, Action> {
     let options = Options {
         threads: 2,
         ..Options::default()
@@ -26,12 +26,12 @@ pub fn search(world: &World) -> Outcome<State, Action> {
 }
 
 /// The world of a scenario's name or text.
-pub fn world(scenario: &str, rules: RuleSet) -> World {
+pub(crate) fn world(scenario: &str, rules: RuleSet) -> World {
     let entry = named(scenario).expect("a scenario");
     World::new(entry.scenario(rules), entry.rules(rules))
 }
 
 /// The names of the properties that a run violated.
-pub fn broken(outcome: &Outcome<State, Action>) -> Vec<String> {
+pub(crate) fn broken(outcome: &Outcome<State, Action>) -> Vec<String> {
     outcome.violations.iter().map(|v| v.name.clone()).collect()
 }

@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// # Panics
 /// If the log holds something else than the load.
-pub fn unmarked(
+pub(super) fn unmarked(
     address: SocketAddr,
     topic: &str,
     partitions: usize,

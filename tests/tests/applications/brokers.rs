@@ -12,29 +12,29 @@ const SETTINGS: [&str; 3] = [
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
 ];
 
-pub enum Brokers {
+pub(crate) enum Brokers {
     Single(Serve),
     Cluster(Cluster),
 }
 
 impl Brokers {
-    pub fn single() -> Self {
+    pub(crate) fn single() -> Self {
         let arguments = SETTINGS.map(|setting| ["--set", setting]).concat();
         Self::Single(Serve::start(program(), &arguments).expect("the broker starts"))
     }
 
-    pub fn cluster() -> Self {
+    pub(crate) fn cluster() -> Self {
         Self::Cluster(Cluster::start(3, &SETTINGS))
     }
 
-    pub fn bootstrap(&self) -> String {
+    pub(crate) fn bootstrap(&self) -> String {
         match self {
             Self::Single(broker) => broker.address().to_string(),
             Self::Cluster(cluster) => cluster.bootstrap(),
         }
     }
 
-    pub fn leader(&self) -> SocketAddr {
+    pub(crate) fn leader(&self) -> SocketAddr {
         match self {
             Self::Single(broker) => broker.address(),
             Self::Cluster(cluster) => cluster.leader_address(),
@@ -42,7 +42,7 @@ impl Brokers {
     }
 
     /// Sends SIGKILL to the leader, and brings it back. In a cluster it also loses its disk.
-    pub fn crash_leader(&mut self) {
+    pub(crate) fn crash_leader(&mut self) {
         match self {
             Self::Single(broker) => {
                 broker.kill().expect("the broker is running");

@@ -25,14 +25,14 @@ const MAX_KILLS: usize = 10;
 
 /// Where an application reads from.
 #[derive(Clone, Copy)]
-pub enum Input {
+pub(crate) enum Input {
     /// The topic `input`.
     Topic,
     /// The file `input.txt` in its working directory.
     File,
 }
 
-pub struct Harness {
+pub(crate) struct Harness {
     application: Process,
     consumer: Process,
     brokers: Brokers,
@@ -46,7 +46,7 @@ pub struct Harness {
 
 impl Harness {
     /// Installs `part` and runs `command` with the broker's address and `arguments`; `None` if the test is skipped.
-    pub fn start(
+    pub(crate) fn start(
         brokers: Brokers,
         part: &str,
         mut command: Command,
@@ -74,21 +74,21 @@ impl Harness {
         })
     }
 
-    pub fn topic(&self, name: &'static str) -> Topic {
+    pub(crate) fn topic(&self, name: &'static str) -> Topic {
         let broker = self.brokers.leader();
         Topic { broker, name }
     }
 
-    pub fn input_records(&self) -> usize {
+    pub(crate) fn input_records(&self) -> usize {
         self.workload.records()
     }
 
-    pub fn application_stdout(&self) -> String {
+    pub(crate) fn application_stdout(&self) -> String {
         self.application.stdout()
     }
 
     /// Sends a round of input and waits until the committed output equals all input so far.
-    pub fn process(&mut self, words: Words) {
+    pub(crate) fn process(&mut self, words: Words) {
         self.send(words);
         self.wait(
             |harness| match harness.workload.missing_from(&harness.consumer.stdout()) {
@@ -99,7 +99,7 @@ impl Harness {
     }
 
     /// Kills the broker once a transaction is open, restarts it, and waits for the application to catch up.
-    pub fn kill_broker(&mut self) {
+    pub(crate) fn kill_broker(&mut self) {
         self.open_transaction();
         self.brokers.crash_leader();
         self.output = self.topic("output");
@@ -108,7 +108,7 @@ impl Harness {
 
     /// Kills the application inside a transaction, deletes its local `state` directory, restarts it, and waits for it to
     /// catch up.
-    pub fn kill_application(&mut self) {
+    pub(crate) fn kill_application(&mut self) {
         let aborted = self.aborted_records();
         for _ in 0..MAX_KILLS {
             self.open_transaction();
@@ -128,7 +128,7 @@ impl Harness {
 
     /// Uses every word again, then checks the whole output with a new consumer: a crash could have lost records that the
     /// first one had already read.
-    pub fn finish(mut self) {
+    pub(crate) fn finish(mut self) {
         self.process(Words::All);
         self.wait(|harness| match harness.output.has_open_transaction() {
             true => Err("a transaction hangs".to_owned()),
@@ -155,7 +155,10 @@ impl Harness {
     }
 
     /// Polls `condition` until it succeeds. Its error describes what is still wrong.
-    pub fn wait<T>(&mut self, mut condition: impl FnMut(&mut Self) -> Result<T, String>) -> T {
+    pub(crate) fn wait<T>(
+        &mut self,
+        mut condition: impl FnMut(&mut Self) -> Result<T, String>,
+    ) -> T {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             match condition(self) {

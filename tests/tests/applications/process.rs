@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-pub struct Process {
+pub(crate) struct Process {
     command: Command,
     child: Child,
     stdout: PathBuf,
@@ -13,7 +13,7 @@ pub struct Process {
 
 impl Process {
     /// Runs `command` in `directory`, with its output in `NAME.out` and `NAME.err` there.
-    pub fn start(mut command: Command, directory: &Path, name: &str) -> Self {
+    pub(crate) fn start(mut command: Command, directory: &Path, name: &str) -> Self {
         let stdout = directory.join(format!("{name}.out"));
         let stderr = directory.join(format!("{name}.err"));
         command
@@ -36,23 +36,23 @@ impl Process {
     }
 
     /// Sends SIGKILL and waits for the exit.
-    pub fn kill(&mut self) {
+    pub(crate) fn kill(&mut self) {
         // Both fail only if the process is gone already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 
     /// Starts a process that has exited again. Its output is appended.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.child = self.command.spawn().expect("the program starts");
     }
 
-    pub fn exit_status(&mut self) -> Option<ExitStatus> {
+    pub(crate) fn exit_status(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().expect("the child's status")
     }
 
     /// The complete lines printed so far.
-    pub fn stdout(&self) -> String {
+    pub(crate) fn stdout(&self) -> String {
         let mut text = fs::read_to_string(&self.stdout).expect("the output is UTF-8");
         text.truncate(text.rfind('\n').map_or(0, |end| end + 1));
         text

@@ -10,15 +10,15 @@ use fencepost_conformance::suite::wire::{
     Connection, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
 };
 
-pub const PARTITIONS: usize = 3;
+pub(crate) const PARTITIONS: usize = 3;
 
-pub struct Topic {
+pub(crate) struct Topic {
     pub broker: SocketAddr,
     pub name: &'static str,
 }
 
 impl Topic {
-    pub fn create(broker: SocketAddr, name: &'static str) -> Self {
+    pub(crate) fn create(broker: SocketAddr, name: &'static str) -> Self {
         let topic = Self { broker, name };
         let mut connection = topic.connect();
         let id = connection.brokers().expect("Metadata")[0].id;
@@ -34,7 +34,7 @@ impl Topic {
     }
 
     /// Spreads the lines over all partitions.
-    pub fn produce(&self, lines: &[String]) {
+    pub(crate) fn produce(&self, lines: &[String]) {
         let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
         let now = Timestamp::from_millis(now.as_millis() as i64);
         let record = |line: &String| NewRecord::new(now, None, Some(line.clone().into()));
@@ -56,7 +56,7 @@ impl Topic {
     }
 
     /// The high watermark or the last stable offset of each partition.
-    pub fn end_offsets(&self, isolation: IsolationLevel) -> [i64; PARTITIONS] {
+    pub(crate) fn end_offsets(&self, isolation: IsolationLevel) -> [i64; PARTITIONS] {
         let mut connection = self.connect();
         self.partitions().map(|partition| {
             let response = connection.latest_offset(&partition, isolation);
@@ -66,7 +66,7 @@ impl Topic {
         })
     }
 
-    pub fn has_open_transaction(&self) -> bool {
+    pub(crate) fn has_open_transaction(&self) -> bool {
         let written = self.end_offsets(IsolationLevel::ReadUncommitted);
         let stable = self.end_offsets(IsolationLevel::ReadCommitted);
         stable
@@ -76,7 +76,7 @@ impl Topic {
     }
 
     /// The headers of the non-empty data batches below `ends`, aborted ones included.
-    pub fn batches_below(&self, ends: [i64; PARTITIONS]) -> Vec<Header> {
+    pub(crate) fn batches_below(&self, ends: [i64; PARTITIONS]) -> Vec<Header> {
         let mut connection = self.connect();
         let mut headers = Vec::new();
         for (partition, end) in self.partitions().iter().zip(ends) {
@@ -93,7 +93,7 @@ impl Topic {
     }
 
     /// The number of records in [`Self::batches_below`].
-    pub fn records_below(&self, ends: [i64; PARTITIONS]) -> usize {
+    pub(crate) fn records_below(&self, ends: [i64; PARTITIONS]) -> usize {
         let batches = self.batches_below(ends);
         batches.iter().map(|it| it.record_count as usize).sum()
     }

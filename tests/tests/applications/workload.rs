@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Words that every round repeats.
-pub const HOT_WORDS: usize = 10;
+pub(crate) const HOT_WORDS: usize = 10;
 /// Words that only [`Words::All`] has. Their counts must survive in old changelog segments and checkpoints.
-pub const COLD_WORDS: usize = 200;
+pub(crate) const COLD_WORDS: usize = 200;
 
 /// The words of one round of input.
 #[derive(Clone, Copy)]
-pub enum Words {
+pub(crate) enum Words {
     Hot,
     /// Cold words alternate with hot ones, so that compaction removes part of a batch.
     All,
@@ -20,14 +20,14 @@ pub enum Words {
 
 /// The input so far.
 #[derive(Default)]
-pub struct Workload {
+pub(crate) struct Workload {
     counts: BTreeMap<String, usize>,
     lines: BTreeSet<String>,
 }
 
 impl Workload {
     /// The next lines of input.
-    pub fn round(&mut self, words: Words) -> Vec<String> {
+    pub(crate) fn round(&mut self, words: Words) -> Vec<String> {
         let hot = |index: usize| format!("hot{}", index % HOT_WORDS);
         let pair = |index| [format!("cold{index}"), hot(index)];
         let words: Vec<_> = match words {
@@ -45,12 +45,12 @@ impl Workload {
         line
     }
 
-    pub fn records(&self) -> usize {
+    pub(crate) fn records(&self) -> usize {
         self.lines.len()
     }
 
     /// How many lines `output` lacks. Panics on a line that further output cannot put right.
-    pub fn missing_from(&self, output: &str) -> usize {
+    pub(crate) fn missing_from(&self, output: &str) -> usize {
         let mut seen = BTreeSet::new();
         for line in output.lines() {
             assert!(self.lines.contains(line), "`{line}` is not in the input");

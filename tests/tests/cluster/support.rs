@@ -13,21 +13,21 @@ use kafka_protocol::messages::DescribeConfigsRequest;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Request};
 
-pub const TOPIC: &str = "events";
+pub(crate) const TOPIC: &str = "events";
 /// The resource type of a topic, for configs and ACLs.
-pub const TOPIC_RESOURCE: i8 = 2;
+pub(crate) const TOPIC_RESOURCE: i8 = 2;
 /// For tests whose requests do not survive an unplanned election, which a stall of a busy machine could otherwise cause.
-pub const SLOW_ELECTIONS: &str = "cluster.election.timeout.ms=1500";
+pub(crate) const SLOW_ELECTIONS: &str = "cluster.election.timeout.ms=1500";
 
 /// `assert_eq!` for [`eventually`].
-pub fn expect<T: PartialEq + Debug>(found: T, expected: T) -> Attempt {
+pub(crate) fn expect<T: PartialEq + Debug>(found: T, expected: T) -> Attempt {
     match found == expected {
         true => Ok(()),
         false => Err(format!("found {found:?}, expected {expected:?}").into()),
     }
 }
 
-pub fn followers(cluster: &Cluster, leader: i32) -> Vec<i32> {
+pub(crate) fn followers(cluster: &Cluster, leader: i32) -> Vec<i32> {
     cluster
         .nodes()
         .into_iter()
@@ -36,7 +36,7 @@ pub fn followers(cluster: &Cluster, leader: i32) -> Vec<i32> {
 }
 
 /// A producer with an open transaction that has written `value` to [`TOPIC`].
-pub fn begin(leader: SocketAddr, value: &str) -> Attempt<Producer> {
+pub(crate) fn begin(leader: SocketAddr, value: &str) -> Attempt<Producer> {
     Connection::open(leader, TIMEOUT)?.ask_for_topic(TOPIC)?;
     let mut producer = Producer::connect(leader, TransactionVersion::V2, "writer")?;
     producer.begin()?;
@@ -44,14 +44,14 @@ pub fn begin(leader: SocketAddr, value: &str) -> Attempt<Producer> {
     Ok(producer)
 }
 
-pub fn commit(cluster: &Cluster, value: &str) {
+pub(crate) fn commit(cluster: &Cluster, value: &str) {
     eventually(|| begin(cluster.leader_address(), value))
         .commit()
         .unwrap();
 }
 
 /// The partition's log from `offset` on, including markers.
-pub fn log(cluster: &Cluster, topic: &str, offset: i64) -> Vec<BatchView> {
+pub(crate) fn log(cluster: &Cluster, topic: &str, offset: i64) -> Vec<BatchView> {
     let mut batches: Vec<BatchView> = Vec::new();
     eventually(|| {
         let next = |batches: &[BatchView]| batches.last().map_or(offset, |it| it.last_offset + 1);
@@ -68,7 +68,7 @@ pub fn log(cluster: &Cluster, topic: &str, offset: i64) -> Vec<BatchView> {
 }
 
 /// The committed values of [`TOPIC`], which has one producer at a time.
-pub fn committed(cluster: &Cluster) -> Vec<String> {
+pub(crate) fn committed(cluster: &Cluster) -> Vec<String> {
     log(cluster, TOPIC, 0)
         .split_inclusive(|it| it.control.is_some())
         .filter(|it| {
@@ -81,13 +81,13 @@ pub fn committed(cluster: &Cluster) -> Vec<String> {
         .collect()
 }
 
-pub fn transfer_leader(cluster: &Cluster, to: i32) {
+pub(crate) fn transfer_leader(cluster: &Cluster, to: i32) {
     let status = eventually(|| cluster.admin(&["transfer-leader", &to.to_string()]));
     assert_eq!(status["leader"], to);
 }
 
 /// For APIs that the conformance suite does not use.
-pub fn call<R: Request>(
+pub(crate) fn call<R: Request>(
     connection: &mut Connection,
     version: i16,
     request: &R,
@@ -106,7 +106,7 @@ pub fn call<R: Request>(
     )?)
 }
 
-pub fn topic_config(
+pub(crate) fn topic_config(
     connection: &mut Connection,
     topic: &'static str,
     key: &'static str,
@@ -128,7 +128,7 @@ pub fn topic_config(
 }
 
 /// The whole HTTP response of the node's metrics listener.
-pub fn http_get(cluster: &Cluster, node: i32, path: &str) -> Attempt<String> {
+pub(crate) fn http_get(cluster: &Cluster, node: i32, path: &str) -> Attempt<String> {
     let mut stream = TcpStream::connect(cluster.addresses(node).metrics)?;
     write!(
         stream,
@@ -137,7 +137,7 @@ pub fn http_get(cluster: &Cluster, node: i32, path: &str) -> Attempt<String> {
     Ok(io::read_to_string(stream)?)
 }
 
-pub fn metric(cluster: &Cluster, node: i32, name: &str) -> Attempt<f64> {
+pub(crate) fn metric(cluster: &Cluster, node: i32, name: &str) -> Attempt<f64> {
     let (page, name) = (
         http_get(cluster, node, "/metrics")?,
         format!("fencepost_cluster_{name} "),

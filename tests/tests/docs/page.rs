@@ -8,7 +8,7 @@ use fencepost_tests::program::root;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
 /// Read once, so that no test sees a page while it is being regenerated.
-pub static PAGES: LazyLock<Vec<Page>> = LazyLock::new(|| {
+pub(crate) static PAGES: LazyLock<Vec<Page>> = LazyLock::new(|| {
     let mut pages = Vec::new();
     collect(&root(), &mut pages);
     assert!(pages.len() > 10, "the manual is missing");
@@ -31,7 +31,7 @@ fn collect(directory: &Path, pages: &mut Vec<Page>) {
 }
 
 #[derive(Default)]
-pub struct Page {
+pub(crate) struct Page {
     pub path: PathBuf,
     pub text: String,
     pub headings: Vec<String>,
@@ -40,7 +40,7 @@ pub struct Page {
     pub blocks: Vec<CodeBlock>,
 }
 
-pub struct CodeBlock {
+pub(crate) struct CodeBlock {
     /// What follows the opening fence, as in `sh no_run`.
     pub info: String,
     pub text: String,
@@ -82,7 +82,7 @@ impl Page {
 }
 
 /// Fails with the problems of all pages at once.
-pub fn check_pages(check: impl Fn(&Page) -> Vec<String>) {
+pub(crate) fn check_pages(check: impl Fn(&Page) -> Vec<String>) {
     let mut report = String::new();
     for page in PAGES.iter() {
         for problem in check(page) {

@@ -19,7 +19,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 /// A recording proxy in front of a broker.
-pub struct Recorder {
+pub(crate) struct Recorder {
     process: Child,
     /// Where clients connect.
     pub address: String,
@@ -27,11 +27,11 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    pub fn start(broker: SocketAddr, input: Stdio) -> Self {
+    pub(crate) fn start(broker: SocketAddr, input: Stdio) -> Self {
         Self::start_with(broker, input, &[])
     }
 
-    pub fn start_with(broker: SocketAddr, input: Stdio, arguments: &[&str]) -> Self {
+    pub(crate) fn start_with(broker: SocketAddr, input: Stdio, arguments: &[&str]) -> Self {
         let bootstrap = broker.to_string();
         let folder = tempfile::tempdir().expect("a temporary folder");
         let out = folder.path().join("run.jsonl").display().to_string();
@@ -55,7 +55,7 @@ impl Recorder {
     }
 
     /// Closes its stdin, waits for it to exit, and returns the recording.
-    pub fn finish(mut self) -> (tempfile::TempDir, PathBuf) {
+    pub(crate) fn finish(mut self) -> (tempfile::TempDir, PathBuf) {
         drop(self.process.stdin.take());
         let ended = self.process.wait().expect("the process exits");
         assert!(ended.success());

@@ -2,15 +2,15 @@
 
 use std::process::{Command, Output};
 
-pub use fencepost_tests::program::{program, root};
+pub(crate) use fencepost_tests::program::{program, root};
 
 /// Runs the program with these arguments.
-pub fn fencepost(arguments: &[&str]) -> Output {
+pub(crate) fn fencepost(arguments: &[&str]) -> Output {
     command(arguments).output().expect("the program runs")
 }
 
 /// The program with these arguments, not yet started.
-pub fn command(arguments: &[&str]) -> Command {
+pub(crate) fn command(arguments: &[&str]) -> Command {
     let mut command = Command::new(program());
     command
         .args(arguments)
@@ -20,7 +20,7 @@ pub fn command(arguments: &[&str]) -> Command {
 }
 
 /// The exit code.
-pub fn code(output: &Output) -> i32 {
+pub(crate) fn code(output: &Output) -> i32 {
     output
         .status
         .code()
@@ -28,11 +28,11 @@ pub fn code(output: &Output) -> i32 {
 }
 
 /// Stdout as JSON.
-pub fn json(output: &Output) -> serde_json::Value {
+pub(crate) fn json(output: &Output) -> serde_json::Value {
     serde_json::from_slice(&output.stdout).expect("stdout is JSON")
 }
 
 /// Stderr as text.
-pub fn stderr(output: &Output) -> String {
+pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }

@@ -18,7 +18,7 @@ const fn shape(flexible_from: i16, fields: &'static [Field]) -> Shape {
     }
 }
 
-pub static PRODUCE: Shape = shape(
+pub(super) static PRODUCE: Shape = shape(
     9,
     &[
         TEXT,
@@ -32,7 +32,7 @@ pub static PRODUCE: Shape = shape(
     ],
 );
 
-pub static FETCH: Shape = shape(
+pub(super) static FETCH: Shape = shape(
     12,
     &[
         Field::between(0, 14, Fixed(4)),
@@ -70,7 +70,7 @@ pub static FETCH: Shape = shape(
     ],
 );
 
-pub static LIST_OFFSETS: Shape = shape(
+pub(super) static LIST_OFFSETS: Shape = shape(
     6,
     &[
         INT32,
@@ -83,7 +83,7 @@ pub static LIST_OFFSETS: Shape = shape(
     ],
 );
 
-pub static METADATA: Shape = shape(
+pub(super) static METADATA: Shape = shape(
     9,
     &[
         Field::always(Array(&[Field::since(10, Fixed(16)), TEXT])),
@@ -93,7 +93,7 @@ pub static METADATA: Shape = shape(
     ],
 );
 
-pub static OFFSET_COMMIT: Shape = shape(
+pub(super) static OFFSET_COMMIT: Shape = shape(
     8,
     &[
         TEXT,
@@ -108,10 +108,10 @@ pub static OFFSET_COMMIT: Shape = shape(
     ],
 );
 
-pub static OFFSET_FETCH: Shape = shape(6, &[TEXT, PARTITIONS, Field::since(7, Fixed(1))]);
+pub(super) static OFFSET_FETCH: Shape = shape(6, &[TEXT, PARTITIONS, Field::since(7, Fixed(1))]);
 
 /// From version 8, groups are batched.
-pub static OFFSET_FETCH_OF_SEVERAL: Shape = shape(
+pub(super) static OFFSET_FETCH_OF_SEVERAL: Shape = shape(
     6,
     &[
         Field::always(Array(&[
@@ -124,12 +124,12 @@ pub static OFFSET_FETCH_OF_SEVERAL: Shape = shape(
     ],
 );
 
-pub static FIND_COORDINATOR: Shape = shape(3, &[TEXT, Field::since(1, Fixed(1))]);
+pub(super) static FIND_COORDINATOR: Shape = shape(3, &[TEXT, Field::since(1, Fixed(1))]);
 
 /// From version 4, keys are batched.
-pub static FIND_COORDINATORS: Shape = shape(3, &[INT8, Field::always(Texts)]);
+pub(super) static FIND_COORDINATORS: Shape = shape(3, &[INT8, Field::always(Texts)]);
 
-pub static JOIN_GROUP: Shape = shape(
+pub(super) static JOIN_GROUP: Shape = shape(
     6,
     &[
         TEXT,
@@ -143,9 +143,9 @@ pub static JOIN_GROUP: Shape = shape(
     ],
 );
 
-pub static HEARTBEAT: Shape = shape(4, &[TEXT, INT32, TEXT, Field::since(3, Text)]);
+pub(super) static HEARTBEAT: Shape = shape(4, &[TEXT, INT32, TEXT, Field::since(3, Text)]);
 
-pub static LEAVE_GROUP: Shape = shape(
+pub(super) static LEAVE_GROUP: Shape = shape(
     4,
     &[
         TEXT,
@@ -154,7 +154,7 @@ pub static LEAVE_GROUP: Shape = shape(
     ],
 );
 
-pub static SYNC_GROUP: Shape = shape(
+pub(super) static SYNC_GROUP: Shape = shape(
     4,
     &[
         TEXT,
@@ -167,9 +167,9 @@ pub static SYNC_GROUP: Shape = shape(
     ],
 );
 
-pub static API_VERSIONS: Shape = shape(3, &[Field::since(3, Text), Field::since(3, Text)]);
+pub(super) static API_VERSIONS: Shape = shape(3, &[Field::since(3, Text), Field::since(3, Text)]);
 
-pub static CREATE_TOPICS: Shape = shape(
+pub(super) static CREATE_TOPICS: Shape = shape(
     5,
     &[
         Field::always(Array(&[
@@ -184,7 +184,7 @@ pub static CREATE_TOPICS: Shape = shape(
     ],
 );
 
-pub static DELETE_TOPICS: Shape = shape(
+pub(super) static DELETE_TOPICS: Shape = shape(
     4,
     &[
         Field::since(6, Array(&[TEXT, Field::always(Fixed(16))])),
@@ -193,7 +193,7 @@ pub static DELETE_TOPICS: Shape = shape(
     ],
 );
 
-pub static INIT_PRODUCER_ID: Shape = shape(
+pub(super) static INIT_PRODUCER_ID: Shape = shape(
     2,
     &[
         TEXT,
@@ -206,21 +206,21 @@ pub static INIT_PRODUCER_ID: Shape = shape(
 );
 
 /// The client form.
-pub static ADD_PARTITIONS_TO_TXN: Shape = shape(3, &[TEXT, INT64, INT16, PARTITIONS]);
+pub(super) static ADD_PARTITIONS_TO_TXN: Shape = shape(3, &[TEXT, INT64, INT16, PARTITIONS]);
 
 /// The broker form.
-pub static ADD_PARTITIONS_TO_TXN_BATCHED: Shape = shape(
+pub(super) static ADD_PARTITIONS_TO_TXN_BATCHED: Shape = shape(
     3,
     &[Field::always(Array(&[
         TEXT, INT64, INT16, INT8, PARTITIONS,
     ]))],
 );
 
-pub static ADD_OFFSETS_TO_TXN: Shape = shape(3, &[TEXT, INT64, INT16, TEXT]);
+pub(super) static ADD_OFFSETS_TO_TXN: Shape = shape(3, &[TEXT, INT64, INT16, TEXT]);
 
-pub static END_TXN: Shape = shape(3, &[TEXT, INT64, INT16, INT8]);
+pub(super) static END_TXN: Shape = shape(3, &[TEXT, INT64, INT16, INT8]);
 
-pub static WRITE_TXN_MARKERS: Shape = shape(
+pub(super) static WRITE_TXN_MARKERS: Shape = shape(
     1,
     &[Field::always(Array(&[
         INT64,
@@ -232,7 +232,7 @@ pub static WRITE_TXN_MARKERS: Shape = shape(
     ]))],
 );
 
-pub static TXN_OFFSET_COMMIT: Shape = shape(
+pub(super) static TXN_OFFSET_COMMIT: Shape = shape(
     3,
     &[
         TEXT,
@@ -249,7 +249,7 @@ pub static TXN_OFFSET_COMMIT: Shape = shape(
     ],
 );
 
-pub static END_QUORUM_EPOCH: Shape = shape(
+pub(super) static END_QUORUM_EPOCH: Shape = shape(
     1,
     &[
         TEXT,
@@ -260,7 +260,7 @@ pub static END_QUORUM_EPOCH: Shape = shape(
     ],
 );
 
-pub static DESCRIBE_QUORUM: Shape = shape(
+pub(super) static DESCRIBE_QUORUM: Shape = shape(
     0,
     &[Field::always(Array(&[
         TEXT,
@@ -268,7 +268,7 @@ pub static DESCRIBE_QUORUM: Shape = shape(
     ]))],
 );
 
-pub static ADD_RAFT_VOTER: Shape = shape(
+pub(super) static ADD_RAFT_VOTER: Shape = shape(
     0,
     &[
         TEXT,
@@ -279,13 +279,13 @@ pub static ADD_RAFT_VOTER: Shape = shape(
     ],
 );
 
-pub static REMOVE_RAFT_VOTER: Shape = shape(0, &[TEXT, INT32, Field::always(Fixed(16))]);
+pub(super) static REMOVE_RAFT_VOTER: Shape = shape(0, &[TEXT, INT32, Field::always(Fixed(16))]);
 
-pub static DESCRIBE_PRODUCERS: Shape = shape(0, &[PARTITIONS]);
+pub(super) static DESCRIBE_PRODUCERS: Shape = shape(0, &[PARTITIONS]);
 
-pub static DESCRIBE_TRANSACTIONS: Shape = shape(0, &[Field::always(Texts)]);
+pub(super) static DESCRIBE_TRANSACTIONS: Shape = shape(0, &[Field::always(Texts)]);
 
-pub static LIST_TRANSACTIONS: Shape = shape(
+pub(super) static LIST_TRANSACTIONS: Shape = shape(
     0,
     &[
         Field::always(Texts),
@@ -295,7 +295,7 @@ pub static LIST_TRANSACTIONS: Shape = shape(
     ],
 );
 
-pub static DELETE_RECORDS: Shape = shape(
+pub(super) static DELETE_RECORDS: Shape = shape(
     2,
     &[
         Field::always(Array(&[TEXT, Field::always(Array(&[INT32, INT64]))])),
@@ -303,7 +303,7 @@ pub static DELETE_RECORDS: Shape = shape(
     ],
 );
 
-pub static OFFSET_FOR_LEADER_EPOCH: Shape = shape(
+pub(super) static OFFSET_FOR_LEADER_EPOCH: Shape = shape(
     4,
     &[
         Field::since(3, Fixed(4)),
@@ -311,7 +311,7 @@ pub static OFFSET_FOR_LEADER_EPOCH: Shape = shape(
     ],
 );
 
-pub static DESCRIBE_CONFIGS: Shape = shape(
+pub(super) static DESCRIBE_CONFIGS: Shape = shape(
     4,
     &[
         Field::always(Array(&[INT8, TEXT, Field::always(Texts)])),
@@ -320,7 +320,7 @@ pub static DESCRIBE_CONFIGS: Shape = shape(
     ],
 );
 
-pub static CREATE_PARTITIONS: Shape = shape(
+pub(super) static CREATE_PARTITIONS: Shape = shape(
     2,
     &[
         Field::always(Array(&[
@@ -333,7 +333,7 @@ pub static CREATE_PARTITIONS: Shape = shape(
     ],
 );
 
-pub static INCREMENTAL_ALTER_CONFIGS: Shape = shape(
+pub(super) static INCREMENTAL_ALTER_CONFIGS: Shape = shape(
     1,
     &[
         Field::always(Array(&[
@@ -345,7 +345,7 @@ pub static INCREMENTAL_ALTER_CONFIGS: Shape = shape(
     ],
 );
 
-pub static UPDATE_FEATURES: Shape = shape(
+pub(super) static UPDATE_FEATURES: Shape = shape(
     0,
     &[
         INT32,
@@ -354,16 +354,17 @@ pub static UPDATE_FEATURES: Shape = shape(
     ],
 );
 
-pub static DESCRIBE_CLUSTER: Shape = shape(
+pub(super) static DESCRIBE_CLUSTER: Shape = shape(
     0,
     &[INT8, Field::since(1, Fixed(1)), Field::since(2, Fixed(1))],
 );
 
-pub static DESCRIBE_GROUPS: Shape = shape(5, &[Field::always(Texts), Field::since(3, Fixed(1))]);
+pub(super) static DESCRIBE_GROUPS: Shape =
+    shape(5, &[Field::always(Texts), Field::since(3, Fixed(1))]);
 
-pub static LIST_GROUPS: Shape = shape(3, &[Field::since(4, Texts), Field::since(5, Texts)]);
+pub(super) static LIST_GROUPS: Shape = shape(3, &[Field::since(4, Texts), Field::since(5, Texts)]);
 
-pub static CONSUMER_GROUP_HEARTBEAT: Shape = shape(
+pub(super) static CONSUMER_GROUP_HEARTBEAT: Shape = shape(
     0,
     &[
         TEXT,
@@ -380,32 +381,32 @@ pub static CONSUMER_GROUP_HEARTBEAT: Shape = shape(
     ],
 );
 
-pub static CONSUMER_GROUP_DESCRIBE: Shape = shape(0, &[Field::always(Texts), INT8]);
+pub(super) static CONSUMER_GROUP_DESCRIBE: Shape = shape(0, &[Field::always(Texts), INT8]);
 
-pub static DELETE_GROUPS: Shape = shape(2, &[Field::always(Texts)]);
-
-/// No version is flexible.
-pub static OFFSET_DELETE: Shape = shape(i16::MAX, &[TEXT, PARTITIONS]);
+pub(super) static DELETE_GROUPS: Shape = shape(2, &[Field::always(Texts)]);
 
 /// No version is flexible.
-pub static SASL_HANDSHAKE: Shape = shape(i16::MAX, &[TEXT]);
+pub(super) static OFFSET_DELETE: Shape = shape(i16::MAX, &[TEXT, PARTITIONS]);
 
-pub static SASL_AUTHENTICATE: Shape = shape(2, &[Field::always(Blob)]);
+/// No version is flexible.
+pub(super) static SASL_HANDSHAKE: Shape = shape(i16::MAX, &[TEXT]);
+
+pub(super) static SASL_AUTHENTICATE: Shape = shape(2, &[Field::always(Blob)]);
 
 /// An ACL binding, or a filter for bindings.
 const ACL: &[Field] = &[INT8, TEXT, INT8, TEXT, TEXT, INT8, INT8];
 
-pub static DESCRIBE_ACLS: Shape = shape(2, ACL);
+pub(super) static DESCRIBE_ACLS: Shape = shape(2, ACL);
 
 /// CreateAcls and DeleteAcls.
-pub static ACLS: Shape = shape(2, &[Field::always(Array(ACL))]);
+pub(super) static ACLS: Shape = shape(2, &[Field::always(Array(ACL))]);
 
-pub static DESCRIBE_CLIENT_QUOTAS: Shape =
+pub(super) static DESCRIBE_CLIENT_QUOTAS: Shape =
     shape(1, &[Field::always(Array(&[TEXT, INT8, TEXT])), INT8]);
 
-pub static DESCRIBE_SCRAM: Shape = shape(0, &[Field::always(Array(&[TEXT]))]);
+pub(super) static DESCRIBE_SCRAM: Shape = shape(0, &[Field::always(Array(&[TEXT]))]);
 
-pub static ALTER_SCRAM: Shape = shape(
+pub(super) static ALTER_SCRAM: Shape = shape(
     0,
     &[
         Field::always(Array(&[TEXT, INT8])),
@@ -419,7 +420,7 @@ pub static ALTER_SCRAM: Shape = shape(
     ],
 );
 
-pub static ALTER_CONFIGS: Shape = shape(
+pub(super) static ALTER_CONFIGS: Shape = shape(
     2,
     &[
         Field::always(Array(&[INT8, TEXT, Field::always(Array(&[TEXT, TEXT]))])),
@@ -427,9 +428,9 @@ pub static ALTER_CONFIGS: Shape = shape(
     ],
 );
 
-pub static ELECT_LEADERS: Shape = shape(2, &[Field::since(1, Fixed(1)), PARTITIONS, INT32]);
+pub(super) static ELECT_LEADERS: Shape = shape(2, &[Field::since(1, Fixed(1)), PARTITIONS, INT32]);
 
-pub static ALTER_PARTITION_REASSIGNMENTS: Shape = shape(
+pub(super) static ALTER_PARTITION_REASSIGNMENTS: Shape = shape(
     0,
     &[
         INT32,
@@ -441,6 +442,6 @@ pub static ALTER_PARTITION_REASSIGNMENTS: Shape = shape(
     ],
 );
 
-pub static LIST_PARTITION_REASSIGNMENTS: Shape = shape(0, &[INT32, PARTITIONS]);
+pub(super) static LIST_PARTITION_REASSIGNMENTS: Shape = shape(0, &[INT32, PARTITIONS]);
 
-pub static DESCRIBE_LOG_DIRS: Shape = shape(2, &[PARTITIONS]);
+pub(super) static DESCRIBE_LOG_DIRS: Shape = shape(2, &[PARTITIONS]);

@@ -15,7 +15,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
 use super::voter::SoleVoter;
 
 /// 2026-01-01, when the sample was written. Nothing in it has expired or timed out.
-pub const NOW: Timestamp = Timestamp::from_millis(1_767_225_600_000);
+pub(crate) const NOW: Timestamp = Timestamp::from_millis(1_767_225_600_000);
 
 const CLOCK: Clock = Clock {
     now: NOW,
@@ -29,7 +29,7 @@ enum Backend {
     Replica(Box<SoleVoter>),
 }
 
-pub struct Broker {
+pub(crate) struct Broker {
     pub node: Node,
     backend: Backend,
     written: Position,
@@ -37,7 +37,7 @@ pub struct Broker {
 
 impl Broker {
     /// Recovers from the disk. `seed` determines the generated IDs.
-    pub fn open(disk: Arc<dyn Disk>, options: Options, seed: u64) -> Self {
+    pub(crate) fn open(disk: Arc<dyn Disk>, options: Options, seed: u64) -> Self {
         let (backend, ends, recovered) = if is_replica(disk.as_ref()).unwrap() {
             let (voter, state) = SoleVoter::elect(disk, options).unwrap();
             (
@@ -93,7 +93,7 @@ impl Broker {
     }
 
     /// Sends a request. The journal is written only if the response depends on it.
-    pub fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
+    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         let header = RequestHeader::default()
             .with_request_api_key(R::KEY)
             .with_request_api_version(version);
@@ -129,14 +129,14 @@ impl Broker {
     }
 
     /// Moves everything into segments.
-    pub fn store(&mut self) {
+    pub(crate) fn store(&mut self) {
         self.write();
         let stored = self.background().checkpoint(NOW).unwrap();
         self.node.stored(stored.below);
     }
 
     /// Compacts the logs that are due.
-    pub fn compact(&mut self) {
+    pub(crate) fn compact(&mut self) {
         self.background().compact(NOW).unwrap();
     }
 }

@@ -22,7 +22,7 @@ const PIECE: i32 = 300;
 const OF_THE_TOPIC: i8 = 1;
 
 /// Everything that clients can see.
-pub fn everything(broker: &mut Broker) -> Vec<String> {
+pub(crate) fn everything(broker: &mut Broker) -> Vec<String> {
     let mut lines = topics(broker);
     lines.extend(transactions(broker));
     lines.extend(groups(broker));
@@ -31,7 +31,7 @@ pub fn everything(broker: &mut Broker) -> Vec<String> {
 }
 
 /// An unused producer ID.
-pub fn new_producer_id(broker: &mut Broker) -> i64 {
+pub(crate) fn new_producer_id(broker: &mut Broker) -> i64 {
     let request = InitProducerIdRequest::default().with_transactional_id(None);
     let answer = broker.ask(5, &request);
     assert_eq!(answer.error_code, 0);

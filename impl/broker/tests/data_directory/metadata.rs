@@ -23,7 +23,7 @@ const CONFIGS: [(i8, &str, &str, &str); 3] = [
     (32, "billing", "consumer.session.timeout.ms", "50000"),
 ];
 
-pub const EXPECTED: &str = "
+pub(crate) const EXPECTED: &str = "
 acl User:alice * orders [2, 3, 3, 3]
 acl User:bob 127.0.0.2 bill [3, 4, 6, 2]
 user alice mechanism 1, 4096 iterations
@@ -32,7 +32,7 @@ config message.max.bytes=70000
 config log.index.interval.bytes=8000
 config consumer.session.timeout.ms=50000";
 
-pub fn write_before_checkpoint(broker: &mut Broker) {
+pub(crate) fn write_before_checkpoint(broker: &mut Broker) {
     create_acl(broker, ["User:alice", "*", "orders"], ALLOW_TOPIC_READ);
     create_acl(broker, ["User:revoked", "*", "orders"], ALLOW_TOPIC_READ);
     create_user(broker, "alice", 1, 4096);
@@ -49,7 +49,7 @@ pub fn write_before_checkpoint(broker: &mut Broker) {
     }
 }
 
-pub fn write_after_checkpoint(broker: &mut Broker) {
+pub(crate) fn write_after_checkpoint(broker: &mut Broker) {
     create_acl(
         broker,
         ["User:bob", "127.0.0.2", "bill"],
@@ -96,7 +96,7 @@ fn create_user(broker: &mut Broker, name: &'static str, mechanism: i8, iteration
 }
 
 /// What an admin client sees, in the form of [`EXPECTED`].
-pub fn describe(broker: &mut Broker) -> Vec<String> {
+pub(crate) fn describe(broker: &mut Broker) -> Vec<String> {
     let mut lines = Vec::new();
     let all = DescribeAclsRequest::default()
         .with_principal_filter(None)

@@ -9,7 +9,7 @@ use fencepost_cluster::{Engine, Event, Input, Output};
 use fencepost_storage::replica::{LeaderState, ReplicaStore};
 use fencepost_storage::{Config, Disk, Group, Options};
 
-pub struct SoleVoter {
+pub(crate) struct SoleVoter {
     pub store: ReplicaStore,
     engine: Engine,
     now: Duration,
@@ -17,7 +17,7 @@ pub struct SoleVoter {
 }
 
 impl SoleVoter {
-    pub fn elect(disk: Arc<dyn Disk>, options: Options) -> io::Result<(Self, LeaderState)> {
+    pub(crate) fn elect(disk: Arc<dyn Disk>, options: Options) -> io::Result<(Self, LeaderState)> {
         let (replica, store, _) =
             fencepost_cluster::open(disk, options, Config::new(), engine_config(1))?;
         let now = Duration::ZERO;
@@ -34,7 +34,7 @@ impl SoleVoter {
         Ok((voter, *state))
     }
 
-    pub fn commit(&mut self, group: Group) -> io::Result<()> {
+    pub(crate) fn commit(&mut self, group: Group) -> io::Result<()> {
         self.run(Input::Propose {
             term: self.term,
             group: Some(group),

@@ -47,7 +47,7 @@ const SMALL: Options = Options {
 };
 
 /// Writes the sample into an empty directory. The broker shuts down cleanly once, and is killed at the end.
-pub fn write(to: &Path) {
+pub(crate) fn write(to: &Path) {
     let disk = SimDisk::new(1);
     let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 1);
     metadata::write_before_checkpoint(&mut broker);

@@ -5,4 +5,4 @@ mod models;
 mod pages;
 #[cfg(target_os = "linux")]
 mod processes;
-pub mod server;
+pub(crate) mod server;

@@ -8,7 +8,7 @@ use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 /// A server on a free port, killed on drop.
-pub struct Explorer {
+pub(crate) struct Explorer {
     pub child: Child,
     pub address: SocketAddr,
     /// The JSON line that it printed at startup.
@@ -18,7 +18,7 @@ pub struct Explorer {
 }
 
 /// An HTTP response.
-pub struct Answer {
+pub(crate) struct Answer {
     pub status: u16,
     pub head: String,
     pub body: String,
@@ -26,12 +26,12 @@ pub struct Answer {
 
 impl Explorer {
     /// Starts it with further arguments.
-    pub fn start(arguments: &[&str]) -> Self {
+    pub(crate) fn start(arguments: &[&str]) -> Self {
         Self::start_with(command(&[]), arguments)
     }
 
     /// Starts the Explorer of this program.
-    pub fn start_with(mut program: Command, arguments: &[&str]) -> Self {
+    pub(crate) fn start_with(mut program: Command, arguments: &[&str]) -> Self {
         let mut child = program
             .args(["explore", "--json", "--address", "127.0.0.1:0"])
             .args(arguments)
@@ -59,7 +59,7 @@ impl Explorer {
     }
 
     /// Sends a GET request.
-    pub fn get(&self, path: &str) -> Answer {
+    pub(crate) fn get(&self, path: &str) -> Answer {
         let host = self.address;
         self.ask(
             format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n").as_bytes(),
@@ -67,7 +67,7 @@ impl Explorer {
     }
 
     /// A connection with read and write timeouts.
-    pub fn connect(&self) -> TcpStream {
+    pub(crate) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address).expect("the server is listening");
         let patience = Some(Duration::from_secs(60));
         stream.set_read_timeout(patience).expect("a timeout");
@@ -76,7 +76,7 @@ impl Explorer {
     }
 
     /// Sends raw bytes, and returns the response.
-    pub fn ask(&self, request: &[u8]) -> Answer {
+    pub(crate) fn ask(&self, request: &[u8]) -> Answer {
         let mut stream = self.connect();
         // The server may respond and close before it has read everything.
         let _ = stream.write_all(request);
@@ -93,7 +93,7 @@ impl Explorer {
     }
 
     /// Kills the server and returns its stderr.
-    pub fn end(mut self) -> String {
+    pub(crate) fn end(mut self) -> String {
         self.child.kill().expect("it still runs");
         let mut said = String::new();
         self.stderr.read_to_string(&mut said).expect("it is text");
@@ -111,7 +111,7 @@ impl Drop for Explorer {
 
 impl Answer {
     /// The redirect target.
-    pub fn location(&self) -> &str {
+    pub(crate) fn location(&self) -> &str {
         let line = self.head.lines().find_map(|line| {
             let (name, value) = line.split_once(": ")?;
             name.eq_ignore_ascii_case("location").then_some(value)

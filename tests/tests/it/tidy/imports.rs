@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A source file up to its inline test module.
-pub fn without_tests(source: &str) -> &str {
+pub(super) fn without_tests(source: &str) -> &str {
     source
         .split("#[cfg(test)]\nmod tests {")
         .next()
@@ -13,7 +13,7 @@ pub fn without_tests(source: &str) -> &str {
 }
 
 /// Each group of siblings that import each other, given a crate's files by relative name.
-pub fn cycles(files: impl Iterator<Item = (String, String)>) -> BTreeSet<String> {
+pub(super) fn cycles(files: impl Iterator<Item = (String, String)>) -> BTreeSet<String> {
     let mut edges: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for (name, source) in files.filter(|(name, _)| !name.contains("tests")) {
         let module: Vec<_> = name

@@ -19,7 +19,7 @@ const TRANSACTION_TIMEOUT_MS: i32 = 900_000;
 
 /// Polls until `attempt` yields a value.
 #[track_caller]
-pub fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     let start = Instant::now();
     while start.elapsed() < TIMEOUT {
         match attempt() {
@@ -36,11 +36,11 @@ fn ok(error: ErrorCode) -> Option<()> {
 
 /// A cluster, by its bootstrap address.
 #[derive(Clone, Copy)]
-pub struct Fixture(pub SocketAddr);
+pub(crate) struct Fixture(pub SocketAddr);
 
 impl Fixture {
     /// The exit code and the JSON report of `fencepost txn ARGUMENTS`.
-    pub fn txn(self, arguments: &str) -> (i32, Value) {
+    pub(crate) fn txn(self, arguments: &str) -> (i32, Value) {
         let line = format!("txn {arguments} --json --bootstrap {}", self.0);
         let output = fencepost(&line.split(' ').collect::<Vec<_>>());
         let report = serde_json::from_slice(&output.stdout);
@@ -51,18 +51,18 @@ impl Fixture {
     }
 
     #[track_caller]
-    pub fn expect(self, exit: i32, arguments: &str) -> Value {
+    pub(crate) fn expect(self, exit: i32, arguments: &str) -> Value {
         let (actual, report) = self.txn(arguments);
         assert_eq!(actual, exit, "txn {arguments}: {report}");
         report
     }
 
-    pub fn connect(self) -> Connection {
+    pub(crate) fn connect(self) -> Connection {
         Connection::open(self.0, TIMEOUT).expect("the broker listens")
     }
 
     /// Sends an admin request. Callers wait for its effect, so the response is not decoded.
-    pub fn send<R: Request>(self, version: i16, request: &R) {
+    pub(crate) fn send<R: Request>(self, version: i16, request: &R) {
         let mut body = Vec::new();
         request.encode(&mut body, version).expect("a valid request");
         let frame = Frame {
@@ -80,7 +80,7 @@ impl Fixture {
         Connection::open(SocketAddr::new(self.0.ip(), port), TIMEOUT).ok()
     }
 
-    pub fn leader_id(self, at: &TopicPartition) -> Option<i32> {
+    pub(crate) fn leader_id(self, at: &TopicPartition) -> Option<i32> {
         let (_, leaders) = self.connect().leaders(&at.topic).ok()?;
         Some(
             leaders
@@ -98,7 +98,7 @@ impl Fixture {
     }
 
     /// Creates a topic on broker 1 whose records carry the current time. Returns its last partition.
-    pub fn topic(self, name: &str, partitions: u16) -> TopicPartition {
+    pub(crate) fn topic(self, name: &str, partitions: u16) -> TopicPartition {
         let topic = TopicSpec {
             name: name.to_owned(),
             replicas: vec![1; partitions.into()],
@@ -108,7 +108,7 @@ impl Fixture {
         TopicPartition::new(name, i32::from(partitions) - 1)
     }
 
-    pub fn init(self, id: &str) -> Producer {
+    pub(crate) fn init(self, id: &str) -> Producer {
         let request = InitProducerId {
             timeout_ms: TRANSACTION_TIMEOUT_MS,
             ..InitProducerId::plain(id)
@@ -120,7 +120,7 @@ impl Fixture {
     }
 
     /// Writes without AddPartitionsToTxn, which hangs if the broker does not verify partitions.
-    pub fn write(self, id: &str, producer: Producer, at: &TopicPartition) {
+    pub(crate) fn write(self, id: &str, producer: Producer, at: &TopicPartition) {
         let batch = Batch::transactional(producer, 0, id);
         eventually(|| {
             let mut leader = self.broker(self.leader_id(at)?)?;
@@ -129,7 +129,7 @@ impl Fixture {
     }
 
     /// Opens a healthy transaction with one record.
-    pub fn begin(self, id: &str, at: &TopicPartition) -> Producer {
+    pub(crate) fn begin(self, id: &str, at: &TopicPartition) -> Producer {
         let (producer, partitions) = (self.init(id), std::slice::from_ref(at));
         eventually(|| {
             let added = self
@@ -141,7 +141,7 @@ impl Fixture {
         producer
     }
 
-    pub fn commit(self, id: &str, producer: Producer) {
+    pub(crate) fn commit(self, id: &str, producer: Producer) {
         let commit = TransactionResult::Commit;
         eventually(|| {
             ok(self
@@ -153,7 +153,7 @@ impl Fixture {
     }
 
     /// Whether each marker of the partition is a commit, once no transaction is open there.
-    pub fn markers(self, at: &TopicPartition) -> Vec<bool> {
+    pub(crate) fn markers(self, at: &TopicPartition) -> Vec<bool> {
         eventually(|| {
             let mut leader = self.broker(self.leader_id(at)?)?;
             let log = leader.fetch(at, 0, IsolationLevel::ReadCommitted).ok()?;

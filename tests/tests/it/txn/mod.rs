@@ -1,5 +1,5 @@
 //! `fencepost txn` while coordinators and leaders are unavailable, moving or hidden by ACLs.
 
-pub mod fixture;
+pub(crate) mod fixture;
 mod kafka;
 mod own_broker;

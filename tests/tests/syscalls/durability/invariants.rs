@@ -7,7 +7,7 @@ use super::trace::{Call, Kind, Trace};
 use super::workload::tags;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Guarantee {
+pub(super) enum Guarantee {
     /// Survives the process.
     Written,
     /// Survives a power loss.
@@ -15,7 +15,7 @@ pub enum Guarantee {
 }
 
 /// No write is acknowledged before it has the guarantee. Returns the number of acknowledgements checked.
-pub fn acknowledgements(trace: &Trace, guarantee: Guarantee) -> Result<usize, String> {
+pub(super) fn acknowledgements(trace: &Trace, guarantee: Guarantee) -> Result<usize, String> {
     // Clients have one request in flight, so the next send on a socket is its response.
     let mut calls: Vec<&Call> = trace.calls().collect();
     calls.sort_by_key(|it| it.entered);
@@ -38,7 +38,7 @@ pub fn acknowledgements(trace: &Trace, guarantee: Guarantee) -> Result<usize, St
 }
 
 /// No response reveals data that a power loss could undo. Returns the number of tags checked.
-pub fn reads(trace: &Trace) -> Result<usize, String> {
+pub(super) fn reads(trace: &Trace) -> Result<usize, String> {
     let mut checked = 0;
     for response in trace.calls().filter(|it| it.kind == Kind::Send) {
         for tag in tags(&response.arguments) {
@@ -72,7 +72,7 @@ fn is_journaled(
 
 /// A checkpoint is published only after its content and all segment files are durable. The rename is itself durable
 /// before a journal file is recycled, and before the process exits.
-pub fn checkpoints(trace: &Trace) -> Result<(), String> {
+pub(super) fn checkpoints(trace: &Trace) -> Result<(), String> {
     let mut covers_records = false;
     for rename in trace.calls().filter(|it| it.path.ends_with("checkpoint")) {
         let Kind::Rename { from } = &rename.kind else {
@@ -107,7 +107,7 @@ pub fn checkpoints(trace: &Trace) -> Result<(), String> {
 }
 
 /// A compacted file replaces the original only after a durable checkpoint references it. Returns the number of swaps.
-pub fn swaps(trace: &Trace) -> Result<usize, String> {
+pub(super) fn swaps(trace: &Trace) -> Result<usize, String> {
     let mut checked = 0;
     for swap in trace.calls().filter(|it| it.links()) {
         let Some(from) = swap.unlinked().filter(|it| has_extension(it, "swap")) else {
@@ -129,7 +129,7 @@ pub fn swaps(trace: &Trace) -> Result<usize, String> {
 }
 
 /// The journal that a killed broker left in the page cache is fsynced before its successor serves any record.
-pub fn recovery(killed: &Trace, restarted: &Trace) -> Result<(), String> {
+pub(super) fn recovery(killed: &Trace, restarted: &Trace) -> Result<(), String> {
     let serves = |it: &Call| it.kind == Kind::Send && tags(&it.arguments).next().is_some();
     let before_serving = || restarted.calls().take_while(|it| !serves(it));
     let mut files = journal_files(killed).into_iter();
@@ -144,7 +144,7 @@ pub fn recovery(killed: &Trace, restarted: &Trace) -> Result<(), String> {
 }
 
 /// The journal files that were written.
-pub fn journal_files(trace: &Trace) -> HashSet<&Path> {
+pub(super) fn journal_files(trace: &Trace) -> HashSet<&Path> {
     let writes = trace
         .calls()
         .filter(|it| it.kind == Kind::Write && has_extension(&it.path, "wal"));

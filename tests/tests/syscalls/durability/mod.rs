@@ -9,18 +9,18 @@ use std::thread;
 
 use invariants::Guarantee;
 use process::TracedBroker;
-pub use process::has_strace;
+pub(crate) use process::has_strace;
 use trace::Kind;
 use workload::Client;
 
 /// Takes the command that starts a broker and returns the first violation. A problem of the test itself is a panic.
-pub type Check = fn(&[&str]) -> Result<(), String>;
+pub(crate) type Check = fn(&[&str]) -> Result<(), String>;
 
 /// A slow disk, so that a response that does not wait for its fsync overtakes it.
 const SLOW_FSYNC: &str = "fdatasync:delay_enter=20ms";
 
 /// Concurrent producers share group commits while a consumer long-polls; shutdown then writes a checkpoint.
-pub fn default_settings(command: &[&str]) -> Result<(), String> {
+pub(crate) fn default_settings(command: &[&str]) -> Result<(), String> {
     const PRODUCERS: usize = 3;
     const ROUNDS: usize = 4;
     let broker = TracedBroker::start(command, &[], SLOW_FSYNC);
@@ -48,7 +48,7 @@ pub fn default_settings(command: &[&str]) -> Result<(), String> {
 }
 
 /// `fsync=group` waits for the fsync, `fsync=never` only for the write unless `flush.messages` is reached.
-pub fn fsync_setting(command: &[&str]) -> Result<(), String> {
+pub(crate) fn fsync_setting(command: &[&str]) -> Result<(), String> {
     for (settings, configs, guarantee) in [
         (&["fsync=group"][..], &[][..], Guarantee::Fsynced),
         (&["fsync=never"], &[], Guarantee::Written),
@@ -81,7 +81,7 @@ pub fn fsync_setting(command: &[&str]) -> Result<(), String> {
 }
 
 /// A checkpoint of many partitions, for which the broker may use one `syncfs` in place of the fsyncs.
-pub fn many_partitions(command: &[&str]) -> Result<(), String> {
+pub(crate) fn many_partitions(command: &[&str]) -> Result<(), String> {
     invariants::checkpoints(&with_many_partitions(command, "syncfs:delay_enter=20ms").stop())?;
     let exit = with_many_partitions(command, "syncfs:error=EIO:when=1").try_stop()?;
     // Without a failure, the file system is one on which the broker does not use `syncfs`.
@@ -114,7 +114,7 @@ fn with_many_partitions(command: &[&str], inject: &str) -> TracedBroker {
 }
 
 /// A broker is killed with acknowledged records in the page cache, and another serves them.
-pub fn restart(command: &[&str]) -> Result<(), String> {
+pub(crate) fn restart(command: &[&str]) -> Result<(), String> {
     let broker = TracedBroker::start(command, &["fsync=never"], SLOW_FSYNC);
     let mut client = Client::connect(broker.address);
     let partition = client.create_topic(1, &[]);
@@ -131,7 +131,7 @@ pub fn restart(command: &[&str]) -> Result<(), String> {
 }
 
 /// Enough data to roll the journal file and several segments.
-pub fn rollover(command: &[&str]) -> Result<(), String> {
+pub(crate) fn rollover(command: &[&str]) -> Result<(), String> {
     const MEGABYTES: usize = 70;
     let broker = TracedBroker::start(command, &[], SLOW_FSYNC);
     let mut client = Client::connect(broker.address);
@@ -147,7 +147,7 @@ pub fn rollover(command: &[&str]) -> Result<(), String> {
 }
 
 /// Compaction replaces segments, twice.
-pub fn compaction(command: &[&str]) -> Result<(), String> {
+pub(crate) fn compaction(command: &[&str]) -> Result<(), String> {
     let broker = TracedBroker::start(command, &["log.cleaner.backoff.ms=1"], SLOW_FSYNC);
     let mut client = Client::connect(broker.address);
     let partition = client.create_topic(
@@ -167,7 +167,7 @@ pub fn compaction(command: &[&str]) -> Result<(), String> {
 }
 
 /// One fdatasync fails. A retry would succeed, as on Linux, which marks the unwritten pages clean.
-pub fn failed_journal_fsync(command: &[&str]) -> Result<(), String> {
+pub(crate) fn failed_journal_fsync(command: &[&str]) -> Result<(), String> {
     const WRITES: usize = 40;
     // strace counts per thread, and startup makes fewer calls than this.
     let broker = TracedBroker::start(command, &[], "fdatasync:error=EIO:when=20");

@@ -15,7 +15,7 @@ use super::trace::{SYSCALLS, Trace};
 const EXIT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Whether strace works here. If not, reports the skip, or panics under `FENCEPOST_REQUIRE_ALL=1`.
-pub fn has_strace() -> bool {
+pub(crate) fn has_strace() -> bool {
     let probe = Command::new("strace").arg("true").output();
     if probe.as_ref().is_ok_and(|it| it.status.success()) {
         return true;
@@ -31,7 +31,7 @@ pub fn has_strace() -> bool {
     false
 }
 
-pub struct TracedBroker {
+pub(super) struct TracedBroker {
     pub address: SocketAddr,
     child: Child,
     directory: Rc<TempDir>,
@@ -39,7 +39,7 @@ pub struct TracedBroker {
     log: mpsc::Receiver<io::Result<String>>,
 }
 
-pub struct Exit {
+pub(super) struct Exit {
     pub status: ExitStatus,
     pub log: String,
     pub trace: Trace,
@@ -47,7 +47,7 @@ pub struct Exit {
 
 impl TracedBroker {
     /// `command` must stop when its stdin closes. `inject` is an expression for strace's `--inject`.
-    pub fn start(command: &[&str], settings: &[&str], inject: &str) -> Self {
+    pub(super) fn start(command: &[&str], settings: &[&str], inject: &str) -> Self {
         // strace prints the paths of descriptors with symbolic links resolved.
         let parent = env::temp_dir()
             .canonicalize()
@@ -57,7 +57,7 @@ impl TracedBroker {
     }
 
     /// Kills the broker with SIGKILL and starts another on its data directory. Also returns the trace of the first.
-    pub fn crash_and_restart(mut self, command: &[&str], inject: &str) -> (Trace, Self) {
+    pub(super) fn crash_and_restart(mut self, command: &[&str], inject: &str) -> (Trace, Self) {
         self.child.kill().expect("the broker is running");
         let directory = Rc::clone(&self.directory);
         let trace = self.wait().expect("SIGKILL ends it").trace;
@@ -101,20 +101,20 @@ impl TracedBroker {
     }
 
     /// Requests a shutdown, which may fail.
-    pub fn try_stop(mut self) -> Result<Exit, String> {
+    pub(super) fn try_stop(mut self) -> Result<Exit, String> {
         drop(self.child.stdin.take());
         self.wait()
     }
 
     /// Shuts the broker down cleanly.
-    pub fn stop(self) -> Trace {
+    pub(super) fn stop(self) -> Trace {
         let exit = self.try_stop().expect("a clean shutdown");
         assert!(exit.status.success(), "{}", exit.log);
         exit.trace
     }
 
     /// Waits for the broker to exit on its own.
-    pub fn wait(mut self) -> Result<Exit, String> {
+    pub(super) fn wait(mut self) -> Result<Exit, String> {
         let log = self.log.recv_timeout(EXIT_TIMEOUT);
         let log = log.map_err(|_| "the broker did not exit")?;
         let trace = fs::read_to_string(self.directory.path().join("trace"));

@@ -6,11 +6,11 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 /// The calls to trace. `?` marks those that some architectures lack.
-pub const SYSCALLS: &str = "recvfrom,sendto,sendmsg,write,writev,pwrite64,pwritev,fsync,fdatasync,syncfs,\
+pub(super) const SYSCALLS: &str = "recvfrom,sendto,sendmsg,write,writev,pwrite64,pwritev,fsync,fdatasync,syncfs,\
     openat,?mkdir,mkdirat,?rename,?renameat,renameat2,?unlink,unlinkat";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub(super) enum Kind {
     Receive,
     Send,
     Write,
@@ -22,7 +22,7 @@ pub enum Kind {
 }
 
 #[derive(Debug)]
-pub struct Call {
+pub(super) struct Call {
     pub kind: Kind,
     /// The file, directory or `socket:[INODE]`. For a rename, the new name.
     pub path: PathBuf,
@@ -36,10 +36,10 @@ pub struct Call {
 }
 
 /// System calls in the order in which they returned.
-pub struct Trace(Vec<Call>);
+pub(super) struct Trace(Vec<Call>);
 
 impl Trace {
-    pub fn parse(text: &str) -> Self {
+    pub(super) fn parse(text: &str) -> Self {
         let mut unfinished = HashMap::new();
         let mut calls = Vec::new();
         for (number, line) in text.lines().enumerate() {
@@ -59,19 +59,19 @@ impl Trace {
     }
 
     /// The calls that succeeded.
-    pub fn calls(&self) -> impl Iterator<Item = &Call> {
+    pub(super) fn calls(&self) -> impl Iterator<Item = &Call> {
         self.0.iter().filter(|it| it.succeeded)
     }
 
     /// The calls that failed.
-    pub fn failures(&self) -> impl Iterator<Item = &Call> {
+    pub(super) fn failures(&self) -> impl Iterator<Item = &Call> {
         self.0.iter().filter(|it| !it.succeeded)
     }
 
     /// Whether a power loss at line `deadline` would preserve a write or a new directory entry.
     ///
     /// Only the first fsync after the change counts: once that has failed, a later success proves nothing.
-    pub fn is_durable(&self, change: &Call, deadline: usize) -> bool {
+    pub(super) fn is_durable(&self, change: &Call, deadline: usize) -> bool {
         let target = match change.kind {
             Kind::Write => &change.path,
             _ => change.path.parent().expect("an absolute path"),
@@ -116,17 +116,17 @@ impl Call {
     }
 
     /// Whether the call adds a directory entry.
-    pub fn links(&self) -> bool {
+    pub(super) fn links(&self) -> bool {
         matches!(self.kind, Kind::Create | Kind::Rename { .. })
     }
 
     /// Whether the call publishes a checkpoint.
-    pub fn is_checkpoint(&self) -> bool {
+    pub(super) fn is_checkpoint(&self) -> bool {
         self.links() && self.path.ends_with("checkpoint")
     }
 
     /// The directory entry that the call removes.
-    pub fn unlinked(&self) -> Option<&Path> {
+    pub(super) fn unlinked(&self) -> Option<&Path> {
         match &self.kind {
             Kind::Rename { from } => Some(from),
             Kind::Unlink => Some(&self.path),

@@ -21,20 +21,24 @@ fn next_tag() -> String {
 }
 
 /// The tags in a buffer, in order.
-pub fn tags(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn tags(text: &str) -> impl Iterator<Item = &str> {
     let starts = text.match_indices(PREFIX);
     starts.filter_map(|(start, _)| text.get(start..start + PREFIX.len() + DIGITS))
 }
 
-pub struct Client(Connection);
+pub(super) struct Client(Connection);
 
 impl Client {
-    pub fn connect(address: SocketAddr) -> Self {
+    pub(super) fn connect(address: SocketAddr) -> Self {
         Self(Connection::open(address, TIMEOUT).expect("the broker listens"))
     }
 
     /// Creates a topic and returns its first partition. Its name recurs in other requests, so a second topic carries the tag.
-    pub fn create_topic(&mut self, partitions: usize, configs: &[(&str, &str)]) -> TopicPartition {
+    pub(super) fn create_topic(
+        &mut self,
+        partitions: usize,
+        configs: &[(&str, &str)],
+    ) -> TopicPartition {
         for name in ["orders", &next_tag()] {
             let mut topic = TopicSpec::one_partition(name);
             topic.replicas = vec![1; partitions];
@@ -52,7 +56,7 @@ impl Client {
     }
 
     /// Commits one record under a new transactional ID.
-    pub fn transact(&mut self, partition: &TopicPartition) {
+    pub(super) fn transact(&mut self, partition: &TopicPartition) {
         let id = next_tag();
         let init = self.0.init_producer_id(5, InitProducerId::plain(&id));
         let producer = init.expect("a response").producer;
@@ -64,7 +68,7 @@ impl Client {
     }
 
     /// Commits an offset for a new group.
-    pub fn commit_offset(&mut self, partition: &TopicPartition) {
+    pub(super) fn commit_offset(&mut self, partition: &TopicPartition) {
         let committed = self
             .0
             .offset_commit(&next_tag(), &GroupMember::unknown(), partition, 1);
@@ -72,14 +76,18 @@ impl Client {
     }
 
     /// Produces up to `count` records, one at a time. Returns how many were acknowledged.
-    pub fn produce_until_failure(&mut self, partition: &TopicPartition, count: usize) -> usize {
+    pub(super) fn produce_until_failure(
+        &mut self,
+        partition: &TopicPartition,
+        count: usize,
+    ) -> usize {
         (0..count)
             .take_while(|_| self.produce(partition, 0))
             .count()
     }
 
     /// Produces one record, always with the same key. Returns whether it was acknowledged.
-    pub fn produce(&mut self, partition: &TopicPartition, padding: usize) -> bool {
+    pub(super) fn produce(&mut self, partition: &TopicPartition, padding: usize) -> bool {
         let mut batch =
             Batch::transactional(Producer::NONE, -1, &(next_tag() + &" ".repeat(padding)));
         batch.transactional = false;
@@ -89,7 +97,7 @@ impl Client {
     }
 
     /// Waits until compaction has removed every record below `offset`.
-    pub fn await_compaction(&mut self, partition: &TopicPartition, offset: i64) {
+    pub(super) fn await_compaction(&mut self, partition: &TopicPartition, offset: i64) {
         let started = Instant::now();
         while read_batches(&self.fetch(partition, 0).into())
             .expect("valid batches")
@@ -102,7 +110,7 @@ impl Client {
     }
 
     /// Long-polls the end of the log until it has read `count` records.
-    pub fn consume(&mut self, partition: &TopicPartition, count: usize) {
+    pub(super) fn consume(&mut self, partition: &TopicPartition, count: usize) {
         let (started, mut offset, mut read) = (Instant::now(), 0, 0);
         while read < count {
             assert!(

@@ -116,6 +116,7 @@ fn populate(mut node: Node, partitions: i32) -> Node {
 /// Only the member of a cluster serves the quorum APIs.
 fn make_member(node: &mut Node) {
     node.state.config.topology.cluster = Some(Cluster {
+        status_time: fencepost::types::Timestamp::from_millis(0),
         name: String::new(),
         status: Default::default(),
         brokers: BTreeMap::new(),
