@@ -34,14 +34,21 @@ groups:
           description: Do not restart another node until it is back.
 
       - alert: FencepostReplicaLagging
-        expr: fencepost_cluster_replica_lag_entries > 1000
+        expr: fencepost_cluster_replica_in_sync == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.node }} is {{ $value }} entries behind the leader."
+          summary: "Node {{ $labels.node }} is out of sync with the leader."
 
   - name: fencepost-storage
     rules:
+      - alert: FencepostDiskFilling
+        expr: fencepost_disk_available_bytes / fencepost_disk_total_bytes < 0.15
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left."
+
       - alert: FencepostStorageErrors
         expr: sum by (job, instance) (rate(kafka_network_request_errors_total{error="KAFKA_STORAGE_ERROR"}[5m])) > 0
         labels: { severity: critical }
