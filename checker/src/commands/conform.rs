@@ -18,17 +18,25 @@ use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
 use serde::Serialize;
 use std::fmt::Write;
 use std::path::Path;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 
 #[derive(Serialize)]
 struct Json<'a> {
-    runs: &'a [Run],
+    runs: Vec<Compared<'a>>,
     journal: Vec<Replay>,
     #[serde(skip_serializing_if = "Option::is_none")]
     walks: Option<Walks>,
     #[serde(skip_serializing_if = "Option::is_none")]
     cases: Option<InProcessReport>,
     claim: String,
+}
+
+/// A run, with the size of the model that its `model_states` are a share of.
+#[derive(Serialize)]
+struct Compared<'a> {
+    #[serde(flatten)]
+    run: &'a Run,
+    reachable_states: u64,
 }
 
 /// The random walks of a profile.
@@ -73,16 +81,6 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         let message = "--level, --parallel, --known-failures and --report require --bootstrap HOST:PORT, --serve or --kafka";
         return Err(Failure::Usage(message.to_owned()));
     }
-    let rendered = Mutex::new(Ok(()));
-    let print = |run: &Run| {
-        let said = if json { Ok(()) } else { print_text(&text(run)) };
-        let saved = save(args.traces.as_deref(), run);
-        if let Ok(mut rendered) = rendered.lock()
-            && rendered.is_ok()
-        {
-            *rendered = said.and(saved);
-        }
-    };
     let (mut of_protocol, mut of_offsets) = (selected(args)?, selected_offsets(args)?);
     if let Some(shard) = args.shard {
         let own = shard.select((0..of_protocol.len() + of_offsets.len()).collect())?;
@@ -90,20 +88,38 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         of_protocol.retain(|_| is_own.next() == Some(true));
         of_offsets.retain(|_| is_own.next() == Some(true));
     }
+    let reachable = Reachable::new(&of_protocol, &of_offsets);
+    let rendered = Mutex::new(Ok(()));
+    let print = |run: &Run| {
+        let compared = reachable.of(run);
+        let printed = if json {
+            Ok(())
+        } else {
+            print_text(&text(&compared))
+        };
+        let saved = save(args.traces.as_deref(), run);
+        if let Ok(mut rendered) = rendered.lock()
+            && rendered.is_ok()
+        {
+            *rendered = printed.and(saved);
+        }
+    };
     let mut runs = lockstep::run_all(&of_protocol, Options::default(), &print).runs;
     runs.extend(
         of_offsets
-            .into_iter()
-            .map(|(entry, rules)| lockstep::run_offsets_case(entry, rules))
+            .iter()
+            .map(|&(entry, rules)| lockstep::run_offsets_case(entry, rules))
             .inspect(print),
     );
     let report = Report::of(runs);
     rendered.into_inner().unwrap_or(Ok(()))?;
+    let compared: Vec<_> = report.runs.iter().map(|it| reachable.of(it)).collect();
     let journal = conform_journal::run(args, json)?;
     let replayed = journal.iter().all(|it| it.divergence.is_none());
     let claim = match (replayed, report.runs.is_empty() && !journal.is_empty()) {
         (false, _) => "The broker differs from the model.".to_owned(),
         (true, true) => "The broker follows the model on the sampled paths.".to_owned(),
+        (true, false) if report.ok => format!("{} {}", report.claim(), share(&compared)),
         (true, false) => report.claim(),
     };
     let beside = includes_large_scenarios(args) && args.shard.is_none_or(Shard::is_first);
@@ -129,7 +145,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         print_json(
             ok,
             &Json {
-                runs: &report.runs,
+                runs: compared,
                 journal,
                 claim,
                 walks,
@@ -154,6 +170,60 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         print_text(&format!("{claim}\n"))?;
     }
     Ok(Exit::of_report(ok))
+}
+
+/// The number of reachable states of each selected run, counted on the thread that first needs it.
+struct Reachable<'a> {
+    protocol: Vec<(&'a select::Run, OnceLock<u64>)>,
+    offsets: &'a [(&'static offsets::Entry, RuleSet)],
+}
+
+impl<'a> Reachable<'a> {
+    fn new(protocol: &'a [select::Run], offsets: &'a [(&'static offsets::Entry, RuleSet)]) -> Self {
+        Self {
+            protocol: protocol.iter().map(|it| (it, OnceLock::new())).collect(),
+            offsets,
+        }
+    }
+
+    fn of<'r>(&self, run: &'r Run) -> Compared<'r> {
+        let is_run = |scenario: &str, rules: &str| run.scenario == scenario && run.rules == rules;
+        let mut protocol = self
+            .protocol
+            .iter()
+            .filter(|((entry, rules), _)| is_run(entry.name, entry.rules_name(*rules)));
+        let mut offsets = self
+            .offsets
+            .iter()
+            .filter(|(entry, rules)| is_run(entry.name, rules.name()));
+        let reachable_states = match (protocol.next(), offsets.next()) {
+            (Some(((entry, rules), count)), _) => {
+                *count.get_or_init(|| lockstep::reachable_states(entry, *rules))
+            }
+            (None, Some((entry, rules))) => lockstep::reachable_offsets_states(entry, *rules),
+            (None, None) => unreachable!("every run was selected"),
+        };
+        Compared {
+            run,
+            reachable_states,
+        }
+    }
+}
+
+fn share(runs: &[Compared<'_>]) -> String {
+    let compared: u64 = runs.iter().map(|it| it.run.model_states).sum();
+    let reachable: u64 = runs.iter().map(|it| it.reachable_states).sum();
+    match runs
+        .iter()
+        .filter(|it| it.run.model_states != it.reachable_states)
+        .count()
+    {
+        0 => format!("All {reachable} reachable states were compared, so the two are bisimilar."),
+        cut => format!(
+            "Only {compared} of {reachable} reachable states were compared, because exclusions end paths in {cut} of {} runs.",
+            runs.len()
+        ),
+    }
 }
 
 /// The mutation profile also covers scenarios that are too large to search.
@@ -286,9 +356,14 @@ fn of_one_producer(strike: FaultCombination) -> bool {
     alone && !left_out.iter().any(|fault| strike.faults.contains(*fault))
 }
 
-fn text(run: &Run) -> String {
+fn text(
+    Compared {
+        run,
+        reachable_states,
+    }: &Compared<'_>,
+) -> String {
     let mut text = format!(
-        "{} under {}: {}. {} model states, {} steps compared, {} rejections as predicted, {} implementation states, {} \
+        "{} under {}: {}. {} of {reachable_states} model states, {} steps compared, {} rejections as predicted, {} implementation states, {} \
          model states with more than one, {:.1} s\n",
         bold(&run.scenario),
         run.rules,

@@ -62,7 +62,9 @@ pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Fa
 fn is_expected(file: &TraceFile, happened: &Outcome) -> bool {
     match happened {
         Outcome::Agreed => file.mutant.is_none() || lockstep::out_of_sight(file).is_some(),
-        Outcome::Diverged(_) | Outcome::LeftOut { .. } => file.mutant.is_some(),
+        Outcome::Diverged(_) => file.mutant.is_some(),
+        // The difference is deliberate, and every step before it agreed.
+        Outcome::LeftOut { .. } => true,
         Outcome::NotEnabled { .. } => false,
     }
 }
@@ -96,7 +98,9 @@ fn sentence(file: &TraceFile, happened: &Outcome) -> String {
             )
         }
         (Outcome::LeftOut { step, why }, _) => {
-            format!("Step {step} has no counterpart in the implementation: {why}.")
+            format!(
+                "Step {step} has no counterpart in the implementation, so the rest was not compared: {why}."
+            )
         }
         (Outcome::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
     }

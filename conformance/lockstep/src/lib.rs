@@ -25,6 +25,7 @@ mod offsets_model;
 mod parallel;
 mod product;
 mod properties;
+mod reachable;
 mod replay;
 mod report;
 mod sample;
@@ -41,6 +42,8 @@ pub use exclusion::{Exclusion, Exclusions};
 pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
 pub use properties::PropertyVerdicts;
+#[doc(hidden)]
+pub use reachable::{reachable_offsets_states, reachable_states};
 pub use replay::{ReplayError, out_of_sight, replay};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
 pub use sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};

@@ -142,8 +142,8 @@ impl Report {
             )
         };
         format!(
-            "Within the bounds of these scenarios, and apart from the exclusions, the model and the production state machines are \
-             bisimilar: {edges} steps compared; {proviso}."
+            "Within the bounds of these scenarios, and apart from the exclusions, the model and the production state machines \
+             agree: {edges} steps compared; {proviso}."
         )
     }
 }

@@ -167,6 +167,27 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
 }
 
 #[test]
+fn conform_claims_bisimilarity_only_if_it_compared_every_state() {
+    for (scenario, is_whole) in [("smoke", true), ("compaction-replica", false)] {
+        let report = json(&fencepost(&[
+            "conform", scenario, "--rules", "tv2", "--json",
+        ]));
+        let checked = json(&fencepost(&["check", scenario, "--rules", "tv2", "--json"]));
+        let run = &report["runs"][0];
+        assert!(run["reachable_states"].is_u64(), "{run}");
+        assert_eq!(run["reachable_states"], checked["runs"][0]["distinct"]);
+        assert_eq!(run["model_states"] == run["reachable_states"], is_whole);
+        assert_eq!(
+            report["claim"]
+                .as_str()
+                .expect("text")
+                .contains("bisimilar"),
+            is_whole
+        );
+    }
+}
+
+#[test]
 fn conform_reports_states_edges_and_exclusions() {
     let output = fencepost(&["conform", "smoke", "--json"]);
     let report = json(&output);

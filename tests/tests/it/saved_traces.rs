@@ -88,9 +88,20 @@ fn every_regression_trace_replays_on_the_model_and_the_implementation() {
         for on in ["spec", "impl"] {
             let output = fencepost(&["replay", path.to_str().expect("a UTF-8 path"), "--on", on]);
             let said = String::from_utf8_lossy(&output.stdout).into_owned();
+            assert!(!said.contains("was not compared"), "{said}");
             assert_eq!(code(&output), 0, "{} on {on}: {said}", path.display());
         }
     }
+}
+
+#[test]
+fn a_deliberate_difference_ends_a_replay_without_a_finding() {
+    let output = fencepost(&["replay", "S1_leaderless_tv2.trace", "--on", "impl"]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        code(&output) == 0 && text.contains("the rest was not compared"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Model and production side by side, through the public interface.
 
 mod agreement;
+mod epochs;
 mod offsets_model;
 mod random;

@@ -1,0 +1,32 @@
+//! Counts a model's states without production, so that a report can say what share of them was compared.
+
+use std::collections::HashSet;
+use std::hash::Hash;
+
+use fencepost_search::Fingerprint;
+use fencepost_spec::offsets::catalogue as offsets;
+use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec::world::World;
+use stateright::Model;
+
+/// The number of reachable states of a protocol scenario. [`Run::model_states`](crate::Run::model_states) is lower if an
+/// exclusion ends a path.
+pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
+    count(&World::new(entry.scenario(rules), entry.rules(rules)))
+}
+
+/// As [`reachable_states`], for the offsets model.
+pub fn reachable_offsets_states(entry: &offsets::Entry, rules: RuleSet) -> u64 {
+    count(&entry.group(rules, None))
+}
+
+fn count<M: Model<State: Hash>>(model: &M) -> u64 {
+    let mut seen = HashSet::new();
+    let mut unexpanded = model.init_states();
+    while let Some(state) = unexpanded.pop() {
+        if seen.insert(Fingerprint::of(&state).bits()) {
+            unexpanded.extend(model.next_states(&state));
+        }
+    }
+    seen.len() as u64
+}
