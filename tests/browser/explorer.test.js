@@ -18,6 +18,8 @@ let browser;
 let server;
 let page;
 let wrong;
+/** Whether the test may leave for another port of the same host. */
+let anyPort;
 
 /** Starts `fencepost explore`; a later one listens where the first did. */
 async function start(address = '127.0.0.1:0') {
@@ -99,17 +101,20 @@ after(async () => {
 
 beforeEach(async () => {
     wrong = [];
+    anyPort = false;
     page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
     page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => wrong.push(error.message));
     page.on('console', (message) => {
-        if (message.type() === 'error') {
+        // stateright's server has no icon.
+        if (message.type() === 'error' && !message.location().url.endsWith('/favicon.ico')) {
             wrong.push(message.text());
         }
     });
     page.on('request', (request) => {
         const url = new URL(request.url());
-        if (url.protocol !== 'data:' && url.host !== server.address) {
+        const isOurs = anyPort ? url.hostname === new URL(server.url).hostname : url.host === server.address;
+        if (url.protocol !== 'data:' && !isOurs) {
             wrong.push(`asks ${url.host}`);
         }
     });
@@ -242,6 +247,10 @@ test('a small screen shows the whole width', async () => {
     const [model] = await widths();
     assert.ok(model <= screen, `${model} in ${screen}`);
     await picture('small-model');
+    await page.click('#ask');
+    await page.waitForSelector('#form');
+    const [form] = await widths();
+    assert.ok(form <= screen, `${form} in ${screen}`);
 });
 
 test('keyboard shortcuts go to either end, and are documented', async () => {
@@ -411,4 +420,68 @@ test('it is readable in dark mode', async () => {
     assert.equal(await ground('#chart .ground', 'fill'), await ground('.chart', 'backgroundColor'));
     assert.notEqual(await ground('#chart .names text', 'fill'), await ground('.chart', 'backgroundColor'));
     await picture('dark');
+});
+
+test('a rule is changed on the page, and the link to the search repeats it', async () => {
+    await open('/explore/smoke/tv2/none/');
+    await page.click('#ask');
+    assert.match(await page.inputValue('[name=scenario]'), /^scenario: smoke\n/);
+    await page.click('#search');
+    await page.waitForSelector('#verdict .holds');
+    await page.selectOption('#add-change', 'end_txn.bump_epoch_at_prepare=off');
+    await page.click('#search');
+    const violated = await text('#verdict .violated');
+    await picture('ask');
+    const link = await page.locator('#share').evaluate((anchor) => anchor.href);
+    assert.equal(page.url(), link);
+
+    await page.goto('about:blank');
+    await page.goto(link);
+    assert.equal(await text('#verdict .violated'), violated);
+    await page.locator('#verdict a.open').first().click();
+    await drawn();
+    assert.match(await text('#cause'), /is violated[^]*The rule change end_txn\.bump_epoch_at_prepare=off/);
+});
+
+test('a search shows progress, is cancelled, and the next one runs', async () => {
+    await page.goto(server.url);
+    await page.click('nav a[href="/ask"]');
+    await page.fill('[name=scenario]', 'P: id 0, 3 transactions, send p0, send p1\n'
+        + 'Q: id 1, 3 transactions, send p0, send p1\nfaults: resent-request 2, timer 2');
+    await page.fill('[name=states]', '100000000');
+    await page.click('#search');
+    await page.waitForSelector('#progress:has-text("states, depth")');
+    await page.click('#cancel');
+    await page.waitForSelector('#progress:has-text("Cancelled")');
+    assert.ok(await page.locator('#cancel').isDisabled());
+    await page.fill('[name=states]', '10');
+    await page.click('#search');
+    assert.equal(await text('#verdict h2'), 'Inconclusive');
+});
+
+test('markup in the form is shown as text in the parser’s error', async () => {
+    await page.goto(new URL('/ask', server.url).href);
+    await page.fill('[name=scenario]', 'P: id 0, send p0\nfaults: <img> 1');
+    await page.click('#search');
+    assert.match(await text('#verdict .error'), /line 2[^]*<img>/);
+    assert.equal(await count('img'), 0);
+});
+
+test('a model’s page leads to stateright’s own Explorer, and to its counterexample', async () => {
+    anyPort = true;
+    await open('/explore/late/tv2/M02/?at=S7');
+    await page.click('#stateright');
+    await page.waitForSelector('li:has-text("Always S14")');
+    assert.equal(await page.title(), 'Stateright Explorer');
+
+    await open('/explore/late/tv2/M02/?at=S7');
+    await page.click('#stateright-at');
+    await page.waitForSelector('.main-flex-right svg');
+    const steps = new URL(page.url()).hash.split('/').slice(2);
+    assert.ok(steps.length > 5);
+    // The list begins with a placeholder.
+    assert.equal(await count('.path-list li'), steps.length + 1);
+    await page.getByLabel('Complete State?').check();
+    assert.match(await text('.main-flex-right'), /S7/);
+    await picture('stateright');
 });

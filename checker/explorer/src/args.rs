@@ -16,6 +16,9 @@ pub enum Command {
     /// Serve one model to `explore`.
     #[command(hide = true)]
     ServeModel(ServeModel),
+    /// Run one search for `explore`.
+    #[command(hide = true)]
+    SearchModel,
 }
 
 /// Which web UI to serve.
@@ -72,4 +75,10 @@ pub struct ServeModel {
     pub rules: String,
     /// The mutant, or `none`.
     pub mutant: String,
+    /// The web UI that the server is for.
+    #[arg(long, default_value = "fencepost")]
+    pub ui: Ui,
+    /// With `--ui stateright`, find a counterexample of this property.
+    #[arg(long)]
+    pub at: Option<String>,
 }

@@ -11,6 +11,7 @@ pub(crate) fn find(name: &str) -> Option<Response> {
     let (kind, text) = match name {
         "style.css" => (CSS, include_str!("assets/style.css")),
         "start.js" => (SCRIPT, include_str!("assets/start.js")),
+        "ask.js" => (SCRIPT, include_str!("assets/ask.js")),
         "model.js" => (SCRIPT, include_str!("assets/model.js")),
         _ => return None,
     };

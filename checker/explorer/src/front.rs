@@ -1,5 +1,6 @@
 //! The front-end server: serves the explorer's pages on a loopback address, and proxies to one server per open model.
 
+use super::ask::{Form, Searches};
 use super::counterexample::counterexample;
 use super::guard::guard;
 use super::models::Models;
@@ -39,6 +40,9 @@ pub(crate) struct Settings {
 
 struct Front {
     models: Models,
+    /// The servers of stateright's own page. The browser connects to them directly, so they are never known to be idle.
+    actor_models: Models,
+    searches: Searches,
     saved: Saved,
     /// The redirect target of each counterexample that was found, by its address.
     found: Mutex<HashMap<String, String>>,
@@ -77,7 +81,9 @@ pub(crate) fn listen(address: &str) -> Result<TcpListener, Failure> {
 pub(crate) fn serve(listener: TcpListener, settings: Settings) -> Result<(), Failure> {
     let internal = |error: std::io::Error| Failure::Internal(error.to_string());
     let front = Arc::new(Front {
-        models: Models::new(settings.models, settings.idle)?,
+        models: Models::new(settings.models, settings.idle),
+        actor_models: Models::new(settings.models, Duration::MAX),
+        searches: Searches::default(),
         saved: Saved::new(settings.traces),
         found: Mutex::default(),
         searching: Semaphore::new(1),
@@ -111,6 +117,13 @@ fn routes(front: Arc<Front>) -> Router {
         .route("/explore/{scenario}/{rules}/{mutant}/", get(model))
         .route("/explore/{scenario}/{rules}/{mutant}/{*asked}", get(behind))
         .route("/at/{scenario}/{rules}/{mutant}/{property}", get(at))
+        .route(
+            "/ask",
+            get(async |Query(form): Query<Form>| pages::ask(&form)),
+        )
+        .route("/ask/events", get(search))
+        .route("/ask/{scenario}/{rules}/{mutant}", get(edit))
+        .route("/stateright/{scenario}/{rules}/{mutant}", get(stateright))
         .route("/trace/{*name}", get(trace))
         .route("/tour/{number}", get(tour_stop))
         .fallback(async || Problem::nothing("There is no such page."))
@@ -248,6 +261,27 @@ async fn at(
         blocking(move || location(&counterexample(model, property)?, &query, None)).await?;
     found().insert(key, location.clone());
     Ok(Redirect::to(&location))
+}
+
+/// The search form, filled in with a model.
+async fn edit(Path(words): Path<Segments>) -> Result<Html<String>, Problem> {
+    Ok(pages::ask(&named(&words)?.into()))
+}
+
+async fn search(State(front): Shared, Query(form): Query<Form>) -> Response {
+    let kind = [(header::CONTENT_TYPE, "application/x-ndjson")];
+    (kind, front.searches.start(form)).into_response()
+}
+
+/// Redirects to stateright's own Explorer, which needs its own port because its script requests absolute paths.
+async fn stateright(
+    State(front): Shared,
+    Path(words): Path<Segments>,
+    Query(opened): Query<Opened>,
+) -> Result<Redirect, Problem> {
+    let property = opened.at.as_deref().map(select::property).transpose()?;
+    let url = front.actor_models.stateright_url(named(&words)?, property);
+    Ok(Redirect::to(&url.await?))
 }
 
 /// A stop of the tour, by its number.

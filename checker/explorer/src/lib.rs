@@ -5,7 +5,9 @@
 
 mod adapter;
 mod args;
+mod ask;
 mod assets;
+mod child;
 mod counterexample;
 mod explore;
 mod front;
@@ -22,12 +24,17 @@ pub use args::{Command, Explore, ServeModel, Ui};
 use fencepost_model::address;
 use fencepost_model::exit::{Exit, Failure};
 
-/// Runs the command: `explore` until the process is terminated, `serve-model` until EOF on standard input.
+/// Runs the command: `explore` until the process is terminated, the hidden ones at most until EOF on standard input.
 pub fn run(command: &Command, json: bool) -> Result<Exit, Failure> {
     match command {
         Command::Explore(args) => explore::run(args, json),
         Command::ServeModel(args) => {
-            model_server::run(address::target(&args.scenario, &args.rules, &args.mutant)?)
+            let target = address::target(&args.scenario, &args.rules, &args.mutant)?;
+            match args.ui {
+                Ui::Fencepost => model_server::run(target),
+                Ui::Stateright => stateright_ui::run_child(target, args.at.as_deref()),
+            }
         }
+        Command::SearchModel => ask::worker::run(),
     }
 }

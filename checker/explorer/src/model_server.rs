@@ -2,6 +2,7 @@
 //! fails, and can be terminated by an ill-timed client disconnect.
 
 use super::adapter::Adapter;
+use super::child::exit_with_parent;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{Model, Target, with_model};
 use fencepost_model::output::print_text;
@@ -20,9 +21,9 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// The response timeout.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Serves a model, prints its address on stdout, and exits at EOF on stdin. The front-end server holds the other end of the pipe,
-/// so this process never outlives it.
+/// Serves a model for the front-end server, and prints its address on stdout.
 pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
+    exit_with_parent();
     // The server panics if its port is taken, which is expected.
     panic::set_hook(Box::new(|_| {}));
     let started = with_model!(target, |model| start(
@@ -32,14 +33,9 @@ pub(crate) fn run(target: Target) -> Result<Exit, Failure> {
     drop(panic::take_hook());
     let (address, server) = started?;
     print_text(&format!("{address}\n"))?;
-    thread::spawn(move || {
-        // It returns only by a panic. The front starts another process when it next needs one.
-        let _ = server.join();
-        std::process::exit(1);
-    });
-    io::copy(&mut io::stdin().lock(), &mut io::sink())
-        .map_err(|error| Failure::Internal(format!("cannot watch stdin: {error}")))?;
-    Ok(Exit::AsExpected)
+    // It returns only by a panic. The front starts another process when it next needs one.
+    let _ = server.join();
+    Ok(Exit::Finding)
 }
 
 fn free_address() -> io::Result<SocketAddr> {

@@ -1,24 +1,24 @@
 //! A bounded pool of model server processes, one per open model. Idle ones are terminated.
 
+use crate::child;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Request, StatusCode, header};
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
+use fencepost_spec::properties::Id;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use std::net::SocketAddr;
-use std::path::PathBuf;
-use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::{Child, ChildStdin, Command};
+use tokio::process::{Child, ChildStdin};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-/// The time limit for a new process to report its address.
-const START_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time limit for a new process to report its address. It may first search for a counterexample.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// The response timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum response size, in bytes.
@@ -26,14 +26,13 @@ const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// The open models, the most recently used last.
 pub(crate) struct Models {
-    program: PathBuf,
     capacity: usize,
     idle: Duration,
     opened: Mutex<Vec<Opened>>,
 }
 
 struct Opened {
-    name: [String; 3],
+    arguments: Vec<String>,
     process: Arc<OnceCell<Process>>,
     last_used: Instant,
 }
@@ -41,6 +40,8 @@ struct Opened {
 /// A running server; the process ends when this is dropped, or when the program is gone.
 struct Process {
     address: SocketAddr,
+    /// The URL fragment that opens its counterexample, if it searched for one.
+    fragment: String,
     _child: Child,
     _lifeline: ChildStdin,
 }
@@ -54,38 +55,59 @@ pub(crate) struct ModelResponse {
 }
 
 impl Models {
-    /// Creates an empty pool of at most `most` models. Each stays open for `idle` after its last request.
-    ///
-    /// # Errors
-    /// [`Failure::Internal`] if the path of the current executable is unavailable.
-    pub(crate) fn new(capacity: usize, idle: Duration) -> Result<Self, Failure> {
-        let program = std::env::current_exe()
-            .map_err(|error| internal("cannot locate the fencepost executable", &error))?;
-        Ok(Self {
-            program,
+    /// Creates an empty pool of at most `capacity` models. Each stays open for `idle` after its last request.
+    pub(crate) fn new(capacity: usize, idle: Duration) -> Self {
+        Self {
             capacity,
             idle,
             opened: Mutex::default(),
-        })
+        }
     }
 
-    /// Requests `path` from a model's server, starting its process if necessary. A process that has exited since its last request
-    /// is restarted once.
+    /// Requests `path` from a model's server.
     ///
     /// # Errors
     /// [`Failure::Internal`] if the server does not start or does not respond.
     pub(crate) async fn get(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
-        match self.get_once(model, path).await {
-            Err(_) => self.get_once(model, path).await,
+        Ok(self.request(&segments(model), path).await?.0)
+    }
+
+    /// The URL of stateright's own Explorer on a model's actors, at a counterexample of the property if one is given.
+    ///
+    /// # Errors
+    /// Also [`Failure::Usage`] if the model has no actors or stateright finds no counterexample.
+    pub(crate) async fn stateright_url(
+        &self,
+        model: Target,
+        property: Option<Id>,
+    ) -> Result<String, Failure> {
+        let mut arguments = segments(model).to_vec();
+        arguments.push("--ui=stateright".to_owned());
+        arguments.extend(property.map(|id| format!("--at={}", id.name())));
+        Ok(self.request(&arguments, "/.status").await?.1)
+    }
+
+    /// The response and the URL of the server that `serve-model` starts with these arguments. A process that has exited since its
+    /// last request is restarted once.
+    async fn request(
+        &self,
+        arguments: &[String],
+        path: &str,
+    ) -> Result<(ModelResponse, String), Failure> {
+        match self.request_once(arguments, path).await {
+            Err(Failure::Internal(_)) => self.request_once(arguments, path).await,
             response => response,
         }
     }
 
-    async fn get_once(&self, model: Target, path: &str) -> Result<ModelResponse, Failure> {
-        let cell = self.cell(model);
-        let start = || Process::start(&self.program, model);
-        let response = match cell.get_or_try_init(start).await {
-            Ok(process) => process.get(path).await,
+    async fn request_once(
+        &self,
+        arguments: &[String],
+        path: &str,
+    ) -> Result<(ModelResponse, String), Failure> {
+        let cell = self.cell(arguments);
+        let response = match cell.get_or_try_init(|| Process::start(arguments)).await {
+            Ok(process) => process.get(path).await.map(|it| (it, process.url())),
             Err(failure) => Err(failure),
         };
         if response.is_err() {
@@ -97,13 +119,12 @@ impl Models {
 
     /// Returns the slot of a model's process, and marks it most recently used. Evicts the least recently used if the pool is
     /// full.
-    fn cell(&self, model: Target) -> Arc<OnceCell<Process>> {
-        let name = segments(model);
+    fn cell(&self, arguments: &[String]) -> Arc<OnceCell<Process>> {
         let mut opened = self.lock();
-        let at = opened.iter().position(|open| open.name == name);
+        let at = opened.iter().position(|open| open.arguments == arguments);
         let process = at.map_or_else(Arc::default, |at| opened.remove(at).process);
         opened.push(Opened {
-            name,
+            arguments: arguments.to_vec(),
             process: Arc::clone(&process),
             last_used: Instant::now(),
         });
@@ -129,18 +150,8 @@ impl Models {
 }
 
 impl Process {
-    async fn start(program: &PathBuf, model: Target) -> Result<Self, Failure> {
-        let mut command = Command::new(program);
-        command.arg("serve-model").args(segments(model));
-        if let Some(folder) = program.parent() {
-            // stateright's server serves pages from `ui` in its working directory, if that exists.
-            command.current_dir(folder);
-        }
-        let spawned = command
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn();
+    async fn start(arguments: &[String]) -> Result<Self, Failure> {
+        let spawned = child::command("serve-model").and_then(|mut it| it.args(arguments).spawn());
         let mut child =
             spawned.map_err(|error| internal("cannot start the model server process", &error))?;
         let (Some(lifeline), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
@@ -149,16 +160,29 @@ impl Process {
             ));
         };
         let mut lines = BufReader::new(stdout).lines();
-        let first_line = timeout(START_TIMEOUT, lines.next_line()).await;
-        let address = first_line.ok().and_then(Result::ok).flatten();
-        let address = address.and_then(|line| line.parse().ok());
-        let address = address
+        let first_line = timeout(START_TIMEOUT, lines.next_line())
+            .await
+            .map_err(|_| {
+                let seconds = START_TIMEOUT.as_secs();
+                Failure::Usage(format!(
+                    "stateright's search is inconclusive after {seconds} seconds"
+                ))
+            })?;
+        let line = first_line
+            .ok()
+            .flatten()
             .ok_or_else(|| Failure::Internal("stateright's server did not start".to_owned()))?;
+        let (address, fragment) = line.split_at(line.find('#').unwrap_or(line.len()));
         Ok(Self {
-            address,
+            address: address.parse().map_err(|_| Failure::Usage(line.clone()))?,
+            fragment: fragment.to_owned(),
             _child: child,
             _lifeline: lifeline,
         })
+    }
+
+    fn url(&self) -> String {
+        format!("http://{}/{}", self.address, self.fragment)
     }
 
     async fn get(&self, path: &str) -> Result<ModelResponse, Failure> {

@@ -1,16 +1,35 @@
 //! stateright's unmodified Explorer on the actor model of one scenario.
 
+use crate::child::exit_with_parent;
 use fencepost_model::actor_model::{self, MAX_GENERATED};
-use fencepost_model::exit::Failure;
+use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Target;
+use fencepost_model::output::print_text;
+use fencepost_model::select;
 use fencepost_spec::actor_model::{ActorSystem, Counterexample};
 use fencepost_spec::properties::Id;
 use stateright::Model;
-use std::net::{TcpListener, TcpStream};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
+pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, Failure> {
+    exit_with_parent();
+    let internal = |error: std::io::Error| Failure::Internal(error.to_string());
+    let property = property.map(select::property).transpose()?;
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(internal)?;
+    let address = listener.local_addr().map_err(internal)?;
+    match Server::start(listener, target, property) {
+        Ok(server) => {
+            print_text(&format!("{address}{}\n", server.fragment))?;
+            Err(server.wait())
+        }
+        Err(failure) => print_text(&format!("{failure}\n")).map(|()| failure.exit()),
+    }
+}
 
 pub(crate) struct Server {
     /// The URL fragment that opens the counterexample; empty without one.

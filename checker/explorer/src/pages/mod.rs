@@ -1,10 +1,12 @@
 //! The explorer's HTML pages.
 
+mod ask;
 mod model;
 mod pairs;
 mod problem;
 mod start;
 
+pub(crate) use ask::ask;
 pub(crate) use model::{model, stop};
 pub(crate) use pairs::pairs;
 pub(crate) use problem::Problem;
@@ -38,6 +40,12 @@ fn page(title: &str, scripts: &[&str], body: &Markup) -> Html<String> {
         }
     };
     Html(markup.into_string())
+}
+
+/// The address of another page about a model.
+fn path_under(prefix: &str, model: Target) -> String {
+    let page = address::page(model);
+    page.trim_end_matches('/').replacen("/explore", prefix, 1)
 }
 
 /// The display name of a rule set.

@@ -1,12 +1,12 @@
 //! A model's page: stateright's Explorer, with the steps, the chart and the state side by side. stateright's script (`app.js`)
 //! handles navigation; this page binds to its view model.
 
-use super::{page, property, rules};
+use super::{page, path_under, property, rules};
 use crate::tour::{self, STOPS};
 use axum::response::Html;
-use fencepost_model::address;
 use fencepost_model::model::Target;
 use fencepost_model::traces::{Trace, replay};
+use fencepost_model::{actor_model, address};
 use fencepost_spec::properties::Id;
 use maud::{Markup, html};
 
@@ -22,19 +22,25 @@ pub(crate) fn model(
     let lasso = trace
         .as_ref()
         .and_then(|(_, it)| Some((it.loop_start()?, address::steps(&replay(it).ok()?.choices))));
-    page_of(model, &about(model, property, trace), lasso)
+    let violated = property.or_else(|| trace.as_ref()?.1.violates());
+    page_of(model, violated, &about(model, property, trace), lasso)
 }
 
 /// The page for a stop of the tour.
 pub(crate) fn stop(model: Target, number: usize) -> Html<String> {
-    page_of(model, &guide(number), None)
+    page_of(model, None, &guide(number), None)
 }
 
-fn page_of(model: Target, about: &Markup, lasso: Option<(usize, String)>) -> Html<String> {
+fn page_of(
+    model: Target,
+    violated: Option<Id>,
+    about: &Markup,
+    lasso: Option<(usize, String)>,
+) -> Html<String> {
     let (loop_start, steps_of_lasso) = lasso.unzip();
     let body = html! {
         body.model data-repeats=[loop_start] data-places=[steps_of_lasso] {
-            (head(model, about))
+            (head(model, violated, about))
             p #problem hidden role="alert" {}
             dl #keys hidden { (help()) }
             main data-bind="css: { waiting: Fencepost.waiting }" {
@@ -63,7 +69,7 @@ fn help() -> Markup {
     }
 }
 
-fn head(model: Target, about: &Markup) -> Markup {
+fn head(model: Target, violated: Option<Id>, about: &Markup) -> Markup {
     let (entry, set) = (model.scenario, model.rules);
     html! {
         header {
@@ -73,7 +79,27 @@ fn head(model: Target, about: &Markup) -> Markup {
                 @for change in model.changed_rules() { " " span.broken { (change) } } }
             (about)
             p.ways { @for id in model.expected_violations() { (property(model, id)) } }
+            (tools(model, violated))
             button #help type="button" title="Shortcuts and legend (?)" aria-label="Shortcuts and legend" { "?" }
+        }
+    }
+}
+
+/// Links to the same model in the search form and in stateright's own Explorer.
+fn tools(model: Target, violated: Option<Id>) -> Markup {
+    let stateright = path_under("/stateright", model);
+    html! {
+        p.tools {
+            a #ask href=(path_under("/ask", model)) title="Edit the scenario, change a rule or state a condition" { "Edit and search" }
+            @if model.scenario.protocol().is_some() {
+                span {
+                    a #stateright href=(stateright) title="This scenario's actor model in stateright's own Explorer" { "stateright" }
+                    @if let Some(id) = violated.filter(|id| actor_model::is_checked(*id)) {
+                        " " a #stateright-at href={ (stateright) "?at=" (id.name()) }
+                            title="stateright searches for its own counterexample, which can take minutes" { "(at " (id.name()) ")" }
+                    }
+                }
+            }
         }
     }
 }

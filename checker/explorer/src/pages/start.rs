@@ -25,6 +25,7 @@ pub(crate) fn start(saved: &[Listed]) -> Html<String> {
                 input #filter type="search" placeholder="Filter: a scenario, a property, KAFKA-17754 …"
                     aria-label="Filter" autofocus;
                 nav {
+                    a href="/ask" { b { "Ask the model" } }
                     a href="#scenarios" { "Scenarios" span.count { (SCENARIOS.len()) } }
                     a href="#properties" { "Properties" span.count { (PROPERTIES.len()) } }
                     a href="/pairs" { "Pairs of faults" span.count { (pairs()) } }

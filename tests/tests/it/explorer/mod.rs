@@ -1,5 +1,6 @@
 //! `fencepost explore` over HTTP, without a browser.
 
+mod ask;
 mod hostile;
 mod models;
 mod pages;

@@ -49,7 +49,7 @@ fn the_start_page_lists_every_scenario_mutant_and_trace() {
         traces += 1;
     }
     assert!(traces > 100);
-    for file in ["style.css", "start.js", "model.js"] {
+    for file in ["style.css", "start.js", "ask.js", "model.js"] {
         assert_eq!(
             explorer.get(&format!("/assets/{file}")).status,
             200,
@@ -204,6 +204,8 @@ fn an_unknown_path_returns_404_with_the_reason() {
         ("/at/smoke/tv2/none/S1", "S1 is not violated in smoke tv2"),
         ("/at/smoke/tv2/none/S99", "no property `S99`"),
         ("/explore/smoke/tv2/none/run/0/99/html", "no such run"),
+        ("/stateright/smoke/tv2/none?at=S1", "S1 holds"),
+        ("/stateright/kill/tv2/none", "only the protocol model"),
         ("/trace/none.trace", "There is no trace"),
         ("/trace/..%2F..%2FREADME.md", "There is no trace"),
         ("/trace/%2Fetc%2Fpasswd", "There is no trace"),

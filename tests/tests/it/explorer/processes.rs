@@ -1,6 +1,7 @@
 //! Each opened model is a process; it ends when idle, when there are too many, and with its
 //! parent.
 
+use super::ask::{LARGE, Search};
 use super::server::Explorer;
 use std::fs;
 use std::process::Command;
@@ -90,4 +91,24 @@ fn send(signal: &str, id: u32) {
         .args(["-c", &format!("kill -{signal} {id}")])
         .status();
     assert!(sent.expect("a shell runs").success());
+}
+
+#[test]
+fn a_search_ends_when_it_is_cancelled_or_its_parent_is_killed() {
+    let mut explorer = Explorer::start(&[]);
+    let fields = [LARGE, ("states", "100000000"), ("seconds", "600")];
+    let mut first = Search::start(&explorer, &fields);
+    first.next("progress", "states, depth");
+    let mut second = Search::start(&explorer, &fields);
+    second.next("progress", "Waiting for another search");
+    let cancelled = children(explorer.child.id());
+    assert_eq!(cancelled.len(), 1);
+    drop(first);
+    until_ended(&cancelled);
+
+    second.next("progress", "states, depth");
+    let orphaned = children(explorer.child.id());
+    assert_eq!(orphaned.len(), 1);
+    explorer.child.kill().expect("it still runs");
+    until_ended(&orphaned);
 }
