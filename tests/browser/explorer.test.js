@@ -168,6 +168,23 @@ test('the tour leads from stop to stop to the last one', async () => {
     assert.equal(await count('.guide a[rel=next]'), 0);
 });
 
+test('the overflow example is a table of tuples, each of which opens its state', async () => {
+    await page.goto(new URL('/tour/10', server.url).href);
+    await drawn();
+    assert.equal(await text('#show-cause'), 'Producer IDs');
+    const row = page.locator('#cause tr', { hasText: 'PrepareCommit' });
+    assert.match(await row.innerText(), /PrepareCommit\s+42\s+32767\s+73\s+85\s+0$/);
+    await picture('overflow');
+    await row.click();
+    await isAt('Step 9 of 13');
+    const log = await text('.actors section:has(h3:text-is("log"))');
+    for (const fact of [/ ProducerId\/ProducerEpoch[^]*?42\/32767/, /NextProducerEpoch[^]*?85\/0/, /PrevProducerId\S+\s+73\//]) {
+        assert.match(log, fact);
+    }
+    assert.match(await page.locator('#chart').textContent(), /ProducerId 42\/32767, PrevProducerId 73, NextProducerId 85\/0/);
+    await picture('overflow-state');
+});
+
 test('the record that violates a property is marked', async () => {
     await open('/tour/3');
     await page.keyboard.press('End');

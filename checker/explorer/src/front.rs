@@ -213,17 +213,22 @@ async fn behind(
     Ok(([(header::CONTENT_TYPE, kind)], answer.body).into_response())
 }
 
-/// The explanation of a run, which is empty if it violates nothing, or the run as a download.
+/// The explanation of a run, which is empty unless it violates a property or rotates a producer ID, or the run as a download.
 fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
     let attachment = format!("attachment; filename=\"{}.{view}\"", trace.file_stem());
     let attachment = [(header::CONTENT_DISPOSITION, attachment)];
     Ok(match view {
-        "cause" => Html(
-            html::cause(trace, &replay(trace)?)
-                .unwrap_or_default()
-                .into_string(),
-        )
-        .into_response(),
+        "cause" => {
+            let replay = replay(trace)?;
+            let parts = [
+                html::cause(trace, &replay),
+                html::producer_ids(&replay.execution),
+            ];
+            Html(String::from_iter(
+                parts.into_iter().flatten().map(|it| it.into_string()),
+            ))
+            .into_response()
+        }
         "html" => (attachment, Html(html::page(trace, &replay(trace)?))).into_response(),
         "trace" => (attachment, trace.to_string()).into_response(),
         _ => return Err(Failure::unknown("view", view, ["cause", "html", "trace"])),

@@ -15,7 +15,7 @@ pub(crate) struct Stop {
 }
 
 /// The stops, in order.
-pub(crate) const STOPS: [Stop; 8] = [
+pub(crate) const STOPS: [Stop; 10] = [
     Stop {
         title: "A commit",
         says: "The producer writes to two partitions, and EndTxn makes the coordinator log its decision before it \
@@ -62,6 +62,18 @@ pub(crate) const STOPS: [Stop; 8] = [
         says: "An epoch has 15 bits, and the last value is reserved for fencing. At 32766 the coordinator assigns a new \
          producer ID at epoch 0.",
         trace: "tour/8_last_epoch.trace",
+    },
+    Stop {
+        title: "Two-phase commit at the last epoch",
+        says: "KIP-939's overflow example begins with a transaction at 42/32766, which must keep that ID and epoch. Each \
+               instance that resumes it after a crash gets NextProducerId instead: 73/0, then 73/1.",
+        trace: "tour/9_two_phase_takeover.trace",
+    },
+    Stop {
+        title: "Three producer IDs in one commit",
+        says: "After 32,767 such restarts, the client commits with 73/32766. The markers carry 42/32767, the client \
+               continues with 85/0, and PrevProducerId 73 lets the coordinator recognize a retry of the EndTxn.",
+        trace: "tour/10_two_phase_overflow.trace",
     },
 ];
 

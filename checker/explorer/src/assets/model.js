@@ -253,7 +253,9 @@ window.Fencepost = (() => {
         const cause = response.ok ? await response.text() : '';
         if (run === explained) {
             document.getElementById('cause').innerHTML = cause;
-            document.getElementById('show-cause').hidden = cause === '';
+            const tab = document.getElementById('show-cause');
+            tab.hidden = cause === '';
+            tab.textContent = document.querySelector('#cause h3') ? 'Cause' : 'Producer IDs';
             showCause(opening && cause !== '' && place() === steps().length - 1);
         }
     }

@@ -1,6 +1,6 @@
 //! A run as a sequence chart: a lane per actor, an arrow per message, and notes on what each step changed.
 
-use crate::traces::{self, Execution};
+use crate::traces::{self, Execution, ProducerIds};
 use fencepost_spec::trace::Line;
 use fencepost_spec::trace::vocabulary::ActorKind;
 
@@ -83,6 +83,11 @@ impl Chart {
             label: label(it),
             is_error: is_error(it),
         };
+        let history = ProducerIds::history(run);
+        let producer_ids = |at: usize| {
+            let entries = history.iter().filter(move |(number, _)| *number == at + 1);
+            entries.map(|(_, it)| (Note::Change, it.summary()))
+        };
         let steps = shown.iter().map(|&at| Step {
             number: at + 1,
             lane: lane(&line(at).actor),
@@ -90,7 +95,7 @@ impl Chart {
             sender: sender(at).as_deref().map(lane),
             sent_at: shown.iter().position(|it| Some(*it) == sent[at]),
             responses: responses(at).into_iter().map(response).collect(),
-            notes: notes(&run.steps[at]),
+            notes: producer_ids(at).chain(notes(&run.steps[at])).collect(),
             is_marker: line(at).verb.contains("marker"),
             is_error: is_error(line(at)),
         });
@@ -156,6 +161,9 @@ fn label(line: &Line) -> String {
             .filter(|_| line.verb == "produce")
             .map(|it| format!(" sequence {it}")),
     );
+    if line.field("keep_prepared_txn").is_some() {
+        label += " keepPreparedTxn";
+    }
     label.extend(line.field("txn").map(|it| format!(" ({it})")));
     label
 }

@@ -2,7 +2,7 @@
 
 use super::chart::Chart;
 use super::svg::svg;
-use crate::traces::{Cause, Execution, Replay, Trace, key_steps, readable, text};
+use crate::traces::{Cause, Execution, ProducerIds, Replay, Trace, key_steps, readable, text};
 use fencepost_spec::properties::Kind;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -31,6 +31,20 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
     })
 }
 
+/// A table of the transaction log's entries; `None` unless one of them has several producer IDs.
+pub fn producer_ids(run: &Execution) -> Option<Markup> {
+    let history = ProducerIds::history(run);
+    (!history.is_empty()).then(|| html! {
+        table.producer-ids {
+            caption { "Producer IDs in the transaction log" }
+            thead { tr { th { "Step" } @for name in ProducerIds::COLUMNS { th { (name) } } } }
+            tbody { @for (step, entry) in &history {
+                tr data-step=(step) { td { (step) } @for cell in entry.cells() { td { (cell) } } }
+            } }
+        }
+    })
+}
+
 fn reference(name: &str) -> Markup {
     html! {
         @if name.starts_with("KAFKA-") {
@@ -56,6 +70,7 @@ pub fn page(trace: &Trace, replay: &Replay) -> String {
                 h1 { (title) }
                 p.hint { (trace.description) }
                 @if let Some(cause) = &cause { section #cause { (cause) } }
+                @if let Some(table) = producer_ids(run) { (table) }
                 details #full open[cause.is_none()] {
                     summary { "Full trace (" (run.steps.len()) " steps)" }
                     p { button #back { "← Back" } " " button #next { "Next →" } }

@@ -129,7 +129,10 @@ pub(super) fn is_setback(change: &Change) -> bool {
 }
 
 /// JSON and ITF exports keep the names and values of facts stable, so only text for people uses these replacements.
-const TERMS: [(&str, &str); 15] = [
+const TERMS: [(&str, &str); 18] = [
+    ("next identity", "NextProducerId/NextProducerEpoch"),
+    ("id 0 identity", "id 0 ProducerId/ProducerEpoch"),
+    ("id 1 identity", "id 1 ProducerId/ProducerEpoch"),
     ("CommitAsked", "commit requested"),
     ("AbortAsked", "abort requested"),
     ("CommitTold", "commit acknowledged"),

@@ -4,6 +4,7 @@ mod cause;
 mod execution;
 mod file;
 mod key_steps;
+mod producer_ids;
 mod replay;
 pub mod text;
 
@@ -11,4 +12,5 @@ pub use cause::Cause;
 pub use execution::{Execution, Step, readable};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
+pub use producer_ids::ProducerIds;
 pub use replay::{NotEnabled, Replay, from_choices, replay};

@@ -3,6 +3,7 @@
 use super::execution::{Execution, Step, readable, result_text};
 use super::file::Trace;
 use super::key_steps::key_steps;
+use super::producer_ids::ProducerIds;
 use fencepost_spec::properties::Id;
 
 /// The legend for the names in a run.
@@ -21,7 +22,32 @@ pub fn full(run: &Execution, loop_start: Option<usize>) -> String {
         }
         text += &numbered(at, &step.sentence, step, step.effects());
     }
-    text
+    text + &producer_ids(run)
+}
+
+/// A table of the transaction log's entries, if one of them has several producer IDs.
+fn producer_ids(run: &Execution) -> String {
+    let history = ProducerIds::history(run);
+    if history.is_empty() {
+        return String::new();
+    }
+    let line = |step: &str, cells: [&str; 7]| {
+        let widths =
+            ProducerIds::COLUMNS.map(|it| if it == "State" { "CompleteCommit" } else { it }.len());
+        let cells = cells
+            .iter()
+            .zip(widths)
+            .map(|(cell, width)| format!("  {cell:width$}"));
+        format!("  {step:>4}{}\n", String::from_iter(cells).trim_end())
+    };
+    let rows = history
+        .iter()
+        .map(|(step, it)| line(&step.to_string(), it.cells()));
+    format!(
+        "  Producer IDs in the transaction log:\n{}{}",
+        line("Step", ProducerIds::COLUMNS),
+        String::from_iter(rows)
+    )
 }
 
 /// The key steps with their major effects.
