@@ -1,7 +1,9 @@
 //! `fencepost validate`: checks the responses in a recording against the model.
 
 use crate::args::Validate;
-use fencepost_conformance::recording::{Abandoned, Rejection, Summary, Validator, Warning};
+use fencepost_conformance::recording::{
+    Abandoned, Limitation, Rejection, Summary, Validator, Warning,
+};
 use fencepost_incident::evidence::printable;
 use fencepost_incident::recording::Recording;
 use fencepost_model::exit::{Exit, Failure};
@@ -25,10 +27,20 @@ struct Report {
     given_up_ids: Vec<Abandoned>,
     /// Client mistakes, which do not affect the verdict.
     warnings: Vec<Warning>,
+    /// What the recording can neither confirm nor refute.
+    limitations: Vec<Limitation>,
+    /// Requests whose response the recording lacks.
+    without_response: usize,
     /// The last line, if it was truncated and skipped.
     cut_off: Option<u64>,
     seconds: f64,
     events_per_minute: f64,
+}
+
+impl Report {
+    fn is_partial(&self) -> bool {
+        self.summary.given_up > 0 || self.limitations.iter().any(|it| it.inconclusive)
+    }
 }
 
 /// Runs the command.
@@ -58,19 +70,27 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         refused,
         given_up_ids: validator.given_up().to_vec(),
         warnings: validator.warnings().to_vec(),
+        limitations: validator.limitations(),
+        without_response: validator.without_response(),
         cut_off: recording.cut_off(),
         seconds,
         events_per_minute: summary.events as f64 / seconds.max(1e-9) * 60.0,
     };
-    let exit = match (&report.refused, summary.judged, summary.given_up) {
-        (Some(_), _, _) => Exit::Finding,
-        (None, 1.., 0) => Exit::AsExpected,
-        (None, 0, _) | (None, _, 1..) => Exit::Usage,
+    let exit = match &report.refused {
+        Some(_) if !validator.is_damaged() => Exit::Finding,
+        None if summary.judged > 0 && !report.is_partial() => Exit::AsExpected,
+        Some(_) | None => Exit::Usage,
     };
     if json {
         print_json(exit == Exit::AsExpected, &report)?;
     }
-    if exit == Exit::Usage && summary.given_up == 0 {
+    if let Some(damage) = report.refused.as_ref().filter(|_| validator.is_damaged()) {
+        return Err(Failure::Usage(format!(
+            "{}: inconclusive: {damage}; the recording has lost, repeated or reordered a line",
+            report.recording
+        )));
+    }
+    if exit == Exit::Usage && !report.is_partial() {
         return Err(Failure::Usage(nothing_checked(&report)));
     }
     if !json {
@@ -96,7 +116,7 @@ fn text(report: &Report, allow_expiry: bool) -> String {
     let summary = &report.summary;
     let mut lines = vec![match &report.refused {
         Some(violation) => format!("The broker violates the model at {violation}"),
-        None if summary.given_up > 0 => {
+        None if report.is_partial() => {
             "Inconclusive: no violation found, but part of the recording could not be checked."
                 .to_owned()
         }
@@ -127,6 +147,13 @@ fn text(report: &Report, allow_expiry: bool) -> String {
             "{} was not checked from event {} on: {}.",
             it.id, it.event, it.why
         ));
+    }
+    for it in &report.limitations {
+        lines.push(format!("{}: {}.", it.partition, it.why));
+    }
+    if report.refused.is_none() && report.without_response > 0 {
+        let requests = several(report.without_response, "request");
+        lines.push(format!("{requests} without a response in the recording."));
     }
     if summary.consumer_groups > 0 {
         let requests = several(summary.consumer_groups as usize, "KIP-848 group request");

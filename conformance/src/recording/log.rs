@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::event::{Fetched, Pair, Stored};
+use super::outcomes::Outcomes;
 
 /// The number of batches retained on each side of `known_to`.
 const REMEMBERED: usize = 5_000;
@@ -19,7 +20,32 @@ pub(super) struct Log {
     decided: VecDeque<Decided>,
     /// The offset of each sequence.
     sequences: HashMap<(Pair, i32), i64>,
+    floor: Floor,
+    first_acknowledged: Option<i64>,
+    /// A high watermark below an acknowledged batch, and that batch's end, until a later Fetch reaches it.
+    shortfall: Option<(i64, i64)>,
+    /// The last stable offset of the latest Fetch, if it was below the high watermark.
+    blocked_at: Option<i64>,
+    /// The first offset that a Fetch skipped, if compaction may have removed it.
+    skipped: Option<i64>,
+    pub(super) outcomes: Outcomes,
+}
+
+/// What a Fetch must reach, given the responses before its request.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Floor {
     last_stable_offset: i64,
+    /// The end of the last acknowledged batch with a producer ID. Other batches may have been sent with `acks=1`.
+    acknowledged: i64,
+}
+
+/// One partition of a Fetch request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FetchRequest {
+    pub committed: bool,
+    /// The fetch offset, or an upper bound for it.
+    pub from: Option<i64>,
+    pub floor: Floor,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -27,13 +53,55 @@ struct Decided {
     producer: i64,
     first: i64,
     marker: i64,
-    committed: bool,
 }
 
 impl Log {
-    /// The last stable offset that every later response must reach.
-    pub(super) const fn stable_floor(&self) -> i64 {
-        self.last_stable_offset
+    pub(super) const fn floor(&self) -> Floor {
+        self.floor
+    }
+
+    /// A Produce response has acknowledged this batch.
+    pub(super) fn acknowledged(&mut self, batch: &Stored) {
+        self.first_acknowledged.get_or_insert(batch.offset);
+        if batch.producer.0 >= 0 {
+            self.floor.acknowledged = self.floor.acknowledged.max(batch.last + 1);
+        }
+    }
+
+    /// An upper bound for the fetch offset of an incremental request (KIP-227), which omits an unchanged one. A session that is
+    /// older than the recording cannot be past the first batch written since.
+    pub(super) fn session_offset(&self, highest_requested: i64) -> Option<i64> {
+        Some(self.first_acknowledged?.max(highest_requested))
+    }
+
+    /// Describes acknowledged batches that were still beyond the high watermark at the last Fetch. A new leader's high watermark
+    /// lags for a moment, so this does not prove that they are lost.
+    pub(super) fn shortfall(&self) -> Option<String> {
+        let (high_watermark, end) = self.shortfall?;
+        Some(format!(
+            "offsets up to {} were acknowledged, but a later Fetch has high watermark {high_watermark}, and none reaches them: \
+             the records are lost (S1), or the leader had just changed",
+            end - 1
+        ))
+    }
+
+    /// Describes an ended transaction that still blocked consumers at the last Fetch.
+    pub(super) fn awaited_marker(&self) -> Option<String> {
+        let batch = self.batches.get(&self.blocked_at?)?;
+        self.outcomes.awaits_marker(batch).then(|| {
+            format!(
+                "the transaction of producer {} from offset {} has ended, but no Fetch shows its marker, which is late or lost",
+                batch.producer.0, batch.offset
+            )
+        })
+    }
+
+    /// Describes the gaps that were attributed to compaction.
+    pub(super) fn assumed_compaction(&self) -> Option<String> {
+        let offset = self.skipped?;
+        Some(format!(
+            "Fetch responses skip offsets, first {offset}; a recording cannot show whether they were compacted or lost"
+        ))
     }
 
     /// Adds a batch. Returns the newly known deciding markers, in order.
@@ -74,6 +142,7 @@ impl Log {
             self.open.clear();
         }
         self.batches.insert(batch.offset, batch.clone());
+        self.outcomes.insert(batch);
         Ok(self.advance())
     }
 
@@ -82,13 +151,12 @@ impl Log {
         while let Some(batch) = self.known_to.and_then(|at| self.batches.get(&at)).cloned() {
             self.known_to = Some(batch.last + 1);
             match batch.marker {
-                Some(committed) => {
+                Some(_) => {
                     if let Some(first) = self.open.remove(&batch.producer.0) {
                         self.decided.push_back(Decided {
                             producer: batch.producer.0,
                             first,
                             marker: batch.offset,
-                            committed,
                         });
                         markers.push(batch);
                     }
@@ -110,6 +178,7 @@ impl Log {
                 Some((offset, _)) if *offset < known_to => {
                     if let Some((_, old)) = self.batches.pop_first() {
                         self.sequences.remove(&(old.producer, old.sequence));
+                        self.outcomes.evict(&old);
                     }
                 }
                 Some(_) | None => break,
@@ -120,24 +189,20 @@ impl Log {
         }
     }
 
-    /// Checks one partition of a Fetch response, and returns the newly known deciding markers. `floor` is the last stable offset
-    /// returned before the request.
+    /// Checks one partition of a Fetch response, and returns the newly known deciding markers.
     pub(super) fn fetched(
         &mut self,
-        committed: bool,
-        from: i64,
-        floor: i64,
+        request: FetchRequest,
         may_be_compacted: bool,
         answer: &Fetched,
     ) -> Result<Vec<Stored>, String> {
+        let (committed, floor) = (request.committed, request.floor.last_stable_offset);
         let stable = answer.last_stable_offset;
         let mut markers = Vec::new();
         for batch in &answer.batches {
             markers.extend(self.insert(batch)?);
         }
-        if !may_be_compacted {
-            self.without_gaps(answer)?;
-        }
+        self.check_offsets(request.from, may_be_compacted, answer)?;
         let bound = if committed {
             stable
         } else {
@@ -158,23 +223,54 @@ impl Log {
             ));
         }
         self.stable(stable, answer.high_watermark)?;
-        if committed {
-            self.filtered(from, answer)?;
-        }
-        self.last_stable_offset = self.last_stable_offset.max(stable);
+        self.outcomes.fetched(committed, answer)?;
+        self.floor.last_stable_offset = self.floor.last_stable_offset.max(stable);
+        self.note_watermarks(request.floor, answer);
         Ok(markers)
     }
 
-    /// No known batch is missing between two returned ones.
-    fn without_gaps(&self, answer: &Fetched) -> Result<(), String> {
-        for pair in answer.batches.windows(2) {
-            if pair[1].offset != pair[0].last + 1 {
+    fn note_watermarks(&mut self, floor: Floor, answer: &Fetched) {
+        let (stable, high_watermark) = (answer.last_stable_offset, answer.high_watermark);
+        if (0..floor.acknowledged).contains(&high_watermark) {
+            self.shortfall = Some((high_watermark, floor.acknowledged));
+        }
+        self.shortfall.take_if(|(_, end)| high_watermark >= *end);
+        self.blocked_at = (stable < high_watermark).then_some(stable);
+    }
+
+    /// The batches ascend from the fetch offset, without gaps. Size limits may end a response anywhere, and a fetch offset that
+    /// retention has passed gets an error.
+    fn check_offsets(
+        &mut self,
+        from: Option<i64>,
+        may_be_compacted: bool,
+        answer: &Fetched,
+    ) -> Result<(), String> {
+        let mut next = from;
+        for (index, batch) in answer.batches.iter().enumerate() {
+            let expected = next.unwrap_or(batch.offset);
+            // Consumers skip what precedes the fetch offset.
+            if index > 0 && batch.offset < expected {
                 return Err(format!(
-                    "offsets {} to {} are missing",
-                    pair[0].last + 1,
-                    pair[1].offset - 1
+                    "offset {} is returned after offset {}",
+                    batch.offset,
+                    expected - 1
                 ));
             }
+            if batch.offset > expected {
+                if !may_be_compacted {
+                    let mut lost = self.batches.range(expected..batch.offset);
+                    let lost = lost.find(|(_, it)| it.marker.is_none());
+                    let lost = lost.map(|(_, it)| format!(", which held {} (S1)", text(it)));
+                    return Err(format!(
+                        "offsets {expected} to {} are missing{}",
+                        batch.offset - 1,
+                        lost.unwrap_or_default()
+                    ));
+                }
+                self.skipped.get_or_insert(expected);
+            }
+            next = Some(batch.last + 1);
         }
         Ok(())
     }
@@ -206,41 +302,6 @@ impl Log {
             )),
             None => Ok(()),
         }
-    }
-
-    /// The aborted list hides what was aborted, and nothing else.
-    fn filtered(&self, from: i64, answer: &Fetched) -> Result<(), String> {
-        let end = answer.batches.last().map_or(from, |it| it.last + 1);
-        for it in self
-            .decided
-            .iter()
-            .filter(|it| it.first < end && it.marker >= from)
-        {
-            let data = answer.batches.iter().find(|batch| {
-                let mine = batch.producer.0 == it.producer && batch.marker.is_none();
-                mine && batch.offset >= it.first && batch.offset < it.marker
-            });
-            let listed = answer
-                .aborted
-                .iter()
-                .any(|(producer, first)| *producer == it.producer && *first == it.first);
-            match (it.committed, data) {
-                (false, Some(batch)) if !listed => {
-                    return Err(format!(
-                        "{} was aborted and is not on the aborted list (S2)",
-                        text(batch)
-                    ));
-                }
-                (true, Some(batch)) if listed => {
-                    return Err(format!(
-                        "{} was committed and is on the aborted list (S1)",
-                        text(batch)
-                    ));
-                }
-                (false | true, Some(_) | None) => {}
-            }
-        }
-        Ok(())
     }
 }
 

@@ -10,6 +10,7 @@ mod event;
 mod journal;
 mod log;
 mod offsets;
+mod outcomes;
 mod proxy;
 mod request;
 mod response;
@@ -23,7 +24,7 @@ pub use event::{
 };
 pub use journal::{Events, watch};
 pub use proxy::{Interceptor, Proxy};
-pub use validator::{Abandoned, Rejection, Summary, Validator, Warning};
+pub use validator::{Abandoned, Limitation, Rejection, Summary, Validator, Warning};
 
 // Names of earlier releases.
 pub use self::{

@@ -1,12 +1,48 @@
 //! Validates partition logs and Fetch responses.
 
-use super::{Open, Part, Validator};
+use super::transactions::Ended;
+use super::{Limitation, Open, Part, Validator};
 use crate::recording::event::{
     Fetched, InternalEventKind, PartitionId, RecordedMarker, Sent, Stored, Written,
 };
+use crate::recording::log::{FetchRequest, Floor};
 use crate::recording::track::{Cause, Said};
 
 impl Validator {
+    /// What the events so far leave undecided about the partitions' logs.
+    #[must_use]
+    pub fn limitations(&self) -> Vec<Limitation> {
+        let mut all = Vec::new();
+        for (place, log) in &self.logs {
+            let kinds = [
+                ("unreached-records", log.shortfall(), true),
+                ("awaited-marker", log.awaited_marker(), false),
+                ("assumed-compaction", log.assumed_compaction(), false),
+            ];
+            all.extend(kinds.into_iter().filter_map(|(kind, why, inconclusive)| {
+                Some(Limitation {
+                    partition: format!("{}-{}", place.0, place.1),
+                    kind,
+                    why: why?,
+                    inconclusive,
+                })
+            }));
+        }
+        all.sort_by(|a, b| a.partition.cmp(&b.partition));
+        all
+    }
+
+    /// Checks an acknowledged outcome against what Fetch responses have shown.
+    pub(super) fn ended(&mut self, ended: &Ended) -> Result<(), String> {
+        for (place, offset) in &ended.batches {
+            if let Some(log) = self.logs.get_mut(place) {
+                let checked = log.outcomes.ended(ended.producer, *offset, ended.commit);
+                checked.map_err(|why| format!("{}-{}: {why}", place.0, place.1))?;
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn produced(
         &mut self,
         open: &Open,
@@ -32,6 +68,13 @@ impl Validator {
             };
             let log = self.logs.entry(batch.at.clone()).or_default();
             let markers = log.insert(&stored)?;
+            log.acknowledged(&stored);
+            if let Some(number) = self.transactions.number(batch.producer)
+                && log.outcomes.assign(&stored, number)
+            {
+                self.transactions
+                    .wrote(batch.producer, &batch.at, stored.offset);
+            }
             self.markers(&batch.at, &markers)?;
         }
         if open.messages.is_empty() {
@@ -46,16 +89,21 @@ impl Validator {
         &mut self,
         committed: bool,
         asked: &[(PartitionId, i64)],
-        floors: &[i64],
+        floors: &[Floor],
         answers: &[Fetched],
     ) -> Result<(), String> {
         for answer in answers.iter().filter(|it| it.error == 0) {
             let at = asked.iter().position(|(place, _)| *place == answer.at);
-            let from = at.map_or(0, |at| asked[at].1);
-            let floor = at.and_then(|at| floors.get(at)).copied().unwrap_or(-1);
+            let floor = at.and_then(|at| floors.get(at));
             let log = self.logs.entry(answer.at.clone()).or_default();
+            let in_session = || log.session_offset(*self.fetch_offsets.get(&answer.at)?);
+            let request = FetchRequest {
+                committed,
+                from: at.map(|at| asked[at].1).or_else(in_session),
+                floor: floor.copied().unwrap_or_default(),
+            };
             let markers = log
-                .fetched(committed, from, floor, self.options.expiry, answer)
+                .fetched(request, self.options.expiry, answer)
                 .map_err(|why| format!("Fetch of {}-{}: {why}", answer.at.0, answer.at.1))?;
             self.markers(&answer.at, &markers)?;
         }
@@ -111,6 +159,10 @@ impl Validator {
     /// Markers that may not come from a coordinator.
     pub(super) fn asked_markers(&mut self, markers: &[RecordedMarker], open: &mut Open) {
         for asked in markers {
+            self.transactions.forget(asked.producer.0);
+            for log in self.logs.values_mut() {
+                log.outcomes.overridden(asked.producer.0);
+            }
             let Some(id) = self.owners.get(&asked.producer.0).cloned() else {
                 continue;
             };
@@ -134,6 +186,7 @@ impl Validator {
     /// A topic is gone.
     pub(super) fn deleted(&mut self, topic: &str) {
         self.logs.retain(|place, _| place.0 != topic);
+        self.transactions.deleted(topic);
         for id in self.writers.remove(topic).into_iter().flatten() {
             if let Some(track) = self.ids.get_mut(&id) {
                 track.deleted(topic);

@@ -6,6 +6,7 @@ mod groups;
 mod logs;
 mod stateless;
 mod summary;
+mod transactions;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -17,13 +18,14 @@ use fencepost_spec::world::World;
 use super::event::{
     Event, InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, RecordedResponse,
 };
-use super::log::Log;
+use super::log::{Floor, Log};
 use super::offsets::Groups;
 use super::track::{DATA_PARTITIONS, Mismatch, OffsetQuery, Options, Said, Track};
 use clients::Clients;
 pub use clients::Warning;
 use stateless::{answer_text, is_malformed, name, verdict_of};
-pub use summary::{Abandoned, Rejection, Summary};
+pub use summary::{Abandoned, Limitation, Rejection, Summary};
+use transactions::Transactions;
 
 /// Validates the events of one recording against the model.
 #[derive(Debug)]
@@ -35,10 +37,17 @@ pub struct Validator {
     owners: HashMap<i64, String>,
     writers: HashMap<String, BTreeSet<String>>,
     logs: HashMap<PartitionId, Log>,
+    /// The highest fetch offset requested of each partition.
+    fetch_offsets: HashMap<PartitionId, i64>,
     groups: Groups,
     open: HashMap<u64, Open>,
     given_up: Vec<Abandoned>,
     clients: Clients,
+    transactions: Transactions,
+    /// The exchange of the first request. Responses to lower ones may precede the recording's start.
+    first_exchange: Option<u64>,
+    is_damaged: bool,
+    lost_responses: usize,
     begun: u64,
     summary: Summary,
     options: Options,
@@ -50,8 +59,8 @@ struct Open {
     asked: RecordedRequest,
     /// The request for each transactional ID, with its key in a batched response.
     messages: Vec<Part>,
-    /// For a Fetch: each partition's last stable offset as previously returned.
-    floors: Vec<i64>,
+    /// For a Fetch: what each partition's response must reach.
+    floors: Vec<Floor>,
     /// For an OffsetFetch: the queries to the transactional IDs, by group.
     offsets: Vec<(String, String, OffsetQuery)>,
 }
@@ -82,10 +91,15 @@ impl Validator {
             owners: HashMap::new(),
             writers: HashMap::new(),
             logs: HashMap::new(),
+            fetch_offsets: HashMap::new(),
             groups: Groups::default(),
             open: HashMap::new(),
             given_up: Vec::new(),
             clients: Clients::default(),
+            transactions: Transactions::default(),
+            first_exchange: None,
+            is_damaged: false,
+            lost_responses: 0,
             begun: 0,
             summary: Summary::default(),
             options: Options::DEFAULT,
@@ -126,6 +140,18 @@ impl Validator {
         &self.clients.warnings
     }
 
+    /// Whether the [`Rejection`] is a fault of the recording, which has lost or repeated a line, and not of the broker.
+    #[must_use]
+    pub fn is_damaged(&self) -> bool {
+        self.is_damaged
+    }
+
+    /// The number of requests whose response is lost, undecodable or still to come.
+    #[must_use]
+    pub fn without_response(&self) -> usize {
+        self.open.len() + self.lost_responses
+    }
+
     /// Takes the next event.
     ///
     /// # Errors
@@ -135,6 +161,8 @@ impl Validator {
         let taken = match event {
             Event::Asked { exchange, request } => {
                 self.clients.asked(self.summary.events, request);
+                self.first_exchange.get_or_insert(*exchange);
+                self.transactions.requested(*exchange, request);
                 self.asked(*exchange, request);
                 Ok(())
             }
@@ -142,12 +170,14 @@ impl Validator {
                 Some(open) => {
                     let event = self.summary.events;
                     self.clients.answered(event, &open.asked, answer);
-                    self.answered(&open, answer)
+                    self.completed(*exchange, &open, answer)
                 }
-                None => Err(format!("exchange {exchange} has a response but no request")),
+                None => self.without_request(*exchange),
             },
             Event::Lost { exchange } => {
                 if let Some(open) = self.open.remove(exchange) {
+                    self.transactions.completed(*exchange, &open.asked, None);
+                    self.lost_responses += 1;
                     self.unanswered(&open);
                 }
                 Ok(())
@@ -165,6 +195,32 @@ impl Validator {
             event: self.summary.events,
             why,
         })
+    }
+
+    fn completed(
+        &mut self,
+        exchange: u64,
+        open: &Open,
+        answer: &RecordedResponse,
+    ) -> Result<(), String> {
+        self.answered(open, answer)?;
+        // With internal events, the model checks every append itself.
+        if self.shows(InternalEventKind::Partitions) {
+            return Ok(());
+        }
+        let ended = self
+            .transactions
+            .completed(exchange, &open.asked, Some(answer));
+        ended.map_or(Ok(()), |it| self.ended(&it))
+    }
+
+    fn without_request(&mut self, exchange: u64) -> Result<(), String> {
+        if self.shown.is_empty() && self.first_exchange.is_none_or(|first| exchange < first) {
+            self.summary.unseen += 1;
+            return Ok(());
+        }
+        self.is_damaged = true;
+        Err(format!("exchange {exchange} has a response but no request"))
     }
 
     /// The track of an ID. If the broker started empty, an unseen ID is new.
@@ -208,9 +264,13 @@ impl Validator {
             }
             RecordedRequest::WriteTxnMarkers { markers } => self.asked_markers(markers, &mut open),
             RecordedRequest::Fetch { partitions, .. } => {
+                for (place, from) in partitions {
+                    let highest = self.fetch_offsets.entry(place.clone()).or_default();
+                    *highest = (*highest).max(*from);
+                }
                 let floors = partitions.iter();
                 open.floors = floors
-                    .map(|(place, _)| self.logs.get(place).map_or(-1, Log::stable_floor))
+                    .map(|(place, _)| self.logs.get(place).map(Log::floor).unwrap_or_default())
                     .collect();
             }
             RecordedRequest::OffsetCommit { group, offsets } => {

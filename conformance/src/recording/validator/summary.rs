@@ -32,6 +32,20 @@ pub struct Abandoned {
     pub why: String,
 }
 
+/// Something about a partition that the recording can neither confirm nor refute.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Limitation {
+    /// `TOPIC-N`.
+    pub partition: String,
+    /// `unreached-records`, `awaited-marker` or `assumed-compaction`.
+    pub kind: &'static str,
+    /// The description.
+    pub why: String,
+    /// Whether it makes the validation inconclusive. The other kinds are routine on a correct broker.
+    pub inconclusive: bool,
+}
+
 /// Validation statistics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Summary {
