@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use fencepost::types::TransactionResult;
-use fencepost_admin::audit::{Finding, Flaw, LogAudit, read_partition};
+use fencepost_admin::audit::{BLIND_SPOTS, Coverage, Finding, Flaw, LogAudit, read_partition};
 use fencepost_admin::txn::{self, partition_name};
 use fencepost_wire::{Cluster, RequestError, TopicPartition};
 use serde::Serialize;
@@ -22,6 +22,8 @@ struct Report {
     findings: Vec<Row>,
     partitions: Vec<Partition>,
     not_read: Vec<String>,
+    /// What the audit has not seen, or cannot see.
+    notes: Vec<String>,
     /// The cause for each entry of `not_read`.
     #[serde(skip)]
     errors: Vec<RequestError>,
@@ -32,6 +34,11 @@ struct Partition {
     partition: String,
     transactions: u64,
     open: usize,
+    batches: u64,
+    missing_offsets: u64,
+    unread_bytes: u64,
+    #[serde(skip)]
+    coverage: Coverage,
 }
 
 #[derive(Debug, Serialize)]
@@ -41,6 +48,8 @@ struct Row {
     says: String,
     #[serde(skip)]
     rule: &'static str,
+    #[serde(skip)]
+    is_inconclusive: bool,
     first_offset: i64,
     last_offset: i64,
     producer_id: i64,
@@ -126,14 +135,46 @@ impl Report {
         let found = audit.findings();
         self.findings
             .extend(found.iter().map(|it| Row::of(&partition, it)));
+        let coverage = audit.coverage();
         self.partitions.push(Partition {
             partition,
             transactions: audit.ended(),
             open: audit.open().count(),
+            batches: coverage.batches,
+            missing_offsets: coverage.missing_offsets,
+            unread_bytes: coverage.unread_bytes,
+            coverage,
         });
     }
 
-    fn print(&self, json: bool) -> Result<Exit, Failure> {
+    /// Why the audit is inconclusive, if it is.
+    fn doubt(&self) -> Option<&'static str> {
+        if self.findings.iter().any(|it| !it.is_inconclusive) || !self.not_read.is_empty() {
+            None
+        } else if self.partitions.iter().any(|it| it.coverage.is_damaged()) {
+            Some("inconclusive: part of a log could not be audited")
+        } else if !self.findings.is_empty() {
+            Some("inconclusive: a marker may be lost")
+        } else if self.partitions.iter().all(|it| it.batches == 0) {
+            Some("inconclusive: there is no batch to audit")
+        } else {
+            None
+        }
+    }
+
+    fn write_notes(&mut self) {
+        for it in &self.partitions {
+            let (name, notes) = (printable(&it.partition), it.coverage.notes());
+            self.notes
+                .extend(notes.iter().map(|note| format!("{name}: {note}")));
+        }
+        let is_clear = self.findings.is_empty().then_some(BLIND_SPOTS);
+        self.notes
+            .extend(self.doubt().or(is_clear).map(str::to_owned));
+    }
+
+    fn print(mut self, json: bool) -> Result<Exit, Failure> {
+        self.write_notes();
         for (partition, error) in self.not_read.iter().zip(&self.errors) {
             failure::about(&format!("{} was not read", printable(partition)), error).print();
         }
@@ -142,11 +183,12 @@ impl Report {
             .iter()
             .all(|it| matches!(it, RequestError::NoLeader))
         {
+            true if self.doubt().is_some() => Exit::Usage,
             true => Exit::of_report(self.findings.is_empty() && self.not_read.is_empty()),
             false => Exit::Unreachable,
         };
         if json {
-            print_json(exit == Exit::AsExpected, self)?;
+            print_json(exit == Exit::AsExpected, &self)?;
             return Ok(exit);
         }
         for row in &self.findings {
@@ -165,6 +207,9 @@ impl Report {
             count(ended),
             count(open as u64),
         ))?;
+        for note in &self.notes {
+            print_text(&format!("{note}\n"))?;
+        }
         if !self.not_read.is_empty() {
             let unread = several(self.not_read.len(), "partition");
             print_text(&format!("inconclusive: {unread} could not be read\n"))?;
@@ -184,6 +229,7 @@ impl Row {
             partition: partition.to_owned(),
             kind: found.flaw.name(),
             rule: found.flaw.rule(),
+            is_inconclusive: found.flaw.is_inconclusive(),
             says: found.flaw.to_string(),
             first_offset: written.first_offset.get(),
             last_offset: written.last_offset.get(),

@@ -1,5 +1,7 @@
 //! Reads a partition's log from its leader.
 
+use std::ops::Range;
+
 use fencepost::batch::{BatchError, RecordBatch};
 use fencepost_wire::{Connection, ErrorCode, IsolationLevel, TopicPartition, WireError};
 
@@ -35,8 +37,18 @@ pub fn read_live(
     leader: &mut Connection,
     partition: &TopicPartition,
     since: Option<i64>,
-    mut take: impl FnMut(&RecordBatch) -> Result<(), BatchError>,
+    take: impl FnMut(&RecordBatch) -> Result<(), BatchError>,
 ) -> Result<i64, LiveError> {
+    read_offsets(leader, partition, since, take).map(|unread| unread.start)
+}
+
+/// Returns the offsets from the one reached to the high watermark.
+pub(crate) fn read_offsets(
+    leader: &mut Connection,
+    partition: &TopicPartition,
+    since: Option<i64>,
+    mut take: impl FnMut(&RecordBatch) -> Result<(), BatchError>,
+) -> Result<Range<i64>, LiveError> {
     let (error, end) = leader.latest_offset(partition, IsolationLevel::ReadUncommitted)?;
     accepted(error)?;
     let (error, first) = leader.offset_of_time(partition, since.unwrap_or(EARLIEST))?;
@@ -62,12 +74,12 @@ pub fn read_live(
                 Err(error) => return Err(damaged(error)),
             }
         }
-        if next == before {
+        if next <= before {
             // Compaction removed the remaining offsets.
             break;
         }
     }
-    Ok(next)
+    Ok(next..end.max(next))
 }
 
 fn accepted(error: ErrorCode) -> Result<(), LiveError> {

@@ -1,7 +1,7 @@
 //! Reads the `.log` segments of a Kafka or Fencepost partition directory.
 
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -85,16 +85,26 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
         if batch.is_empty() {
             return Ok(());
         }
-        let end = at + batch.len() as u64;
+        let (end, is_zero) = (at + batch.len() as u64, batch.iter().all(|it| *it == 0));
         let taken = RecordBatch::parse(Bytes::from(batch)).and_then(|batch| audit.take(&batch));
         match taken {
             // These formats predate transactions.
             Ok(()) | Err(BatchError::Magic(0 | 1)) => at = end,
-            Err(BatchError::Truncated { .. }) if is_last => return Ok(()),
-            Err(BatchError::Length(0)) if is_last => return Ok(()),
+            Err(BatchError::Truncated { .. } | BatchError::Length(0)) if is_last => {
+                if !(is_zero && has_only_zeros(&mut file).map_err(refused)?) {
+                    let length = file.get_ref().metadata().map_err(refused)?.len();
+                    audit.coverage.unread_bytes += length.max(end) - at;
+                }
+                return Ok(());
+            }
             Err(error) => return Err(damaged(at, error)),
         }
     }
+}
+
+fn has_only_zeros(file: &mut impl BufRead) -> io::Result<bool> {
+    let other = file.bytes().find(|it| !matches!(it, Ok(0)));
+    Ok(other.transpose()?.is_none())
 }
 
 /// Reads a possibly partial batch, or nothing at the end of the file.

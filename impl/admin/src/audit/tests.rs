@@ -120,6 +120,28 @@ fn a_duplicate_batch_is_detected() {
 }
 
 #[test]
+fn sequences_are_consecutive_and_wrap_around() {
+    let log = Log::default().data(1, 0, i32::MAX).data(1, 0, 0);
+    assert_eq!(log.found(), []);
+    let expected = Flaw::OutOfSequence(Sequence::new(1));
+    assert_eq!(log.data(1, 0, 2).found(), [(2, expected)]);
+}
+
+#[test]
+fn zeros_are_preallocated_space_only_if_nothing_follows_them() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let batch = Log::default().data(1, 0, 0).0[0].bytes().clone();
+    let unread = |rest: &[u8]| {
+        let bytes = [&batch[..], &[0; 100], rest].concat();
+        std::fs::write(folder.path().join("0.log"), bytes).expect("the directory is writable");
+        let mut audit = LogAudit::default();
+        read_partition(folder.path(), &mut audit).expect("a readable segment");
+        audit.coverage().unread_bytes
+    };
+    assert_eq!([unread(&[]), unread(&[1])], [0, 101]);
+}
+
+#[test]
 fn segments_are_read_in_order_and_only_the_last_may_be_truncated() {
     let folder = tempfile::tempdir().expect("a folder");
     let log = Log::default()

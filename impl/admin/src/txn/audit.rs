@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use fencepost_wire::cluster::PerPartition;
 use fencepost_wire::{Cluster, RequestError, TopicPartition};
 
-use crate::audit::{LiveError, LogAudit, read_live};
+use crate::audit::{LiveError, LogAudit, read_offsets};
 
 /// Scans each partition on its leader, from the start or over the `last` period. A partition whose leader moves is scanned again.
 ///
@@ -21,7 +21,9 @@ pub fn audit<T>(
     cluster.on_each_leader(partitions, |leader, partition| {
         on_start(partition);
         let mut audit = LogAudit::default();
-        read_live(leader, partition, since, |batch| audit.take(batch)).map_err(classify)?;
+        let unread =
+            read_offsets(leader, partition, since, |batch| audit.take(batch)).map_err(classify)?;
+        audit.lacks_tail(unread.end.abs_diff(unread.start));
         Ok(summarize(partition, &audit))
     })
 }
