@@ -2,7 +2,7 @@
 
 use crate::args::Explain;
 use crate::causes::{Cause, Causes, causes};
-use crate::evidence::{Evidence, Open, Query, Rejection, printable};
+use crate::evidence::{Anomalies, Evidence, Open, Query, Rejection, printable};
 use fencepost_model::commands::find::{result_text, runs};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
@@ -25,6 +25,8 @@ struct Explained {
     open: Vec<Open>,
     /// The requests that failed with a non-retriable error.
     refused: Vec<String>,
+    #[serde(flatten)]
+    anomalies: Anomalies,
     /// The numbers of the lines that could not be parsed.
     skipped_lines: Vec<usize>,
     /// The mapping from the model's names to those in the file.
@@ -74,22 +76,27 @@ pub fn run(args: &Explain, json: bool, progress: bool) -> Result<Exit, Failure> 
     let mut text = evidence.text();
     let mut report = Explained {
         file: args.file.display().to_string(),
-        notes: evidence.note().into_iter().collect(),
+        notes: evidence.notes(),
+        anomalies: evidence.anomalies,
         open: evidence.open,
         refused: evidence.refused.iter().map(Rejection::json_text).collect(),
         skipped_lines: evidence.skipped,
         ..Explained::default()
     };
-    text.extend(report.notes.iter().map(|it| format!("{it}\n")));
+    let notes = report
+        .notes
+        .iter()
+        .fold(String::new(), |all, it| all + it + "\n");
+    text += &notes;
     let exit = match evidence.query {
         Ok(query) => {
             search(args, &query, progress, &mut report, &mut text)?;
             conclude(&query, &mut report, &mut text)
         }
         Err(all_clear) => {
-            text = format!("{all_clear}\n");
+            text = format!("{}{all_clear}\n{notes}", report.anomalies.text());
             report.notes.push(all_clear);
-            Exit::AsExpected
+            report.anomalies.exit().unwrap_or(Exit::AsExpected)
         }
     };
     match json {

@@ -1,5 +1,6 @@
 //! Open transactions in the log segments and producer snapshots that `kafka-dump-log.sh` (`DumpLogSegments`) prints.
 
+use super::audit::Batches;
 use super::entries::{Entry, Kind};
 use super::incident::{Incident, OpenTransaction, Source};
 use super::lines::{number, value};
@@ -14,6 +15,9 @@ struct Log {
     producers: BTreeMap<i64, Producer>,
     /// The producer ID of the last batch, to which the following records belong.
     current: Option<i64>,
+    batches: Batches,
+    /// Kafka 2.0 prints either batches or records.
+    records: Batches,
 }
 
 #[derive(Default)]
@@ -52,6 +56,9 @@ pub(super) fn read(
             Kind::File => {
                 let path = value(text, "Dumping").unwrap_or_default().trim();
                 (directory, file) = path.rsplit_once(['/', '\\']).unwrap_or((".", path));
+                let log = logs.entry(directory).or_default();
+                log.batches.begin_file();
+                log.records.begin_file();
                 continue;
             }
             // Indexes show no open transaction.
@@ -59,7 +66,7 @@ pub(super) fn read(
                 continue;
             }
             Kind::Unknown => None,
-            Kind::StartOffset => Some(()),
+            Kind::StartOffset => continue,
             Kind::Metadata => txn_log::read_metadata(text, incident),
             Kind::Json => txn_log::read_json(text, incident),
             Kind::Record if is_decoded => txn_log::read_dumped(text, incident),
@@ -77,7 +84,16 @@ pub(super) fn read(
         return Err(NOT_DECODED.to_owned());
     }
     for (directory, log) in logs {
-        log.report(&partition_name(directory), incident);
+        let name = partition_name(directory);
+        log.report(&name, incident);
+        // The transaction log is compacted, and has no transactional batches.
+        if !log.producers.is_empty() || !has_decoded {
+            let audited = log
+                .batches
+                .audit(&name)
+                .or_else(|| log.records.audit(&name));
+            incident.audited.extend(audited);
+        }
     }
     Ok(has_evidence)
 }
@@ -111,10 +127,16 @@ fn flag(fields: &str, name: &str) -> Option<bool> {
 impl Log {
     fn batch(&mut self, fields: &str) -> Option<()> {
         self.current = None;
-        self.append(
+        if flag(fields, "isvalid:") == Some(false) {
+            return None;
+        }
+        let (offset, is_control) = (number(fields, "baseOffset:")?, flag(fields, "isControl:")?);
+        self.append(fields, offset, is_control)?;
+        self.batches.push(
             fields,
-            number(fields, "baseOffset:")?,
-            flag(fields, "isControl:")?,
+            offset,
+            flag(fields, "isTransactional:")?,
+            is_control,
         )
     }
 
@@ -129,7 +151,20 @@ impl Log {
             false => None,
         };
         if !text.starts_with('|') {
+            if flag(fields, "isvalid:") == Some(false) {
+                return None;
+            }
             self.append(fields, offset, commits.is_some())?;
+            self.records.push(
+                fields,
+                offset,
+                flag(fields, "isTransactional:")?,
+                commits.is_some(),
+            )?;
+        }
+        if let Some(commits) = commits {
+            self.batches.decide(offset, commits);
+            self.records.decide(offset, commits);
         }
         if let Some(producer) = self.producers.get_mut(&self.current?) {
             producer.last_marker = producer.last_marker.max(commits.map(|it| (offset, it)));

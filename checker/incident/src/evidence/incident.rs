@@ -1,5 +1,6 @@
 //! The combined evidence of a file's outputs: transactional IDs, and the open transactions on each partition.
 
+use super::audit::Audited;
 use std::collections::BTreeMap;
 
 /// The last known state of a transactional ID.
@@ -99,6 +100,8 @@ pub(super) struct Incident {
     pub markers: Vec<(String, bool)>,
     /// The requests that failed with a non-retriable error.
     pub refused: Vec<Rejection>,
+    /// The audit of each dumped log.
+    pub audited: Vec<Audited>,
 }
 
 /// A request that failed with a non-retriable error.

@@ -1,6 +1,8 @@
 //! Incident evidence: reads the output of Kafka's tools or a recording, reports the open transactions, and derives a condition
 //! to search the model for.
 
+mod anomalies;
+mod audit;
 mod dump;
 mod entries;
 mod incident;
@@ -24,6 +26,7 @@ use incident::Incident;
 use outputs::{Output, outputs};
 use std::path::Path;
 
+pub use anomalies::Anomalies;
 pub use incident::{Rejection, is_open};
 pub use query::Query;
 pub use summary::{Open, printable};
@@ -33,6 +36,8 @@ const RANGES_SHOWN: usize = 10;
 
 const RECORDED_WELL: &str =
     "it shows no open or rejected transaction; `fencepost validate` checks the responses";
+const NOT_VALIDATED: &str =
+    "The broker's responses were not checked; `fencepost validate` does that.";
 const WRAPPED: &str = "a table's lines are wrapped and cannot all be rejoined; redirect the output: `kafka-transactions.sh ... > FILE`";
 const MISMATCH: &str =
     "a table's rows do not match its header; expected both as `kafka-transactions.sh` prints them";
@@ -45,7 +50,10 @@ pub struct Evidence {
     pub refused: Vec<Rejection>,
     /// The numbers of the lines that were not parsed, from 1.
     pub skipped: Vec<usize>,
-    /// What to search the model for, or the all-clear if there is nothing to explain.
+    /// The anomalies in dumped logs.
+    pub anomalies: Anomalies,
+    is_recording: bool,
+    /// What to search the model for, or the message to print if nothing is open.
     pub query: Result<Query, String>,
 }
 
@@ -63,22 +71,28 @@ impl Evidence {
         }
         let parsed = parse(&text).map_err(inconclusive)?;
         let query = Query::of(&parsed.incident);
+        let open = summary::open(&parsed.incident);
+        let anomalies = Anomalies::of(&parsed.incident.audited);
         let query = match parsed.all_clear {
+            // A trace to the markers that are present would not explain an anomaly.
+            Some(all_clear) if open.is_empty() && anomalies.exit().is_some() => Err(all_clear),
             _ if !query.is_empty() => Ok(query),
             Some(all_clear) => Err(all_clear),
             None if is_scenario(&text) => return Err(Failure::Usage(scenario_hint(path))),
             None => return Err(inconclusive(unrecognized::named(&text))),
         };
         let evidence = Self {
-            open: summary::open(&parsed.incident),
+            open,
+            anomalies,
+            is_recording: false,
             refused: Vec::new(),
             skipped: parsed.skipped.iter().map(|index| index + 1).collect(),
             query,
         };
         match evidence.note() {
-            Some(note) if evidence.open.is_empty() => Err(inconclusive(format!(
-                "the parsed lines show no open transaction. {note}"
-            ))),
+            Some(note) if evidence.open.is_empty() && evidence.anomalies.exit().is_none() => Err(
+                inconclusive(format!("the parsed lines show no open transaction. {note}")),
+            ),
             _ => Ok(evidence),
         }
     }
@@ -94,18 +108,28 @@ impl Evidence {
         Ok((!query.is_empty()).then(|| Self {
             open: summary::open(&incident),
             refused: incident.refused,
+            anomalies: Anomalies::default(),
+            is_recording: true,
             skipped: truncated.map(|line| line as usize).into_iter().collect(),
             query: Ok(query),
         }))
     }
 
-    /// The open transactions and rejected requests, as text.
+    /// The anomalies, open transactions and rejected requests, as text.
     pub fn text(&self) -> String {
-        summary::format_evidence(&self.open, &self.refused)
+        self.anomalies.text() + &summary::format_evidence(&self.open, &self.refused)
+    }
+
+    /// What was not read or not checked.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::from_iter(self.note());
+        notes.extend_from_slice(self.anomalies.notes());
+        notes.extend(self.is_recording.then(|| NOT_VALIDATED.to_owned()));
+        notes
     }
 
     /// A sentence that names the skipped lines, if there are any.
-    pub fn note(&self) -> Option<String> {
+    fn note(&self) -> Option<String> {
         let runs = self.skipped.chunk_by(|a, b| a + 1 == *b);
         let ranges = runs.take(RANGES_SHOWN + 1).enumerate().map(|it| match it {
             (RANGES_SHOWN, _) => "and more".to_owned(),

@@ -1,0 +1,112 @@
+//! Reports the audit of the dumped logs.
+
+use super::audit::Audited;
+use super::summary::printable;
+use fencepost_admin::audit::{BLIND_SPOTS, Flaw};
+use fencepost_model::exit::Exit;
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// The maximum number printed; `--json` includes all.
+const SHOWN: usize = 20;
+
+/// The anomalies in the dumped logs, and what the dumps omit.
+#[derive(Default, Serialize)]
+pub struct Anomalies {
+    findings: Vec<Anomaly>,
+    /// The number of offsets between the dumped batches.
+    missing_offsets: u64,
+    #[serde(skip)]
+    notes: Vec<String>,
+    #[serde(skip)]
+    is_damaged: bool,
+}
+
+/// Its fields are named as in `txn audit --json`.
+#[derive(Serialize)]
+struct Anomaly {
+    partition: String,
+    kind: &'static str,
+    says: String,
+    first_offset: i64,
+    last_offset: i64,
+    producer_id: i64,
+    producer_epoch: i16,
+    #[serde(skip)]
+    rule: &'static str,
+    #[serde(skip)]
+    is_certain: bool,
+}
+
+impl Anomalies {
+    pub(super) fn of(logs: &[Audited]) -> Self {
+        let mut all = Self::default();
+        for log in logs {
+            let (name, coverage) = (printable(&log.partition), log.coverage);
+            all.notes
+                .extend(coverage.notes().iter().map(|it| format!("{name}: {it}.")));
+            all.missing_offsets = all.missing_offsets.saturating_add(coverage.missing_offsets);
+            all.is_damaged |= coverage.is_damaged();
+            all.findings.extend(log.findings.iter().map(|it| Anomaly {
+                partition: log.partition.clone(),
+                kind: it.flaw.name(),
+                says: match it.flaw {
+                    // The dump may omit the next marker's result.
+                    Flaw::Unmarked(None) => "a transaction without a marker".to_owned(),
+                    flaw => flaw.to_string(),
+                },
+                first_offset: it.written.first_offset.get(),
+                last_offset: it.written.last_offset.get(),
+                producer_id: it.written.producer_id.get(),
+                producer_epoch: it.written.producer_epoch.get(),
+                rule: it.flaw.rule(),
+                // A marker may be in a part of the log that was not dumped.
+                is_certain: match it.flaw {
+                    Flaw::Unmarked(_) => coverage.missing_offsets == 0,
+                    flaw => !flaw.is_inconclusive(),
+                },
+            }));
+        }
+        if !logs.is_empty() && all.exit().is_none() {
+            all.notes.push(BLIND_SPOTS.to_owned());
+        }
+        all
+    }
+
+    /// The exit code that they call for, if any.
+    pub fn exit(&self) -> Option<Exit> {
+        match self.findings.iter().any(|it| it.is_certain) {
+            true => Some(Exit::Finding),
+            false => (self.is_damaged || !self.findings.is_empty()).then_some(Exit::Usage),
+        }
+    }
+
+    /// What the dumps do not or cannot show.
+    pub fn notes(&self) -> &[String] {
+        &self.notes
+    }
+
+    /// The findings, then the rules that they violate.
+    pub fn text(&self) -> String {
+        let line = |it: &Anomaly| {
+            format!(
+                "{}, from offset {}: {} (producer {} at epoch {})",
+                printable(&it.partition),
+                it.first_offset,
+                it.says,
+                it.producer_id,
+                it.producer_epoch
+            )
+        };
+        let mut lines: Vec<_> = self.findings.iter().take(SHOWN).map(line).collect();
+        if self.findings.len() > SHOWN {
+            lines.push(format!(
+                "And {} more; --json lists all.",
+                self.findings.len() - SHOWN
+            ));
+        }
+        let rules: BTreeSet<_> = self.findings.iter().map(|it| it.rule).collect();
+        lines.extend(rules.into_iter().map(str::to_owned));
+        lines.into_iter().map(|it| it + "\n").collect()
+    }
+}
