@@ -72,7 +72,7 @@ const step = () => text('#where');
 const isAt = (place) => page.waitForFunction(
     (wanted) => document.getElementById('where').textContent === wanted, place);
 
-/** No word of the chart lies on another name, on the steps' numbers or past the edge. */
+/** No word of the chart lies on another name, on the steps' numbers or past the edge, or is level with an arrow. */
 async function wordsAreReadable() {
     const wrong = await page.evaluate(() => {
         const chart = document.querySelector('#chart svg');
@@ -84,7 +84,10 @@ async function wordsAreReadable() {
         const names = [...chart.querySelectorAll('.names text')];
         const touching = names.filter((name) => names.some((other) => other !== name
             && box(other).y === box(name).y && box(other).x >= box(name).x && box(other).x < right(name)));
-        return [...covering, ...touching].map((word) => word.textContent);
+        const arrows = [...chart.querySelectorAll('.arrow')].map(box);
+        const crossed = words.filter((word) => arrows.some(
+            (arrow) => arrow.y + arrow.height > box(word).y && arrow.y < box(word).y + box(word).height));
+        return [...covering, ...touching, ...crossed].map((word) => word.textContent);
     });
     assert.deepEqual(wrong, []);
 }

@@ -19,8 +19,8 @@ pub struct Step {
     pub label: String,
     /// The lane that sent the message received here.
     pub sender: Option<usize>,
-    /// The index of the step that sent it, if that is drawn.
-    pub sent_at: Option<usize>,
+    /// The number of the step that sent it.
+    pub sent_in: Option<usize>,
     /// Responses sent here whose delivery is not a step of the chart.
     pub responses: Vec<Response>,
     pub notes: Vec<(Note, String)>,
@@ -93,7 +93,7 @@ impl Chart {
             lane: lane(&line(at).actor),
             label: label(line(at)),
             sender: sender(at).as_deref().map(lane),
-            sent_at: shown.iter().position(|it| Some(*it) == sent[at]),
+            sent_in: sent[at].map(|it| it + 1),
             responses: responses(at).into_iter().map(response).collect(),
             notes: producer_ids(at).chain(notes(&run.steps[at])).collect(),
             is_marker: line(at).verb.contains("marker"),
@@ -200,6 +200,7 @@ fn notes(step: &traces::Step) -> Vec<(Note, String)> {
     faults
         .map(|it| (Note::Fault, it))
         .chain(changes)
+        .chain(step.causal_note().map(|it| (Note::Change, it)))
         .chain(violations)
         .collect()
 }

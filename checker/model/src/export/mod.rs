@@ -5,6 +5,7 @@ mod dot;
 pub mod html;
 mod itf;
 mod json;
+mod layout;
 mod mermaid;
 mod svg;
 

@@ -31,6 +31,10 @@ pub struct Step {
     pub divergence: Option<String>,
     /// The parts of a `find` condition that it makes true.
     pub satisfies: Vec<String>,
+    /// The indexes of the earlier steps that determine its outcome, latest first. Only a replay computes them.
+    pub(super) depends_on: Vec<usize>,
+    /// The index of the step that violates an invariant, if this is the last to determine that step's outcome.
+    pub(super) decides: Option<usize>,
 }
 
 impl Execution {
@@ -51,6 +55,8 @@ impl Execution {
             violates: Id::in_mask(masks[at + 1] & !masks[at]).collect(),
             divergence: None,
             satisfies: Vec::new(),
+            depends_on: Vec::new(),
+            decides: None,
         };
         let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
         let blamed = violated.iter().flat_map(|id| {
@@ -105,6 +111,19 @@ impl Step {
         let result = self.result.filter(|_| is_external).or(self.rejection());
         let changes = self.changes.iter().map(readable);
         result.map(result_text).into_iter().chain(changes).collect()
+    }
+
+    /// Which step it decides, and by which change if none of its changes is major.
+    pub fn causal_note(&self) -> Option<String> {
+        let note = format!("determines the outcome of step {}", self.decides? + 1);
+        let of_actor = |it: &&Change| it.actor == self.line.actor;
+        let change = self.changes.iter().find(of_actor);
+        Some(
+            match change.filter(|_| self.major_changes().next().is_none()) {
+                Some(change) => format!("{}; this {note}", readable(change)),
+                None => note,
+            },
+        )
     }
 
     /// Its changes to logs, transaction states, and what applications know.

@@ -1,5 +1,8 @@
-//! Selects the few steps that explain a violation or a condition. The ranking is a heuristic, not a causal analysis.
+//! Selects the few steps that explain a violation or a condition.
+//!
+//! Steps are ranked by their role, and within a role by their causal distance from the result.
 
+use super::causality::distances;
 use super::execution::{Execution, Step, is_setback};
 use fencepost_spec::properties::Id;
 use fencepost_spec::trace::Change;
@@ -15,9 +18,13 @@ enum Rank {
     WritesBlamedRecord,
     FirstDivergence,
     Fault,
+    /// The last step to determine the outcome of the violating step.
+    DecidesViolation,
     DecidingMarker,
     Rejection,
     Divergence,
+    /// Another instance resumes a prepared transaction.
+    Takeover,
     Acknowledgement,
     Delayed,
     /// A record is written, or Produce or EndTxn is handled.
@@ -61,11 +68,21 @@ pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usi
             (Rank::FirstDivergence, first_divergence == Some(at)),
             (Rank::Fault, step.is_fault),
             (
+                Rank::DecidesViolation,
+                step.decides.is_some_and(|it| {
+                    property.is_none_or(|id| run.steps[it].violates.contains(&id))
+                }),
+            ),
+            (
                 Rank::DecidingMarker,
                 decides && step.line.verb.contains("marker"),
             ),
             (Rank::Rejection, rejects(step) || any(is_setback)),
             (Rank::Divergence, step.divergence.is_some()),
+            (
+                Rank::Takeover,
+                step.line.field("keep_prepared_txn").is_some(),
+            ),
             (Rank::Acknowledgement, any(acknowledges)),
             (Rank::Delayed, delayed.is_some_and(|(_, it)| it == at)),
             (
@@ -78,9 +95,10 @@ pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usi
         let reason = reasons.into_iter().find(|(_, applies)| *applies);
         reason.map_or(Rank::Other, |(rank, _)| rank)
     };
+    let distances = distances(run, (0..steps).filter(|at| rank(*at) == Rank::Required));
     // Among equals, later steps are closer to the violation.
     let mut ranked: Vec<_> = (0..steps).rev().map(|at| (rank(at), at)).collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.sort_by_key(|(rank, at)| (*rank, distances[*at].unwrap_or(usize::MAX)));
     ranked.truncate(count.max(ranked.partition_point(|(rank, _)| *rank == Rank::Required)));
     let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
     chosen.sort_unstable();
@@ -102,4 +120,21 @@ fn rejects(step: &Step) -> bool {
 fn acknowledges(change: &Change) -> bool {
     change.field.starts_with("transaction ")
         && change.after.as_ref().is_some_and(|it| it.ends_with("Told"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::traces::{Trace, replay, text};
+
+    #[test]
+    fn the_step_that_clears_the_pending_transition_explains_the_fencing() {
+        let trace = Trace::read("S7_bump_retry_tv2.trace".as_ref()).expect("a built-in trace");
+        let run = replay(&trace).expect("it replays").execution;
+        // The two faults, the failed append's result, and the EndTxn.
+        assert_eq!(key_steps(&run, Some(Id::S7), 4), [17, 18, 20, 21]);
+        let brief = text::brief(&run, Some(Id::S7));
+        let note = "pending: removed (was appending CompleteAbort); this determines the outcome of step 22";
+        assert!(brief.contains(note), "{brief}");
+    }
 }

@@ -1,5 +1,6 @@
 //! Traces of any model: their files, their replay, and their description as text.
 
+mod causality;
 mod cause;
 mod execution;
 mod file;

@@ -1,5 +1,6 @@
 //! Runs a trace on its model.
 
+use super::causality::trace_dependencies;
 use super::execution::{Execution, notable_changes, readable, result_text};
 use super::file::Trace;
 use crate::exit::Failure;
@@ -62,6 +63,7 @@ fn replay_on<M: Model>(
         states.push(state);
     }
     let mut execution = Execution::of(model, &actions, &states);
+    trace_dependencies(model, &actions, &states, &mut execution);
     if let Some(modification) = trace.target.modification() {
         let unmodified = M::unmodified(entry, trace.target);
         for (at, step) in execution.steps.iter_mut().enumerate() {

@@ -62,6 +62,7 @@ pub fn brief(run: &Execution, property: Option<Id>) -> String {
                 .map(readable),
         );
         notes.extend(step.divergence.clone());
+        notes.extend(step.causal_note());
         text += &numbered(at, &step.summary, step, notes);
     }
     if let Some((_, partition, offset)) = run.blamed.iter().find(|it| Some(it.0) == property) {
