@@ -86,9 +86,9 @@ impl Log {
     }
 
     /// Describes an ended transaction that still blocked consumers at the last Fetch.
-    pub(super) fn awaited_marker(&self) -> Option<String> {
+    pub(super) fn awaited_marker(&self, is_superseded: impl Fn(Pair) -> bool) -> Option<String> {
         let batch = self.batches.get(&self.blocked_at?)?;
-        self.outcomes.awaits_marker(batch).then(|| {
+        self.outcomes.awaits_marker(batch, is_superseded(batch.producer)).then(|| {
             format!(
                 "the transaction of producer {} from offset {} has ended, but no Fetch shows its marker, which is late or lost",
                 batch.producer.0, batch.offset

@@ -75,10 +75,10 @@ impl Outcomes {
         }
     }
 
-    /// Whether EndTxn has succeeded for this batch, but its marker is unknown.
-    pub(super) fn awaits_marker(&self, batch: &Stored) -> bool {
+    /// Whether EndTxn or a later epoch has ended this batch's transaction, but its marker is unknown.
+    pub(super) fn awaits_marker(&self, batch: &Stored, is_superseded: bool) -> bool {
         let entry = self.entries.get(&(batch.producer.0, batch.offset));
-        entry.is_some_and(|it| it.by_end_txn.is_some() && it.by_marker.is_none())
+        entry.is_some_and(|it| (is_superseded || it.by_end_txn.is_some()) && it.by_marker.is_none())
     }
 
     /// Checks a Fetch response whose batches have been inserted.

@@ -56,6 +56,25 @@ fn a_commit_that_still_blocks_consumers_is_noted() {
     assert_eq!(report.json["limitations"][0]["kind"], "awaited-marker");
 }
 
+#[test]
+fn a_fenced_transaction_that_still_blocks_consumers_is_noted() {
+    let log = log(&[(0, None)]);
+    let history = History {
+        is_tv2: true,
+        steps: vec![
+            Step::Init((7, 0)),
+            Step::Produce(log[0]),
+            Step::Fence((7, 0)),
+            Step::Init((7, 2)),
+        ],
+        log,
+    };
+    let mut recording = Recording::of(&history, &history.log, None);
+    recording.fetch(0, &Response::of(&history.log, 0, 1));
+    let report = validate(&recording.lines.join("\n"), true, false);
+    assert_eq!(report.json["limitations"][0]["kind"], "awaited-marker");
+}
+
 fn both(log: &[Batch]) -> [Report; 2] {
     [audit(&[segment(log)]), explain(&dump(log, true))]
 }

@@ -14,9 +14,10 @@ impl Validator {
     pub fn limitations(&self) -> Vec<Limitation> {
         let mut all = Vec::new();
         for (place, log) in &self.logs {
+            let awaited = log.awaited_marker(|it| self.transactions.is_superseded(it));
             let kinds = [
                 ("unreached-records", log.shortfall(), true),
-                ("awaited-marker", log.awaited_marker(), false),
+                ("awaited-marker", awaited, false),
                 ("assumed-compaction", log.assumed_compaction(), false),
             ];
             all.extend(kinds.into_iter().filter_map(|(kind, why, inconclusive)| {

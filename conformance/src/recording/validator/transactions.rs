@@ -14,6 +14,8 @@ use crate::recording::outcomes::TransactionNumber;
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
     current: HashMap<i64, Transaction>,
+    /// The latest epoch that each producer ID was given.
+    epochs: HashMap<i64, i16>,
     count: TransactionNumber,
 }
 
@@ -140,6 +142,11 @@ impl Transactions {
         self.of(producer).map(|it| it.number)
     }
 
+    /// Whether the producer was given a later epoch, which ends any transaction of this one.
+    pub(super) fn is_superseded(&self, (producer, epoch): Pair) -> bool {
+        self.epochs.get(&producer).is_some_and(|it| *it > epoch)
+    }
+
     pub(super) fn wrote(&mut self, producer: Pair, at: &PartitionId, offset: i64) {
         if let Some(it) = self.of(producer) {
             it.batches.push((at.clone(), offset));
@@ -158,6 +165,7 @@ impl Transactions {
 
     fn begin(&mut self, (producer, epoch): Pair) {
         self.count += 1;
+        self.epochs.insert(producer, epoch);
         let transaction = Transaction {
             number: self.count,
             epoch,
