@@ -2,10 +2,14 @@
 
 use std::time::Duration;
 
+use fencepost_conformance::suite::wire::Connection;
 use fencepost_tests::cluster::{Cluster, eventually};
+use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::protocol::StrBytes;
 
 use crate::support::{
-    SLOW_ELECTIONS, TOPIC, begin, commit, committed, expect, followers, http_get, metric,
+    SLOW_ELECTIONS, TOPIC, begin, call, commit, committed, expect, followers, http_get, metric,
 };
 
 #[test]
@@ -103,4 +107,32 @@ fn a_stopped_voter_shows_in_the_status_the_metrics_and_the_probes() {
         cluster.process(node).restart().unwrap();
     }
     cluster.admin(&["status", "--wait", "90s"]).unwrap();
+}
+
+/// librdkafka issue 5511.
+#[test]
+fn a_stopped_leader_stays_in_the_metadata_of_producers_but_not_of_admin_tools() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "value");
+    let stopped = cluster.leader();
+    cluster.process(stopped).kill().unwrap();
+    let topic = StrBytes::from_static_str(TOPIC).into();
+    let topic = MetadataRequestTopic::default().with_name(Some(topic));
+    for node in followers(&cluster, stopped) {
+        let metadata = |topics| {
+            let address = cluster.addresses(node).client;
+            let request = MetadataRequest::default().with_topics(Some(topics));
+            call(
+                &mut Connection::open(address, Duration::from_secs(10))?,
+                12,
+                &request,
+            )
+        };
+        eventually(|| {
+            expect(metadata(Vec::new())?.brokers.len(), 2)?;
+            let named = metadata(vec![topic.clone()])?;
+            expect(named.topics[0].partitions[0].isr_nodes.len(), 2)?;
+            expect(named.brokers.len(), 3)
+        });
+    }
 }

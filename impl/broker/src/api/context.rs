@@ -1,5 +1,6 @@
 //! A handler's request context, through which it submits operations to the state machines.
 
+use std::collections::BTreeMap;
 use std::hash::Hash;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use crate::protocol::Head;
 use crate::protocol::limits::MAX_RESPONSE_BYTES;
 use crate::protocol::rejection::RequestError;
 use crate::security::authorization::access::{Access, Verdict};
-use crate::security::session::Session;
+use crate::security::session::{Endpoint, Session};
 use crate::state::checks::Writes;
 use crate::state::config::NodeConfig;
 use crate::state::fetches::Fetch;
@@ -101,26 +102,38 @@ impl RequestContext<'_> {
 
     /// The ID, host and port of each live broker that has the client's listener.
     pub(super) fn brokers(&self, config: &NodeConfig) -> Vec<(BrokerId, StrBytes, i32)> {
-        let broker =
-            |id: i32, host: &String, port: u16| (id.into(), host.clone().into(), port.into());
-        let (topology, listener) = (&config.topology, self.session.listener.as_ref());
-        match (&topology.cluster, listener) {
+        let topology = &config.topology;
+        match (&topology.cluster, &self.session.listener) {
             (None, None) => vec![broker(
                 topology.node,
                 &config.advertised.0,
                 config.advertised.1,
             )],
             (None, Some(own)) => vec![broker(topology.node, &own.host, own.port)],
-            (Some(cluster), _) => {
-                let listed = cluster.brokers.iter().filter_map(|(id, endpoints)| {
-                    let endpoint = endpoints
-                        .iter()
-                        .find(|it| listener.is_none_or(|own| own.name == it.name))?;
-                    Some(broker(*id, &endpoint.host, endpoint.port))
-                });
-                listed.collect()
-            }
+            (Some(cluster), _) => self.on_own_listener(&cluster.brokers.live),
         }
+    }
+
+    /// As [`Self::brokers`], for the stopped brokers that recently led the cluster.
+    pub(super) fn former_leaders(&self, config: &NodeConfig) -> Vec<(BrokerId, StrBytes, i32)> {
+        let cluster = config.topology.cluster.as_ref();
+        cluster.map_or_else(Vec::new, |it| {
+            self.on_own_listener(&it.brokers.former_leaders)
+        })
+    }
+
+    fn on_own_listener(
+        &self,
+        brokers: &BTreeMap<i32, Vec<Endpoint>>,
+    ) -> Vec<(BrokerId, StrBytes, i32)> {
+        let listener = self.session.listener.as_ref();
+        let listed = brokers.iter().filter_map(|(id, endpoints)| {
+            let endpoint = endpoints
+                .iter()
+                .find(|it| listener.is_none_or(|own| own.name == it.name))?;
+            Some(broker(*id, &endpoint.host, endpoint.port))
+        });
+        listed.collect()
     }
 
     /// The client's address in the form that Kafka stores for group members.
@@ -256,4 +269,8 @@ pub(super) fn limit_repeats<K: Eq + Hash>(
         true => Err(RequestError::Limit(MAX_REPEATS, "mentions of one resource")),
         false => Ok(()),
     }
+}
+
+fn broker(id: i32, host: &str, port: u16) -> (BrokerId, StrBytes, i32) {
+    (id.into(), host.to_owned().into(), port.into())
 }

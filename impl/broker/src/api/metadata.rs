@@ -38,6 +38,11 @@ pub(super) fn handle(
         });
         return cx.respond(&MetadataResponse::default().with_topics(topics.collect()));
     }
+    // Admin tools name no topic when they look for the brokers to query, and would wait for a stopped one.
+    let former_leaders = match requested().next() {
+        Some(_) => cx.former_leaders(admin.config),
+        None => Vec::new(),
+    };
     let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
     let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
     // Version 0 cannot encode null, so there an empty list means all topics.
@@ -84,6 +89,7 @@ pub(super) fn handle(
     let brokers = cx
         .brokers(admin.config)
         .into_iter()
+        .chain(former_leaders)
         .map(|(id, host, port)| {
             MetadataResponseBroker::default()
                 .with_node_id(id)

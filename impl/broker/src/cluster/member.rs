@@ -424,7 +424,7 @@ impl Member {
         }
         self.config.credentials.set_may_be_stale(!self.is_in_sync());
         let mut brokers = self.announcements.brokers(&self.status, self.clock.elapsed);
-        brokers.insert(node, self.config.endpoints());
+        brokers.live.insert(node, self.config.endpoints());
         self.follower
             .update_topology(&self.status, self.other_leader(), &brokers);
         if let Some(leader) = &mut self.leader {

@@ -9,6 +9,7 @@ use fencepost_cluster::{Status, wire};
 
 use crate::node::{Reply, Request};
 use crate::security::session::{Endpoint, Session};
+use crate::state::topology::Brokers;
 
 #[derive(Debug)]
 pub(super) enum PeerMessage {
@@ -65,51 +66,74 @@ impl Envelope {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Announcement {
     pub(super) endpoints: Vec<Endpoint>,
     pub(super) leads_in: Option<u64>,
     pub(super) expires: Duration,
 }
 
-/// The last announcement of each other member.
+/// How long a stopped leader stays in the Metadata of producers and consumers. librdkafka blocks for good if its cached group
+/// coordinator leaves Metadata before it has looked up the new one (librdkafka issue 5511).
+const FORMER_LEADER_RETENTION: Duration = Duration::from_secs(60);
+
 #[derive(Debug, Default)]
-pub(super) struct Announcements(BTreeMap<i32, Announcement>);
+pub(super) struct Announcements {
+    /// The last announcement of each other member that has not left.
+    last: BTreeMap<i32, Announcement>,
+    /// The last announcement that each made as a leader.
+    as_leader: BTreeMap<i32, Announcement>,
+}
 
 impl Announcements {
     pub(super) fn insert(&mut self, node: i32, announcement: Announcement) {
-        self.0.insert(node, announcement);
+        if announcement.leads_in.is_some() {
+            self.as_leader.insert(node, announcement.clone());
+        }
+        self.last.insert(node, announcement);
     }
 
     pub(super) fn remove(&mut self, node: i32) {
-        self.0.remove(&node);
+        self.last.remove(&node);
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.last.is_empty()
     }
 
     /// The leader, if it is another node and ready for requests.
     pub(super) fn leader(&self, status: &Status) -> Option<i32> {
         status.leader.filter(|node| {
-            self.0
+            self.last
                 .get(node)
                 .is_some_and(|it| it.leads_in == Some(status.term))
         })
     }
 
     /// The brokers to list in Metadata. Without a leader this node may be the isolated one, so it lists all that it knows.
-    pub(super) fn brokers(&self, status: &Status, now: Duration) -> BTreeMap<i32, Vec<Endpoint>> {
+    pub(super) fn brokers(&self, status: &Status, now: Duration) -> Brokers {
         let listed = status.replicas.iter().filter_map(|replica| {
             let (
                 node,
                 Announcement {
                     endpoints, expires, ..
                 },
-            ) = self.0.get_key_value(&replica.id.node)?;
+            ) = self.last.get_key_value(&replica.id.node)?;
             (now < *expires || status.leader.is_none_or(|it| it == *node))
                 .then(|| (*node, endpoints.clone()))
         });
-        listed.collect()
+        let live: BTreeMap<_, _> = listed.collect();
+        let former_leaders = self
+            .as_leader
+            .iter()
+            .filter(|(node, it)| {
+                !live.contains_key(node) && now < it.expires + FORMER_LEADER_RETENTION
+            })
+            .map(|(node, it)| (*node, it.endpoints.clone()))
+            .collect();
+        Brokers {
+            live,
+            former_leaders,
+        }
     }
 }

@@ -23,7 +23,6 @@ use crate::faults::injector::Injector;
 use crate::faults::{self, Fault};
 use crate::maintenance::Report;
 use crate::metadata_log::METADATA_PARTITION;
-use crate::security::session::Endpoint;
 use crate::state::connections::Output;
 use crate::state::fetches::Progress;
 use crate::state::fetches::read::Logs;
@@ -34,6 +33,7 @@ use crate::state::pending::Outcome;
 use crate::state::router::Router;
 use crate::state::store::Store;
 use crate::state::topic_admin::TopicAdmin;
+use crate::state::topology::Brokers;
 use crate::state::{State, following, recovery};
 
 pub use crate::clock::{Clock, timestamp};
@@ -143,7 +143,7 @@ impl Node {
         &mut self,
         status: &Status,
         leader: Option<i32>,
-        brokers: &BTreeMap<i32, Vec<Endpoint>>,
+        brokers: &Brokers,
     ) {
         let now = self.state.timers.now();
         self.state

@@ -29,8 +29,16 @@ pub(crate) struct Cluster {
     pub(crate) status: Status,
     /// When the status arrived. Its durations end then.
     pub(crate) status_time: Timestamp,
-    /// The listeners of the live brokers, including this one.
-    pub(crate) brokers: BTreeMap<i32, Vec<Endpoint>>,
+    pub(crate) brokers: Brokers,
+}
+
+/// The listeners of each broker.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Brokers {
+    /// Includes this one.
+    pub(crate) live: BTreeMap<i32, Vec<Endpoint>>,
+    /// Stopped brokers that were recently the coordinator.
+    pub(crate) former_leaders: BTreeMap<i32, Vec<Endpoint>>,
 }
 
 impl Default for Topology {
@@ -49,7 +57,7 @@ impl Topology {
             name: identity.cluster.clone(),
             status: Status::default(),
             status_time: Timestamp::from_millis(0),
-            brokers: BTreeMap::new(),
+            brokers: Brokers::default(),
         };
         Self {
             node: identity.id.node,
@@ -62,7 +70,7 @@ impl Topology {
         &mut self,
         status: &Status,
         leader: Option<i32>,
-        brokers: &BTreeMap<i32, Vec<Endpoint>>,
+        brokers: &Brokers,
         now: Timestamp,
     ) {
         self.leader = leader;
@@ -101,7 +109,7 @@ impl Topology {
     pub(crate) fn is_online(&self, broker: BrokerId) -> bool {
         self.cluster
             .as_ref()
-            .is_none_or(|it| it.brokers.contains_key(&broker.0))
+            .is_none_or(|it| it.brokers.live.contains_key(&broker.0))
     }
 
     /// Whether clients should be sent to this node, and whether another voter may be stopped as far as this one is concerned.
@@ -114,7 +122,9 @@ impl Topology {
     }
 
     pub(crate) fn knows_other_brokers(&self) -> bool {
-        self.cluster.as_ref().is_some_and(|it| it.brokers.len() > 1)
+        self.cluster
+            .as_ref()
+            .is_some_and(|it| it.brokers.live.len() > 1)
     }
 
     /// A test for replica assignments. Any distinct voters will do, since all voters store the partition.

@@ -119,7 +119,7 @@ fn make_member(node: &mut Node) {
         status_time: fencepost::types::Timestamp::from_millis(0),
         name: String::new(),
         status: Default::default(),
-        brokers: BTreeMap::new(),
+        brokers: Default::default(),
     });
 }
 
@@ -261,7 +261,8 @@ fn describing_the_quorum_does_not_allow_changing_it() {
             .map(|(it, operation)| allow(it, operation, ResourceType::Cluster, "kafka-cluster")),
     );
     make_member(&mut node);
-    for api in QUORUM_APIS {
+    let describe = Api::find(ApiKey::DescribeQuorum as i16, 0);
+    for api in QUORUM_APIS.iter().chain(describe) {
         let denied = [ALICE, BOB].map(|principal| {
             let before = node.state.config.denials.counts();
             for template in (0..200).map(|seed| Template::new(api, seed)) {
