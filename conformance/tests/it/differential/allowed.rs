@@ -31,12 +31,12 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: APIs",
-        kafka: "also lists the APIs of share groups, streams groups, KRaft, quota changes, delegation tokens and client metrics, and AlterReplicaLogDirs, ListConfigResources and DescribeTopicPartitions",
+        kafka: "also lists the APIs of share groups, streams groups, KRaft, quota changes, delegation tokens and client metrics",
         fencepost: "does not list them",
-        reason: "They are not implemented. Clients report an unsupported API, or fall back from DescribeTopicPartitions to Metadata.",
+        reason: "They are not implemented. Clients report an unsupported API.",
         covers: |it| {
             it.is("ApiVersions", "ApiKeys")
-                && matches!(int(&it.kafka["ApiKey"]), 34 | 38..=41 | 49 | 55 | 64 | 71..)
+                && matches!(int(&it.kafka["ApiKey"]), 38..=41 | 49 | 64 | 71..=73 | 76..)
         },
     },
     Allowed {
@@ -354,6 +354,15 @@ pub(super) const ALLOWED: &[Allowed] = &[
         covers: |it| {
             it.errors("CreateAcls", &[-1], &[42])
                 || it.errors("AlterUserScramCredentials", &[-1], &[93])
+        },
+    },
+    Allowed {
+        case: "ListConfigResources: broker loggers",
+        kafka: "one for each broker",
+        fencepost: "none",
+        reason: "Log levels cannot be read or changed through the protocol.",
+        covers: |it| {
+            it.is("ListConfigResources", "ConfigResources") && it.kafka["ResourceType"] == 8
         },
     },
     Allowed {

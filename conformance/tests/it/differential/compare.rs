@@ -54,7 +54,7 @@ pub(super) fn id_kind(field: &str) -> Option<&'static str> {
         "MemberId" | "Leader" => "member",
         "SessionId" => "fetch session",
         "ClusterId" => "cluster",
-        "LogDir" => "directory",
+        "LogDir" | "Path" => "directory",
         "ReplicaDirectoryId" | "VoterDirectoryId" => "directory ID",
         "LeaderEpoch" | "CurrentLeaderEpoch" | "LastFetchedEpoch" | "Epoch" => "leader epoch",
         "CoordinatorEpoch" => "coordinator epoch",

@@ -174,6 +174,7 @@ impl<'a> Codec<'a> {
     }
 
     fn write(self, field: &'a Field, kind: &str, value: &Value, out: &mut Vec<u8>) {
+        let is_nullable = kind == field.r#type && self.is_in(&field.nullable_versions);
         let put_length = |length: usize, out: &mut Vec<u8>| {
             let length = if value.is_null() { -1 } else { length as i64 };
             match self.is_flexible() {
@@ -205,7 +206,9 @@ impl<'a> Codec<'a> {
                 put_length(bytes.len(), out);
                 out.extend(bytes);
             }
+            _ if is_nullable && value.is_null() => out.put_i8(-1),
             _ => {
+                out.extend(is_nullable.then_some(1));
                 for child in self.untagged(field) {
                     let default = default(child);
                     self.write(

@@ -367,6 +367,10 @@ impl<'a> Session<'a> {
             {
                 elements.sort_by_cached_key(Value::to_string)
             }
+            Value::Array(elements) if field == "ConfigResources" => {
+                elements.retain(|it| !it["ResourceName"].as_str().is_some_and(is_foreign));
+                elements.sort_by_cached_key(Value::to_string);
+            }
             Value::Array(elements) => elements.retain(|it| {
                 !["Name", "Topic", "GroupId", "TransactionalId", "User"]
                     .iter()

@@ -214,7 +214,10 @@ impl Admin {
 
     fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Error> {
         let mut connection = self.connect()?;
-        if connection.version::<R>(version..=version).is_err() {
+        // A single node describes a quorum too, but cannot change it.
+        if connection.version::<R>(version..=version).is_err()
+            || !connection.supports::<AddRaftVoterRequest>()
+        {
             return Err(Error::Rejected(format!(
                 "{} is not a member of a cluster; see `fencepost help cluster init`",
                 self.endpoints[0]

@@ -24,9 +24,9 @@ use crate::state::config_admin::ConfigResource;
 use crate::state::topic_admin::{check_legal_name, unknown_topic};
 use crate::state::topics::Topics;
 
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
-const GROUP: i8 = 32;
+pub(super) const TOPIC: i8 = 2;
+pub(super) const BROKER: i8 = 4;
+pub(super) const GROUP: i8 = 32;
 
 pub(super) fn handle(
     cx: RequestContext<'_>,

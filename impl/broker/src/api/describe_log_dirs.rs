@@ -42,9 +42,6 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store)
                 .with_partitions(partitions)
         })
     });
-    let directory = store
-        .reader()
-        .map_or_else(|| "memory".to_owned(), |it| it.directory());
     let volume = store.reader().and_then(|it| it.volume());
     let [total, usable] = volume.map_or([-1; 2], |it| {
         it.map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX))
@@ -52,9 +49,15 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store)
     let result = DescribeLogDirsResult::default()
         .with_total_bytes(total)
         .with_usable_bytes(usable)
-        .with_log_dir(directory.into())
+        .with_log_dir(log_directory(store).into())
         .with_topics(topics.collect());
     cx.respond(&DescribeLogDirsResponse::default().with_results(vec![result]))
+}
+
+pub(super) fn log_directory(store: &Store) -> String {
+    store
+        .reader()
+        .map_or_else(|| "memory".to_owned(), |it| it.directory())
 }
 
 /// The size includes batches that are only in the journal so far.

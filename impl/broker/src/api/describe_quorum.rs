@@ -1,4 +1,5 @@
-//! DescribeQuorum (KIP-595, KIP-836, KIP-853). Offsets count Raft entries, and the epoch is the Raft term.
+//! DescribeQuorum (KIP-595, KIP-836, KIP-853). Offsets count Raft entries, and the epoch is the Raft term. A single node
+//! reports itself as the only voter of an empty log, since health checks run `kafka-metadata-quorum.sh`.
 
 use fencepost_cluster::ReplicaStatus;
 use itertools::Itertools;
@@ -13,17 +14,14 @@ use kafka_protocol::messages::{
 use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::metadata_log::METADATA_TOPIC;
-use crate::protocol::rejection::RequestError;
 use crate::security::authorization::acl::Resource;
 use crate::state::topology::{Cluster, Topology};
 
 /// The first version with directory IDs and addresses.
 const ENDPOINTS_VERSION: i16 = 2;
 
-pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: i32) -> Handled {
     let request: DescribeQuorumRequest = cx.decode()?;
-    let cluster = topology.cluster.as_ref().ok_or(RequestError::Unsupported)?;
-    let status = &cluster.status;
     let mut response = DescribeQuorumResponse::default();
     if let Err(error) = cx.access.require(Resource::Cluster) {
         return cx.respond(&response.with_error_code(error.code()));
@@ -37,6 +35,18 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
     if !requested.eq([(METADATA_TOPIC, 0)]) || request.topics.len() > 1 {
         return cx.respond(&response.with_topics(request.topics.iter().map(unknown).collect()));
     }
+    let Some(cluster) = &topology.cluster else {
+        let own = ReplicaState::default()
+            .with_replica_id(topology.node.into())
+            .with_last_fetch_timestamp(cx.now.as_millis())
+            .with_last_caught_up_timestamp(cx.now.as_millis());
+        let partition = PartitionData::default()
+            .with_leader_id(topology.leader_id())
+            .with_leader_epoch(leader_epoch)
+            .with_current_voters(vec![own]);
+        return cx.respond(&response.with_topics(vec![metadata_topic(partition)]));
+    };
+    let status = &cluster.status;
     let replicas = |are_voters| {
         status
             .replicas
@@ -56,11 +66,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
         .with_high_watermark(status.committed.cast_signed())
         .with_current_voters(replicas(true))
         .with_observers(replicas(false));
-    response.topics.push(
-        TopicData::default()
-            .with_topic_name(text(METADATA_TOPIC).into())
-            .with_partitions(vec![partition]),
-    );
+    response.topics.push(metadata_topic(partition));
     if cx.version() >= ENDPOINTS_VERSION {
         response.nodes.extend(
             status
@@ -71,6 +77,12 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology) -> Handled {
         );
     }
     cx.respond(&response)
+}
+
+fn metadata_topic(partition: PartitionData) -> TopicData {
+    TopicData::default()
+        .with_topic_name(text(METADATA_TOPIC).into())
+        .with_partitions(vec![partition])
 }
 
 fn unknown(topic: &describe_quorum_request::TopicData) -> TopicData {

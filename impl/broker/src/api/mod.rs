@@ -8,6 +8,7 @@ mod add_partitions_to_txn;
 mod add_raft_voter;
 mod alter_configs;
 mod alter_partition_reassignments;
+mod alter_replica_log_dirs;
 mod alter_user_scram_credentials;
 mod api_versions;
 mod classic_member;
@@ -30,6 +31,7 @@ mod describe_groups;
 mod describe_log_dirs;
 mod describe_producers;
 mod describe_quorum;
+mod describe_topic_partitions;
 mod describe_transactions;
 mod describe_user_scram_credentials;
 mod elect_leaders;
@@ -42,6 +44,7 @@ mod incremental_alter_configs;
 mod init_producer_id;
 mod join_group;
 mod leave_group;
+mod list_config_resources;
 mod list_groups;
 mod list_offsets;
 mod list_partition_reassignments;
@@ -237,6 +240,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
                 now,
             },
         ),
+        ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::handle(cx, replicas, store),
         ApiKey::DescribeLogDirs => describe_log_dirs::handle(cx, replicas, store),
         ApiKey::CreatePartitions => {
             create_partitions::handle(cx, TopicAdmin::new(config, replicas, store, ids))
@@ -275,8 +279,14 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             consumer_group_heartbeat::handle(cx, &replicas.groups, regexes, visible_matches, ids)
         }
         ApiKey::ConsumerGroupDescribe => consumer_group_describe::handle(cx, &replicas.groups),
+        ApiKey::ListConfigResources => {
+            list_config_resources::handle(cx, config, image, &replicas.topics)
+        }
+        ApiKey::DescribeTopicPartitions => {
+            describe_topic_partitions::handle(cx, &replicas.topics, &config.topology)
+        }
         ApiKey::EndQuorumEpoch => end_quorum_epoch::handle(cx, controller, &config.topology),
-        ApiKey::DescribeQuorum => describe_quorum::handle(cx, &config.topology),
+        ApiKey::DescribeQuorum => describe_quorum::handle(cx, &config.topology, leader_epoch.get()),
         ApiKey::AddRaftVoter => add_raft_voter::handle(cx, controller),
         ApiKey::RemoveRaftVoter => {
             remove_raft_voter::handle(cx, config, controller, image, &replicas.topics)

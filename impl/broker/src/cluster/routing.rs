@@ -91,7 +91,7 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
     Some(match api.key {
         ApiVersions | SaslHandshake | SaslAuthenticate => Route::Unrestricted,
 
-        DescribeLogDirs
+        AlterReplicaLogDirs | DescribeLogDirs
         | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | WriteTxnMarkers
         | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | DescribeTransactions | ListTransactions
         | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat
@@ -99,6 +99,7 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
         | DescribeGroups | ConsumerGroupDescribe | ListGroups | DeleteGroups => Route::Local,
 
         FindCoordinator | DescribeCluster => Route::Discovery,
+        DescribeTopicPartitions => Route::PreferLeader,
         DescribeQuorum => Route::Quorum,
         // Kafka's followers respond, and `kafka-transactions.sh` queries each broker. Ours have no producer state.
         DescribeProducers => Route::Leader,

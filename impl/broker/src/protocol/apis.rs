@@ -59,6 +59,7 @@ pub(crate) static APIS: &[Api] = &[
     api(DeleteAcls, 1..=3, &ACLS),
     api(DescribeConfigs, 1..=4, &DESCRIBE_CONFIGS),
     api(AlterConfigs, 0..=2, &ALTER_CONFIGS),
+    api(AlterReplicaLogDirs, 1..=2, &ALTER_REPLICA_LOG_DIRS),
     api(DescribeLogDirs, 1..=4, &DESCRIBE_LOG_DIRS),
     api(SaslAuthenticate, 0..=2, &SASL_AUTHENTICATE),
     api(CreatePartitions, 0..=3, &CREATE_PARTITIONS),
@@ -79,6 +80,7 @@ pub(crate) static APIS: &[Api] = &[
     api(DescribeClientQuotas, 0..=1, &DESCRIBE_CLIENT_QUOTAS),
     api(DescribeUserScramCredentials, 0..=0, &DESCRIBE_SCRAM),
     api(AlterUserScramCredentials, 0..=0, &ALTER_SCRAM),
+    api(DescribeQuorum, 0..=2, &DESCRIBE_QUORUM),
     api(UpdateFeatures, 0..=2, &UPDATE_FEATURES),
     api(DescribeCluster, 0..=2, &DESCRIBE_CLUSTER),
     api(DescribeProducers, 0..=0, &DESCRIBE_PRODUCERS),
@@ -86,12 +88,13 @@ pub(crate) static APIS: &[Api] = &[
     api(ListTransactions, 0..=2, &LIST_TRANSACTIONS),
     api(ConsumerGroupHeartbeat, 0..=1, &CONSUMER_GROUP_HEARTBEAT),
     api(ConsumerGroupDescribe, 0..=1, &CONSUMER_GROUP_DESCRIBE),
+    api(ListConfigResources, 0..=1, &LIST_CONFIG_RESOURCES),
+    api(DescribeTopicPartitions, 0..=0, &DESCRIBE_TOPIC_PARTITIONS),
 ];
 
 /// Served only by the members of a cluster.
 pub(crate) static QUORUM_APIS: &[Api] = &[
     api(EndQuorumEpoch, 0..=0, &END_QUORUM_EPOCH),
-    api(DescribeQuorum, 0..=2, &DESCRIBE_QUORUM),
     api(AddRaftVoter, 0..=0, &ADD_RAFT_VOTER),
     api(RemoveRaftVoter, 0..=0, &REMOVE_RAFT_VOTER),
 ];

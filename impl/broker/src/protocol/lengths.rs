@@ -26,7 +26,7 @@ pub enum Kind {
     Texts,
     /// A tagged field, which may appear at the end of a structure in a flexible version.
     Tagged(u32, &'static Kind),
-    /// A structure inside a tagged field.
+    /// A structure. Outside a tagged field it is nullable: a byte precedes it, which is negative for null.
     Struct(&'static [Field]),
 }
 
@@ -173,10 +173,21 @@ impl<'a> Walk<'a> {
     fn fields(&mut self, fields: &[Field]) -> Result<(), WireError> {
         for field in fields {
             if (field.from..=field.to).contains(&self.version) {
-                self.value(field.kind)?;
+                match field.kind {
+                    Kind::Struct(fields) => self.nullable_structure(fields)?,
+                    kind => self.value(kind)?,
+                }
             }
         }
         Ok(())
+    }
+
+    fn nullable_structure(&mut self, fields: &[Field]) -> Result<(), WireError> {
+        self.skip(1)?;
+        match self.bytes[self.at - 1].cast_signed() {
+            ..0 => Ok(()),
+            0.. => self.structure(fields),
+        }
     }
 
     fn value(&mut self, kind: Kind) -> Result<(), WireError> {

@@ -445,3 +445,17 @@ pub(super) static ALTER_PARTITION_REASSIGNMENTS: Shape = shape(
 pub(super) static LIST_PARTITION_REASSIGNMENTS: Shape = shape(0, &[INT32, PARTITIONS]);
 
 pub(super) static DESCRIBE_LOG_DIRS: Shape = shape(2, &[PARTITIONS]);
+
+pub(super) static ALTER_REPLICA_LOG_DIRS: Shape =
+    shape(2, &[Field::always(Array(&[TEXT, PARTITIONS]))]);
+
+pub(super) static LIST_CONFIG_RESOURCES: Shape = shape(0, &[Field::since(1, Values(1))]);
+
+pub(super) static DESCRIBE_TOPIC_PARTITIONS: Shape = shape(
+    0,
+    &[
+        Field::always(Array(&[TEXT])),
+        INT32,
+        Field::always(Struct(&[TEXT, INT32])),
+    ],
+);

@@ -10,8 +10,8 @@ use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{
     AlterConfigsRequest, DescribeAclsRequest, DescribeConfigsRequest, DescribeLogDirsRequest,
-    ElectLeadersRequest, ListPartitionReassignmentsRequest, MetadataRequest, SaslHandshakeRequest,
-    TopicName,
+    DescribeQuorumRequest, ElectLeadersRequest, ListPartitionReassignmentsRequest, MetadataRequest,
+    SaslHandshakeRequest, TopicName, describe_quorum_request,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -47,6 +47,29 @@ fn sasl_acl_reassignment_and_election_apis_respond_on_a_plain_single_node() -> R
     let codes = elected[0].partition_result.iter().map(|it| it.error_code);
     let codes: Vec<i16> = codes.collect();
     assert_eq!(codes, [ELECTION_NOT_NEEDED, UNKNOWN_TOPIC_OR_PARTITION]);
+    Ok(())
+}
+
+#[test]
+fn a_single_node_describes_itself_as_the_only_voter() -> Result<(), Error> {
+    let broker = TestBroker::start()?;
+    let log = describe_quorum_request::TopicData::default()
+        .with_topic_name(topic("__cluster_metadata"))
+        .with_partitions(vec![Default::default()]);
+    let request = DescribeQuorumRequest::default().with_topics(vec![log]);
+    for version in 0..=2 {
+        let response = Connection::open(broker.address())?.call(version, &request)?;
+        let quorum = &response.topics[0].partitions[0];
+        let voters: Vec<_> = quorum
+            .current_voters
+            .iter()
+            .map(|it| it.replica_id.0)
+            .collect();
+        assert_eq!(
+            (quorum.error_code, quorum.leader_id.0, voters),
+            (0, 1, vec![1])
+        );
+    }
     Ok(())
 }
 

@@ -7,6 +7,7 @@ mod configs;
 mod consumer_groups;
 mod fixture;
 mod groups;
+mod listing;
 mod log;
 mod offsets;
 mod permissions;
@@ -55,6 +56,7 @@ pub(super) const WORKLOADS: &[Workload] = &[
     workload("versions", 15, versions),
     workload("cluster", 1, |s, _| random(s, 150, &[cluster::ACTIONS])),
     workload("topics", 3, |s, _| random(s, 40, &[topics::ACTIONS])),
+    workload("listing", 1, |s, _| random(s, 300, &[listing::ACTIONS])),
     workload("configs", 1, |s, _| configs::run(s)),
     workload("log", 5, |s, _| random(s, 150, &[log::ACTIONS])),
     workload("transactions", 5, |s, _| {

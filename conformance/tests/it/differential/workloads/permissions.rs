@@ -84,7 +84,10 @@ pub(super) fn run(s: &mut Session, number: u64) -> Step {
 
     for api in s.advertised.keys() {
         assert!(
-            requests.iter().any(|it| it.0 == api) || api.starts_with("Sasl"),
+            // The `voters` workload has DescribeQuorum.
+            requests.iter().any(|it| it.0 == api)
+                || api.starts_with("Sasl")
+                || api == "DescribeQuorum",
             "{api} is not in the authorization matrix"
         );
     }
@@ -337,6 +340,16 @@ fn administration(s: &Session, f: &Fixture) -> Requests {
             json!({"IncludeClusterAuthorizedOperations": true}),
         ),
         ("DescribeLogDirs", json!({"Topics": partition})),
+        (
+            "AlterReplicaLogDirs",
+            json!({"Dirs": [{"Path": "/missing", "Topics": [{"Name": s.name("a"), "Partitions": [1]}]}]}),
+        ),
+        ("ListConfigResources", json!({"ResourceTypes": [2]})),
+        (
+            "DescribeTopicPartitions",
+            json!({"Topics": topics(s, "Name", json!({}))}),
+        ),
+        ("DescribeTopicPartitions", json!({"Topics": []})),
         ("ElectLeaders", json!({"TopicPartitions": partition})),
         ("ElectLeaders", json!({"TopicPartitions": null})),
         (

@@ -152,7 +152,12 @@ impl Writer {
                     }
                 }
             }
-            Kind::Tagged(..) | Kind::Struct(_) => {}
+            Kind::Struct(_) if random.chance(70) => self.out.put_i8(-1),
+            Kind::Struct(fields) => {
+                self.out.put_i8(1);
+                self.structure(fields, random, array, index);
+            }
+            Kind::Tagged(..) => {}
         }
     }
 

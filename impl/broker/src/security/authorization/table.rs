@@ -32,7 +32,7 @@ pub(crate) const fn permissions(api: Api) -> Permissions {
         Api::Produce => &[(Write, Txn), (Write, Topic)],
         // A replica needs only ClusterAction.
         Api::Fetch => &[(Read, Topic), (ClusterAction, Cluster)],
-        Api::ListOffsets => &[(Describe, Topic)],
+        Api::ListOffsets | Api::DescribeTopicPartitions => &[(Describe, Topic)],
         // Either suffices.
         Api::OffsetForLeaderEpoch => &[(Describe, Topic), (ClusterAction, Cluster)],
         Api::DescribeProducers => &[(Read, Topic)],
@@ -70,12 +70,13 @@ pub(crate) const fn permissions(api: Api) -> Permissions {
         Api::DeleteTopics => &[(Delete, Cluster), (Delete, Topic), (Describe, Topic)],
         Api::CreatePartitions => &[(Alter, Topic)],
         Api::DescribeConfigs => &[(DescribeConfigs, Topic), (DescribeConfigs, Group), (DescribeConfigs, Cluster)],
-        Api::DescribeClientQuotas => &[(DescribeConfigs, Cluster)],
+        Api::DescribeClientQuotas | Api::ListConfigResources => &[(DescribeConfigs, Cluster)],
         Api::AlterConfigs | Api::IncrementalAlterConfigs => &[(AlterConfigs, Topic), (AlterConfigs, Group), (AlterConfigs, Cluster)],
 
         Api::DescribeAcls | Api::DescribeLogDirs | Api::DescribeQuorum | Api::DescribeUserScramCredentials
         | Api::ListPartitionReassignments => &[(Describe, Cluster)],
-        Api::AddRaftVoter | Api::AlterPartitionReassignments | Api::AlterUserScramCredentials | Api::CreateAcls | Api::DeleteAcls
+        Api::AddRaftVoter | Api::AlterPartitionReassignments | Api::AlterReplicaLogDirs | Api::AlterUserScramCredentials
+        | Api::CreateAcls | Api::DeleteAcls
         | Api::ElectLeaders | Api::EndQuorumEpoch | Api::RemoveRaftVoter | Api::UpdateFeatures => &[(Alter, Cluster)],
 
         _ => panic!("a served API needs a row in security/authorization/table.rs"),
