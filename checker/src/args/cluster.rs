@@ -103,10 +103,13 @@ pub(crate) struct ClusterRecover {
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
     /// This member with its peer address, which may be a new one.
-    #[arg(long, value_name = "ID@HOST:PORT", value_parser = parse_members)]
-    pub voters: BTreeMap<i32, String>,
+    #[arg(long, value_name = "ID@HOST:PORT", value_parser = parse_members, required_unless_present = "dry_run")]
+    pub voters: Option<BTreeMap<i32, String>>,
+    /// Only print the member's last entry, to choose the most recent directory.
+    #[arg(long)]
+    pub dry_run: bool,
     /// Confirm that no member of the old cluster runs, and that writes which this member lacks may be lost.
-    #[arg(long, required = true)]
+    #[arg(long, required_unless_present = "dry_run")]
     pub accept_data_loss: bool,
 }
 

@@ -93,7 +93,7 @@ fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
             "The cluster forms once every voter has been started with `fencepost serve`.".to_owned()
         }
     };
-    report_identity(&args.data_dir, &identity, &next, json)
+    report_identity(&args.data_dir, &identity, &next, json.then(|| json!({})))
 }
 
 fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
@@ -104,26 +104,42 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             args.data_dir.display()
         )));
     }
-    let identity =
-        fencepost_cluster::recover(&open(&args.data_dir)?, &args.voters, SystemTime::now())
-            .map_err(|error| Failure::Usage(error.to_string()))?;
-    let next = "It is now the only voter. Start it with `fencepost serve`, add the other nodes on empty directories, and restart all clients.";
-    report_identity(&args.data_dir, &identity, next, json)
+    let usage = |error: std::io::Error| Failure::Usage(error.to_string());
+    let (identity, last) = fencepost_cluster::inspect(&open(&args.data_dir)?).map_err(usage)?;
+    let (term, index) = (last.term, last.index);
+    let (identity, next) = match args.voters.as_ref().filter(|_| !args.dry_run) {
+        Some(voters) => (
+            fencepost_cluster::recover(&open(&args.data_dir)?, voters, SystemTime::now())
+                .map_err(usage)?,
+            "It is now the only voter, and fences all transactional producers. Start it with `fencepost serve`, add the other nodes on empty directories, and restart all clients.",
+        ),
+        None => (
+            identity,
+            "Recover the directory with the highest term, and among those the highest index.",
+        ),
+    };
+    let text = format!("Its last entry has term {term} and index {index}. {next}");
+    let fields = json!({ "last_term": term, "last_index": index });
+    report_identity(&args.data_dir, &identity, &text, json.then_some(fields))
 }
 
+/// `json` has further fields of a JSON report.
 fn report_identity(
     directory: &Path,
     identity: &fencepost_cluster::Identity,
     next: &str,
-    json: bool,
+    json: Option<serde_json::Value>,
 ) -> Result<Exit, Failure> {
     let (cluster, node, address) = (&identity.cluster, identity.id.node, &identity.address);
     match json {
-        true => print_json(
-            true,
-            &json!({ "cluster_id": cluster, "node_id": node, "directory_id": identity.id.directory.to_string(), "peer_address": address }),
-        )?,
-        false => print_text(&format!(
+        Some(mut fields) => {
+            fields["cluster_id"] = json!(cluster);
+            fields["node_id"] = json!(node);
+            fields["directory_id"] = json!(identity.id.directory.to_string());
+            fields["peer_address"] = json!(address);
+            print_json(true, &fields)?;
+        }
+        None => print_text(&format!(
             "{} is node {node} of cluster {cluster}. {next}\n",
             directory.display()
         ))?,

@@ -45,4 +45,4 @@ pub use codec::Wire;
 pub use directory::{Replica, init, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
-pub use recovery::recover;
+pub use recovery::{DATA_LOSS_MARKER, LastEntry, inspect, recover};

@@ -20,6 +20,43 @@ const TERM_GAP: u64 = 1000;
 /// They may also have issued producer IDs. The next one is the Unix time in seconds, shifted left by this many bits.
 const PRODUCER_ID_SHIFT: u32 = 20;
 
+/// The name of a topic that asks the next leader to fence all producers and delete it. No client can create or see it.
+pub const DATA_LOSS_MARKER: &str = "#data-loss";
+
+/// The end of a member's log. Of two members of one cluster, the greater has every committed entry that the other has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct LastEntry {
+    /// The term of the leader that appended it.
+    pub term: u64,
+    /// Its position in the Raft log.
+    pub index: u64,
+}
+
+/// Reads a stopped member's identity and last entry.
+pub fn inspect(disk: &Arc<dyn Disk>) -> io::Result<(Identity, LastEntry)> {
+    let (identity, _, last, _directory) = open(disk)?;
+    Ok((identity, last))
+}
+
+/// The directory is locked until it is dropped.
+fn open(disk: &Arc<dyn Disk>) -> io::Result<(Identity, Log, LastEntry, Directory)> {
+    if !replica::is_replica(disk.as_ref()).map_err(io::Error::other)? {
+        return Err(io::Error::other(format!(
+            "{} is not the data directory of a cluster member",
+            disk.display("")
+        )));
+    }
+    let directory = Directory::open(disk.clone(), Options::default()).map_err(describe)?;
+    let identity = read_identity(&directory, disk.as_ref())?;
+    let log = Log::open(&directory, 0).map_err(describe)?;
+    let last = log.last().ok_or_else(|| {
+        io::Error::other("this member has never received data; recover another one")
+    })?;
+    let (term, index) = (last.leader_id.term, last.index);
+    Ok((identity, log, LastEntry { term, index }, directory))
+}
+
 /// Keeps every entry of the member's log, committed or not, because any of them may have been acknowledged. `voters` has this
 /// member with its peer address. The new cluster has its own lineage, so it and the old members ignore each other.
 ///
@@ -29,14 +66,7 @@ pub fn recover(
     voters: &BTreeMap<i32, String>,
     now: SystemTime,
 ) -> io::Result<Identity> {
-    if !replica::is_replica(disk.as_ref()).map_err(io::Error::other)? {
-        return Err(io::Error::other(format!(
-            "{} is not the data directory of a cluster member",
-            disk.display("")
-        )));
-    }
-    let directory = Directory::open(disk.clone(), Options::default()).map_err(describe)?;
-    let mut identity = read_identity(&directory, disk.as_ref())?;
+    let (mut identity, mut log, last, _directory) = open(disk)?;
     let id = identity.id;
     identity.address = match voters.get(&id.node) {
         Some(address) if voters.len() == 1 => address.clone(),
@@ -47,17 +77,11 @@ pub fn recover(
             )));
         }
     };
-    let mut log = Log::open(&directory, 0).map_err(describe)?;
-    let Some(last) = log.last() else {
-        return Err(io::Error::other(
-            "this member has never received data; recover another one",
-        ));
-    };
     let term = log
         .state()
         .vote
         .map_or(0, |it| it.leader_id.term)
-        .max(last.leader_id.term)
+        .max(last.term)
         + TERM_GAP;
     let seconds = now
         .duration_since(UNIX_EPOCH)
@@ -68,11 +92,16 @@ pub fn recover(
         vec![[id].into()],
         BTreeMap::from([(id, BasicNode::new(&identity.address))]),
     );
+    let marker = Metadata::TopicCreated {
+        id: Uuid::from_u64_pair(disk.random(), disk.random()),
+        name: DATA_LOSS_MARKER.to_owned(),
+        partitions: 1,
+        config: BTreeMap::new(),
+    };
+    let position = last_position(&mut log)?;
     let payloads = [
-        EntryPayload::Normal(EncodedGroup::of_metadata(
-            last_position(&mut log)?,
-            producer_ids,
-        )),
+        EntryPayload::Normal(EncodedGroup::of_metadata(position, producer_ids)),
+        EntryPayload::Normal(EncodedGroup::of_metadata(Position(position.0 + 1), marker)),
         EntryPayload::Membership(membership.map_err(io::Error::other)?),
     ];
     log.update(|state| {

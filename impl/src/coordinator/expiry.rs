@@ -25,6 +25,15 @@ impl Coordinator {
         effects: &mut Effects,
     ) {
         let moment = now.plus_millis(self.config.transactional_id_expiration_ms.saturating_neg());
+        self.remove_ids_idle_until(moment, now, effects);
+    }
+
+    pub(super) fn remove_ids_idle_until(
+        &mut self,
+        moment: Timestamp,
+        now: Timestamp,
+        effects: &mut Effects,
+    ) {
         let limit = self.config.tombstone_batch_bytes;
         for ownership in self.partitions.values_mut() {
             let Ownership::Led(led) = ownership else {

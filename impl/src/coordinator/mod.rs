@@ -10,6 +10,7 @@
 mod add_offsets_to_txn;
 mod add_partitions_to_txn;
 mod append;
+mod data_loss;
 mod decision;
 mod describe;
 mod effect;

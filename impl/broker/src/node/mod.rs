@@ -34,7 +34,7 @@ use crate::state::router::Router;
 use crate::state::store::Store;
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topology::Brokers;
-use crate::state::{State, following, recovery};
+use crate::state::{State, data_loss, following, recovery};
 
 pub use crate::clock::{Clock, timestamp};
 pub use crate::compat::Tamper;
@@ -87,8 +87,9 @@ impl Node {
         clock: Clock,
         watch: Box<dyn Watch>,
         (journal, reader): (Journal, Reader),
-        recovered: Recovered,
+        mut recovered: Recovered,
     ) -> Result<Self, StartError> {
+        let markers = data_loss::take_markers(&mut recovered.metadata);
         recovery::adopt_settings(&mut config, &recovered.metadata)?;
         let mut state = State::new(config, clock, watch);
         state.store = Store::new(journal, reader, state.config.held_bytes);
@@ -98,6 +99,7 @@ impl Node {
         node.router()
             .apply(coordinator::Effect::AllocateProducerIds);
         node.router().run();
+        data_loss::fence_producers(&mut node.router(), markers);
         node.state.store.report_findings(&node.state.replicas, None);
         Ok(node)
     }

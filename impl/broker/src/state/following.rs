@@ -4,6 +4,7 @@ use std::io;
 
 use fencepost::partition::Partition;
 use fencepost::types::TransactionVersion;
+use fencepost_cluster::DATA_LOSS_MARKER;
 use fencepost_storage::{Entry, Metadata};
 
 use super::State;
@@ -34,7 +35,8 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
             state.config.transaction_version =
                 TransactionVersion::from_level(level).unwrap_or(state.config.transaction_version);
         }
-        Metadata::TopicCreated { id, .. } if id == METADATA_PARTITION.topic => {}
+        Metadata::TopicCreated { id, name, .. }
+            if id == METADATA_PARTITION.topic || name == DATA_LOSS_MARKER => {}
         Metadata::TopicCreated {
             id,
             name,

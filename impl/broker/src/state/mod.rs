@@ -6,6 +6,7 @@ pub(crate) mod config;
 pub(crate) mod config_admin;
 pub(crate) mod connections;
 pub(crate) mod controller;
+pub(crate) mod data_loss;
 pub(crate) mod fetches;
 pub(crate) mod following;
 pub(crate) mod group_log;
