@@ -91,6 +91,17 @@ fn all_configuration_errors_are_reported_together() {
 }
 
 #[test]
+fn the_error_that_stops_a_broker_is_in_the_log_format() {
+    let output = serve(&["--log-format", "json", "--set", "fsync=often"]);
+    assert_eq!(output.status.code(), Some(2));
+    let event: serde_json::Value = serde_json::from_slice(&output.stderr).expect("one JSON event");
+    assert!(
+        event["level"] == "ERROR" && event["message"].to_string().contains("fsync"),
+        "{event}"
+    );
+}
+
+#[test]
 fn ignored_settings_are_logged_as_warnings() {
     let folder = tempfile::tempdir().expect("a folder");
     let data = folder.path().to_string_lossy();

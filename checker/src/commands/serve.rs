@@ -14,13 +14,23 @@ use fencepost_broker::{Broker, BrokerError, Settings};
 use serde_json::json;
 use tracing::{info, warn};
 
-use crate::args::Serve;
+use crate::args::{LogFormat, Serve};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
 
 /// Runs the broker until it receives a signal or the disk fails.
 pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
+    match (serve(args, json), args.log_format) {
+        (Err(failure), LogFormat::Json) => {
+            logs::fatal(&failure);
+            Ok(failure.exit())
+        }
+        (result, _) => result,
+    }
+}
+
+fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
     let mut settings = settings(args)?;
     for warning in settings.warnings() {
         eprintln!("warning: {warning}; the setting is ignored");

@@ -160,6 +160,9 @@ impl ClusterMember {
             .cluster
             .check(identity.id.node, voters)
             .map_err(io::Error::other)?;
+        for conflict in settings.quorum.conflicts(identity) {
+            warn!("{conflict}");
+        }
         let (address, peers) = listen_for_peers(settings, identity)?;
         info!(
             cluster = identity.cluster,

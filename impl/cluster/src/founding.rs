@@ -70,7 +70,9 @@ async fn check(rpc: &Rpc, node: i32, address: &str) -> Result<(ReplicaId, BasicN
     }
     if founders != identity.founders_text() {
         return Err(format!(
-            "node {node} was initialised with other voters: {founders:?}"
+            "node {node} was initialised with the voters {founders:?}, and this node with {:?}. Delete the directory that is wrong, \
+             which has no data yet, and initialise it again",
+            identity.founders_text()
         ));
     }
     Ok((peer.id, BasicNode::new(address)))

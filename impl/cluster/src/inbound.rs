@@ -88,18 +88,26 @@ impl Inbound {
         }
         if message.to != Some(identity.id) {
             return Err(format!(
-                "it is for another data directory. If this node replaces a lost one, run `fencepost cluster add {}@{}`",
-                identity.id.node, identity.address
+                "node {} at {:?} addresses another data directory of this node. Either that node runs on an old directory, or \
+                 this one replaces a lost one and needs `fencepost cluster add {}@{}`",
+                from.id.node, from.address, identity.id.node, identity.address
             ));
         }
         if matches!(message.body, Body::Response(_, Response::Probe(..))) {
             return Ok(message);
         }
         let lineage = self.store.log().state().lineage;
-        if from.cluster != identity.cluster || lineage.is_some_and(|it| Some(it) != from.lineage) {
+        if from.cluster != identity.cluster {
             return Err(format!(
                 "{:?} belongs to another cluster, with ID {:?}",
                 from.address, from.cluster
+            ));
+        }
+        if lineage.is_some_and(|it| Some(it) != from.lineage) {
+            return Err(format!(
+                "node {} at {:?} belongs to another cluster with the same ID. After `fencepost cluster recover`, stop the old \
+                 members and delete their directories: they can still acknowledge writes",
+                from.id.node, from.address
             ));
         }
         if lineage.is_none() {

@@ -219,3 +219,39 @@ fn settings_that_cannot_form_a_cluster_start_no_broker() {
         assert!(log.contains(cause), "{log}");
     }
 }
+
+#[test]
+fn settings_that_disagree_with_the_directory_are_reported() {
+    let ([settings, ..], _) = three_nodes();
+    let directory = TempDir::new().unwrap();
+    let log = |settings: &Settings, source| {
+        Node::start(settings, source, directory.path())
+            .unwrap()
+            .log()
+    };
+    let changed = |node: &str| {
+        let mut settings = settings.clone();
+        let voters = settings
+            .iter_mut()
+            .find(|it| it.0 == "controller.quorum.voters");
+        let voters = &mut voters.unwrap().1;
+        *voters = voters.replace(&format!("{node}@127.0.0.1"), &format!("{node}@localhost"));
+        settings
+    };
+    let logs = [
+        log(&settings, Source::File),
+        log(&settings, Source::File),
+        log(&changed("1"), Source::File),
+        log(&changed("2"), Source::File),
+        log(&settings, Source::Environment),
+    ];
+    for (warning, only_in) in [
+        ("To move it", 2),
+        ("has changed since", 3),
+        ("CLUSTER_ID is", 4),
+    ] {
+        for (index, log) in logs.iter().enumerate() {
+            assert_eq!(log.contains(warning), index == only_in, "{warning}: {log}");
+        }
+    }
+}

@@ -33,6 +33,13 @@ pub(super) fn begin(asked: Option<&str>, format: LogFormat) -> Result<(), Failur
         .map_err(|error| Failure::Internal(error.to_string()))
 }
 
+/// Writes the error that stops the broker as JSON, whatever the filter, and even before [`begin`].
+pub(super) fn fatal(failure: &Failure) {
+    let errors = Targets::new().with_default(LevelFilter::ERROR);
+    let subscriber = subscriber(errors, LogFormat::Json, io::stderr);
+    tracing::subscriber::with_default(subscriber, || tracing::error!("{failure}"));
+}
+
 /// Rejects a bare word that is not a level: it would be parsed as a target and silence all others.
 fn filter(text: &str) -> Option<Targets> {
     let is_level = |part: &str| !part.is_empty() && LevelFilter::from_str(part).is_ok();

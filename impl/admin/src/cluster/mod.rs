@@ -41,18 +41,19 @@ impl Admin {
 
     /// The leader's view if any endpoint reaches it. The second round covers a request that was forwarded to a lost leader.
     pub fn status(&mut self) -> Result<Status, Error> {
-        let mut best = self.describe();
-        for _ in 1..2 * self.endpoints.len() {
-            if !matches!(
-                best,
-                Ok(Status { leader: None, .. }) | Err(Error::Unreachable(_))
-            ) {
-                break;
+        let (mut leaderless, mut failures) = (None, Vec::new());
+        for _ in 0..2 * self.endpoints.len() {
+            match self.describe() {
+                Ok(status @ Status { leader: None, .. }) => leaderless = Some(status),
+                Err(Error::Unreachable(failure)) if failures.contains(&failure) => {}
+                Err(Error::Unreachable(failure)) => failures.push(failure),
+                Err(error) if failures.is_empty() && leaderless.is_none() => return Err(error),
+                Err(error) => failures.push(error.to_string()),
+                Ok(status) => return Ok(status),
             }
             self.endpoints.rotate_left(1);
-            best = self.describe().or(best);
         }
-        best
+        leaderless.ok_or_else(|| Error::Unreachable(failures.join("; ")))
     }
 
     /// Waits until every voter has responded to the leader, and has what was committed when the wait began. Returns whether that

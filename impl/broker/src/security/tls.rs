@@ -62,6 +62,12 @@ pub(crate) fn for_peers(
             "set {key}: a peer has full access, so its trust store must not accept client certificates"
         ));
     }
+    for listener in listeners_that_trust_peers(settings) {
+        warn!(
+            "THE CLIENTS OF LISTENER {listener} CAN ACT AS CLUSTER MEMBERS, with full access: its trust store shares a certificate \
+             with that of listener {name}. Give the nodes a certificate authority of their own"
+        );
+    }
     let host = host_of(address).to_owned();
     let configs = watch(name, &scope, move |ssl| {
         if let Some(warning) = ssl.check_as_peer(&host)? {
@@ -77,6 +83,37 @@ pub(crate) fn for_peers(
         .map_err(|why| format!("listener {name}: {why}"))
 }
 
+/// The listeners that accept client certificates from an issuer that peers trust too.
+pub(super) fn listeners_that_trust_peers(settings: &Settings) -> Vec<String> {
+    // Starting the listener reports an invalid store.
+    let trusted = |name: &str| {
+        let ssl = ssl_config(&settings.security.of_listener(name)).ok();
+        ssl.and_then(|it| it.trusted_certificates().ok())
+            .unwrap_or_default()
+    };
+    let of_peers = trusted(settings.listeners.controller());
+    let listeners = settings.client_listeners().unwrap_or_default().into_iter();
+    listeners
+        .filter(|it| matches!(it.protocol, Protocol::Ssl | Protocol::SaslSsl))
+        .map(|it| it.name)
+        .filter(|name| {
+            let client_auth = settings.security.of_listener(name).text("ssl.client.auth");
+            client_auth
+                .parse::<ClientAuth>()
+                .is_ok_and(|it| it != ClientAuth::None)
+                && trusted(name).iter().any(|it| of_peers.contains(it))
+        })
+        .collect()
+}
+
+fn ssl_config(scope: &Scope<'_>) -> Result<SslConfig, String> {
+    let mut ssl = SslConfig::default();
+    for (key, value) in scope.explicit(SslConfig::KEYS) {
+        ssl.set(key, value).map_err(|error| error.to_string())?;
+    }
+    Ok(ssl)
+}
+
 /// The host of `HOST:PORT`, as a certificate names it.
 pub(crate) fn host_of(address: &str) -> &str {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
@@ -88,10 +125,7 @@ pub(super) fn watch<T: Send + Sync + 'static>(
     scope: &Scope<'_>,
     build: impl Fn(&SslConfig) -> Result<T, Error> + Send + 'static,
 ) -> Result<Refreshed<T>, String> {
-    let mut ssl = SslConfig::default();
-    for (key, value) in scope.explicit(SslConfig::KEYS) {
-        ssl.set(key, value).map_err(|error| error.to_string())?;
-    }
+    let ssl = ssl_config(scope)?;
     // Taken before loading, so that a change during the load is seen at the next poll.
     let mut loaded = fingerprint(&ssl);
     let initial = build(&ssl).map_err(|error| error.to_string())?;

@@ -64,17 +64,21 @@ impl ClusterSettings {
 
     /// `voters` is 0 on a node that has not joined yet.
     pub(crate) fn check(&self, node: i32, voters: usize) -> Result<(), String> {
-        for (name, value) in &self.expected {
+        let errors = self.expected.iter().filter_map(|(name, value)| {
             if NODE_ID.contains(name) && i32::try_from(*value) != Ok(node) {
-                return Err(format!(
+                Some(format!(
                     "{name} is {value}, but the data directory belongs to node {node}"
-                ));
+                ))
+            } else if MIN_ISR.contains(name) && voters > 0 {
+                check_min_isr(name, *value, voters).err()
+            } else {
+                None
             }
-            if MIN_ISR.contains(name) && voters > 0 {
-                check_min_isr(name, *value, voters)?;
-            }
+        });
+        match errors.collect::<Vec<_>>().join("\n") {
+            errors if errors.is_empty() => Ok(()),
+            errors => Err(errors),
         }
-        Ok(())
     }
 
     /// The most copies of a write that any setting requires.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use fencepost_cluster::Identity;
+
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 /// Kafka takes the ID from `kafka-storage.sh format`, so a `server.properties` has none.
@@ -89,6 +91,36 @@ impl QuorumSettings {
     pub(crate) fn lists(&self, node: i32, address: &str) -> bool {
         self.founder()
             .is_ok_and(|it| it.voters.get(&node).is_some_and(|it| it == address))
+    }
+
+    /// Describes the settings that disagree with a member's directory. They are read only when it is empty.
+    pub(crate) fn conflicts(&self, identity: &Identity) -> Vec<String> {
+        let Identity {
+            cluster,
+            address,
+            founders,
+            ..
+        } = identity;
+        let node = identity.id.node;
+        let mut conflicts = Vec::new();
+        if let Some(other) = self.cluster_id.as_ref().filter(|it| *it != cluster) {
+            conflicts.push(format!(
+                "CLUSTER_ID is {other:?}, but the data directory belongs to cluster {cluster:?}"
+            ));
+        }
+        let voters = self.founder().map(|it| it.voters).unwrap_or_default();
+        match voters.get(&node) {
+            Some(listed) if listed != address => conflicts.push(format!(
+                "{VOTERS} lists this node at {listed}, but its peer address is {address}. To move it, set cluster.listen={listed} and \
+                 run `fencepost cluster add {node}@{listed}`"
+            )),
+            Some(_) if !founders.is_empty() && voters != *founders => conflicts.push(format!(
+                "{VOTERS} has changed since the data directory was initialised, which has no effect. If the cluster has never \
+                 formed, delete the directory. Otherwise `fencepost cluster add` and `remove` change the voters"
+            )),
+            Some(_) | None => {}
+        }
+        conflicts
     }
 
     /// Whether a setting that a single node ignores takes effect.

@@ -254,3 +254,19 @@ fn peers_never_inherit_the_trust_store_of_clients() {
     }
     assert_eq!(error(&format!("{key}.location={STORES}/ca.pem")), None);
 }
+
+#[test]
+fn a_trust_store_that_peers_share_with_clients_is_noticed() {
+    for (client_auth, of_peers, is_shared) in [
+        ("required", "ca.pem", true),
+        ("none", "ca.pem", false),
+        ("required", "other-ca.pem", false),
+    ] {
+        let more = format!(
+            "listener.security.protocol.map=A:SSL,CONTROLLER:SSL\nssl.client.auth={client_auth}\n\
+             listener.name.controller.ssl.truststore.location={STORES}/{of_peers}"
+        );
+        let listeners = crate::security::tls::listeners_that_trust_peers(&settings(&file(&more)));
+        assert_eq!(listeners, ["A"][..usize::from(is_shared)], "{more}");
+    }
+}
