@@ -1,0 +1,16 @@
+# Build from the repository's root: docker build -f packaging/Dockerfile -t fencepost .
+
+FROM rust:1.95-bookworm AS build
+WORKDIR /src
+COPY . .
+RUN cargo build --release --locked --bin fencepost
+
+FROM debian:bookworm-slim
+RUN useradd --system --uid 1000 --no-create-home fencepost && install -d -m 700 -o fencepost /var/lib/fencepost
+COPY --from=build /src/target/release/fencepost /usr/local/bin/
+USER 1000
+VOLUME /var/lib/fencepost
+ENV KAFKA_LOG_DIRS=/var/lib/fencepost
+EXPOSE 9092
+ENTRYPOINT ["fencepost"]
+CMD ["serve", "--kafka-env"]
