@@ -20,7 +20,7 @@ pub struct Step {
     /// The lane that sent the message received here.
     pub sender: Option<usize>,
     /// The number of the step that sent it.
-    pub sent_in: Option<usize>,
+    pub sent_at: Option<usize>,
     /// Responses sent here whose delivery is not a step of the chart.
     pub responses: Vec<Response>,
     pub notes: Vec<(Note, String)>,
@@ -93,7 +93,7 @@ impl Chart {
             lane: lane(&line(at).actor),
             label: label(line(at)),
             sender: sender(at).as_deref().map(lane),
-            sent_in: sent[at].map(|it| it + 1),
+            sent_at: sent[at].map(|it| it + 1),
             responses: responses(at).into_iter().map(response).collect(),
             notes: producer_ids(at).chain(notes(&run.steps[at])).collect(),
             is_marker: line(at).verb.contains("marker"),

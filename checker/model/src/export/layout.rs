@@ -97,7 +97,7 @@ impl Row {
             labels: Vec::new(),
             arrows: Vec::new(),
         };
-        let label = match step.sent_in {
+        let label = match step.sent_at {
             Some(number) if number + 1 < step.number => {
                 format!("{}, sent in step {number}", step.label)
             }
@@ -183,7 +183,7 @@ mod tests {
                     let sending = chart
                         .steps
                         .iter()
-                        .position(|it| Some(it.number) == step.sent_in);
+                        .position(|it| Some(it.number) == step.sent_at);
                     // These include the response that gave a producer the epoch of its next request.
                     for cause in sending.iter().flat_map(|at| &rows[*at].arrows) {
                         assert!(
