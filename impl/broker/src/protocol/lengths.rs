@@ -26,7 +26,7 @@ pub enum Kind {
     Texts,
     /// A tagged field, which may appear at the end of a structure in a flexible version.
     Tagged(u32, &'static Kind),
-    /// A structure. Outside a tagged field it is nullable: a byte precedes it, which is negative for null.
+    /// A structure.
     Struct(&'static [Field]),
 }
 
@@ -174,7 +174,12 @@ impl<'a> Walk<'a> {
         for field in fields {
             if (field.from..=field.to).contains(&self.version) {
                 match field.kind {
-                    Kind::Struct(fields) => self.nullable_structure(fields)?,
+                    // The only untagged structure in a served request is the nullable cursor of DescribeTopicPartitions.
+                    Kind::Struct(fields)
+                        if self.limited == Some(ApiKey::DescribeTopicPartitions) =>
+                    {
+                        self.nullable_structure(fields)?
+                    }
                     kind => self.value(kind)?,
                 }
             }
@@ -182,6 +187,7 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
+    /// A byte precedes it, which is negative for null.
     fn nullable_structure(&mut self, fields: &[Field]) -> Result<(), WireError> {
         self.skip(1)?;
         match self.bytes[self.at - 1].cast_signed() {
