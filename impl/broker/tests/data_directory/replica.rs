@@ -126,6 +126,27 @@ fn member_opens_whole(version: u32) {
     }
 }
 
+/// The open transaction of producer 1001 is aborted, and the four transactional IDs are removed.
+fn after_recovery() -> Vec<String> {
+    let changes = [
+        (
+            "0..39..41 aborted 1 from 36, 23",
+            "0..42..42 aborted 1 from 36 aborted 1001 from 39, 24",
+        ),
+        ("state-0 0..3..3, 3", "state-0 0..6..6, 6"),
+        ("state-1 0..61..61, 14", "state-1 0..64..64, 17"),
+        (
+            "0..7..8 aborted 1000 from 5",
+            "0..9..9 aborted 1000 from 5 aborted 1001 from 7",
+        ),
+    ];
+    let text = changes.iter().fold(in_member_sample(), |text, (from, to)| {
+        text.replace(from, to)
+    });
+    let lines = text.lines().filter(|it| !it.starts_with("transaction "));
+    lines.map(str::to_owned).collect()
+}
+
 #[test]
 fn a_member_is_recovered_with_a_crash_at_every_disk_operation() {
     let recover = |disk: &SimDisk| {
@@ -150,10 +171,10 @@ fn a_member_is_recovered_with_a_crash_at_every_disk_operation() {
             recover(&disk).unwrap();
             disk.lose_power();
             let mut broker = Broker::open(Arc::new(disk), options(), 1);
-            assert_eq!(
-                found::everything(&mut broker).join("\n"),
-                in_member_sample()
-            );
+            let mut found = found::everything(&mut broker);
+            let marker = found.iter().position(|it| it == "  8 abort by 1001/1");
+            found.remove(marker.expect("the open transaction is aborted"));
+            assert_eq!(found, after_recovery());
             assert!(found::new_producer_id(&mut broker) >= 1 << 40);
             true
         });
