@@ -75,6 +75,24 @@ fn a_fenced_transaction_that_still_blocks_consumers_is_noted() {
     assert_eq!(report.json["limitations"][0]["kind"], "awaited-marker");
 }
 
+#[test]
+fn a_transaction_that_no_request_explains_is_noted_if_it_blocks_consumers() {
+    let log = log(&[(0, None), (1, Some(false)), (0, None)]);
+    let history = History {
+        is_tv2: true,
+        steps: vec![
+            Step::Init((7, 0)),
+            Step::Produce(log[0]),
+            Step::Fence((7, 0)),
+        ],
+        log,
+    };
+    let mut recording = Recording::of(&history, &history.log, None);
+    recording.fetch(0, &Response::of(&history.log, 0, 2));
+    let report = validate(&recording.lines.join("\n"), true, false);
+    assert_eq!(report.json["limitations"][0]["kind"], "unknown-transaction");
+}
+
 fn both(log: &[Batch]) -> [Report; 2] {
     [audit(&[segment(log)]), explain(&dump(log, true))]
 }

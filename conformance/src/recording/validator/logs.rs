@@ -18,6 +18,7 @@ impl Validator {
             let kinds = [
                 ("unreached-records", log.shortfall(), true),
                 ("awaited-marker", awaited, false),
+                ("unknown-transaction", log.unexplained_block(), false),
                 ("assumed-compaction", log.assumed_compaction(), false),
             ];
             all.extend(kinds.into_iter().filter_map(|(kind, why, inconclusive)| {
