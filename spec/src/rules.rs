@@ -220,8 +220,8 @@ rules! {
         snapshot_at_its_offset: bool = "KAFKA-6683",
         /// A marker is compacted only after its data.
         compact_data_first: bool = "KAFKA-14055",
-        /// A marker is compacted only when every replica has it.
-        compact_after_replicas: bool = "KAFKA-14055, KAFKA-13727",
+        /// A marker is compacted only when every replica has it. Kafka waits only for `delete.retention.ms`; `tv2-fixed` turns this on.
+        compact_after_replicas: bool = "KIP-534",
     }
 }
 
@@ -406,7 +406,7 @@ impl Rules {
                 snapshot_open_txns: true,
                 snapshot_at_its_offset: true,
                 compact_data_first: true,
-                compact_after_replicas: true,
+                compact_after_replicas: false,
             },
             fetch: FetchRules {
                 single_bound: true,

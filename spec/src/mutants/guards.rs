@@ -75,6 +75,7 @@ pub const NO_GUARDS: &[&str] = &[
     "markers.drop_leaderless",
     "log.refused_completion_clears_pending",
     "log.log_last_epoch",
+    "storage.compact_after_replicas",
 ];
 
 guards! {
@@ -153,7 +154,6 @@ guards! {
         [cannot "M35a" Tv1 "storage" "the marker ends the transaction even if the partition has lost its state"]
     "storage.snapshot_at_its_offset" ["M35b"] ["M35b"]
     "storage.compact_data_first" ["M39a"] ["M39a"]
-    "storage.compact_after_replicas" ["M39b"] ["M39b"]
     "fetch.single_bound" ["M36a"]
         [cannot "M36a" Tv2 "reader-once" "nothing in the protocol waits for a consumer"]
     "fetch.bound_by_applied" ["M36b"]

@@ -67,8 +67,6 @@ plans! {
     "M35b" Tv2 "storage" L4,
     "M39a" Tv1 "compaction" L1,
     "M39a" Tv2 "compaction" L1,
-    "M39b" Tv1 "compaction-replica" L1,
-    "M39b" Tv2 "compaction-replica" L1,
     "M57" Tv1 "re-election-once" L2,
     "M57" Tv2 "re-election-once" L2,
     "M60" Tv1 "clock" L2,

@@ -349,6 +349,10 @@ pub const SURVIVORS: &[Survivor] = &[
         why: REPAIR,
     },
     Survivor {
+        value: "storage.compact_after_replicas=on",
+        why: REPAIR,
+    },
+    Survivor {
         value: "log.log_last_epoch=on",
         why: REPAIR,
     },

@@ -1,7 +1,7 @@
-//! Compaction of a finished abort: first its data, then its marker, and the marker only once every
-//! replica has it.
+//! Compaction of a finished abort: first its data, then its marker. Kafka's cleaner does not know which replicas have
+//! the marker.
 //!
-//! SOURCE: KIP-98 (delete horizon); KAFKA-14055, KAFKA-8351 (data first).
+//! SOURCE: KIP-534 (delete horizon); KAFKA-14055, KAFKA-8351 (data first).
 
 use super::{Partition, Record, RecordKind};
 use crate::rules::StorageRules;

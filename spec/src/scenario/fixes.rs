@@ -17,6 +17,8 @@ pub(super) fn fix_rules(rules: &mut Rules) {
     // Every TV2 marker bumps the epoch, so the epoch check already rejects a write whose transaction has ended. The guard
     // adds only wrong rejections, when a marker or batch of an earlier transaction clears it.
     rules.produce.compare_guard = false;
+    // A replica that has a transaction's records must also get its marker.
+    rules.storage.compact_after_replicas = true;
 }
 
 /// A coordinator does not serve a sender that has seen its successor, directly or through a peer. Kafka does not guarantee

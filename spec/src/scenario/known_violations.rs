@@ -41,6 +41,10 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
         "a marker is dropped while its partition has no leader",
         "KAFKA-20734",
     ),
+    found(
+        "compaction-replica",
+        "the cleaner removes a marker that an offline replica has not fetched",
+    ),
     reported(
         "operator",
         "an operator aborts on one partition a transaction that the coordinator commits",

@@ -9,7 +9,7 @@ use fencepost_spec::scenario::{CATALOGUE, named};
 use fencepost_spec::world::{Action, State};
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
-const REVERTED: [(&str, &str, &[&str]); 4] = [
+const REVERTED: [(&str, &str, &[&str]); 5] = [
     (
         "rule: markers.drop_leaderless=on",
         "leaderless",
@@ -26,6 +26,11 @@ const REVERTED: [(&str, &str, &[&str]); 4] = [
         &["S7"],
     ),
     ("routing: stale", "stale-coordinator", &["S7"]),
+    (
+        "rule: storage.compact_after_replicas=off",
+        "compaction-replica",
+        &["S2", "S4", "S10", "L1"],
+    ),
 ];
 
 #[test]

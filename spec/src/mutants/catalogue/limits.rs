@@ -27,6 +27,22 @@ pub(super) const M21: Mutant = Mutant {
     ],
 };
 
+const CLEANER_IGNORES_REPLICAS: &str =
+    "Kafka 4.4.0 waits only for delete.retention.ms; with the rule repaired the scenario holds";
+
+pub(super) const M39B: Mutant = Mutant {
+    id: "M39b",
+    bug: "B39",
+    says: "Compaction drops a marker that a replica does not have.",
+    edit: |r| r.storage.compact_after_replicas = false,
+    plans: &[
+        expected(Tv1, "compaction-replica", L1, CLEANER_IGNORES_REPLICAS),
+        expected(Tv2, "compaction-replica", L1, CLEANER_IGNORES_REPLICAS),
+        expected(Tv1, "compaction-replica", S10, CLEANER_IGNORES_REPLICAS),
+        expected(Tv2, "compaction-replica", S10, CLEANER_IGNORES_REPLICAS),
+    ],
+};
+
 pub(super) const M49: Mutant = Mutant {
     id: "M49",
     bug: "B49",

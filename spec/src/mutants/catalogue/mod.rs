@@ -73,7 +73,7 @@ pub const MUTANTS: &[Mutant] = &[
     fetch::M37A,
     fetch::M37B,
     storage::M39A,
-    storage::M39B,
+    limits::M39B,
     partition::M40,
     client::M41A,
     client::M41B,

@@ -51,16 +51,3 @@ pub(super) const M39A: Mutant = Mutant {
         killed(Tv2, "compaction", S11),
     ],
 };
-
-pub(super) const M39B: Mutant = Mutant {
-    id: "M39b",
-    bug: "B39",
-    says: "Compaction drops a marker that a replica does not have.",
-    edit: |r| r.storage.compact_after_replicas = false,
-    plans: &[
-        killed(Tv1, "compaction-replica", L1),
-        killed(Tv2, "compaction-replica", L1),
-        killed(Tv1, "compaction-replica", S10),
-        killed(Tv2, "compaction-replica", S10),
-    ],
-};

@@ -4,6 +4,7 @@ use super::RuleSet::*;
 use super::{Build, Entry, Profile};
 use crate::client::Workload;
 use crate::fault::Fault;
+use crate::property_id::Id::*;
 use crate::scenario::Scenario;
 use crate::types::IsolationLevel;
 
@@ -85,7 +86,7 @@ pub(super) const COMPACTION_REPLICA: Entry = Entry {
     name: "compaction-replica",
     says: "The cleaner runs while a replica is offline. The replica then catches up and becomes the leader.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[]), (Tv2, &[])],
+    runs: &[(Tv1, &[S2, S4, S10, L1]), (Tv2, &[S2, S4, S10, L1])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
             .with_follower()

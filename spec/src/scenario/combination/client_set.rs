@@ -101,7 +101,7 @@ impl ClientSet {
 /// Adds a budget for `fault`, and whatever the fault needs to have an effect.
 pub(super) fn with(scenario: Scenario, fault: Fault) -> Scenario {
     match fault {
-        // The cleaner removes the data in one pass and the marker in the next, once every replica has it.
+        // The cleaner removes the data in one pass and the marker in the next.
         Fault::Compaction => scenario.fault(fault, 2).with_follower(),
         Fault::Promotion => scenario.fault(fault, 1).with_follower(),
         // With immediate replication a failover would lose nothing.

@@ -33,6 +33,9 @@ const SWAPPED: &str =
     "two verification responses for one batch are swapped, which is impossible in Kafka";
 const RETRY_AFTER_FAIL_OVER: &str = "a retried InitProducerId is fenced after a failover";
 
+const MARKER_COMPACTED: &str =
+    "the cleaner removes a marker that an offline replica has not fetched";
+
 const DEPOSED_FENCES: &str = "a deposed coordinator fences the next transaction's EndTxn";
 
 /// Every reason. A reason for a single fault also covers the pairs that include it.
@@ -44,6 +47,14 @@ pub const REASONS: &[Reason] = &[
         breaks: &[S1, S2, S3, S4, S5, S6, S7, L1, L3, L4],
         says: "a marker is dropped while its partition has no leader",
         reported: Some("KAFKA-20734"),
+    },
+    Reason {
+        faults: &[Fault::Promotion, Fault::Compaction],
+        casts: &[],
+        rules: ANY,
+        breaks: &[S2, S3, S4, S6, S7, S10, L1],
+        says: MARKER_COMPACTED,
+        reported: None,
     },
     Reason {
         faults: &[Fault::OperatorMarker],
