@@ -133,7 +133,7 @@ impl fmt::Debug for Task {
 /// A notification from the engine to the broker.
 #[derive(Debug)]
 pub enum Event {
-    /// A snapshot has replaced the committed state.
+    /// A snapshot has replaced the committed state, or that state is empty until one arrives.
     Installed(Box<FollowerState>),
     /// Newly committed metadata, and batches of [`Config::tracked`].
     Applied(Vec<Entry>),
@@ -161,7 +161,7 @@ pub struct Status {
     pub leader: Option<i32>,
     /// The number of entries known to be committed.
     pub committed: u64,
-    /// Whether this node has applied all committed entries at some time since it started.
+    /// Whether this node has applied all committed entries at some time since it started or discarded its data.
     pub has_caught_up: bool,
     /// Whether this node has a leader, and has applied what that leader had committed at most [`Config::unreachable_after`] ago.
     pub is_in_sync: bool,

@@ -23,6 +23,7 @@ pub struct Replica {
     pub(crate) config: Config,
     pub(crate) log: Log,
     pub(crate) applier: Applier,
+    pub(crate) is_discarded: bool,
 }
 
 impl Replica {
@@ -136,7 +137,8 @@ pub fn open(
     let (applier, state) = store
         .follow(config.tracked)
         .map_err(|it| corrupt(&it.to_string()))?;
-    if applier.checkpointed() < base.position {
+    let is_discarded = store.is_discarded();
+    if applier.checkpointed() < base.position && !is_discarded {
         return Err(corrupt(&format!(
             "the checkpoint in {root} is older than the Raft log"
         )));
@@ -147,6 +149,7 @@ pub fn open(
             config,
             log,
             applier,
+            is_discarded,
         },
         store,
         state,

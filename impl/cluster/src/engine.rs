@@ -49,6 +49,7 @@ impl Engine {
             config,
             log,
             applier,
+            is_discarded,
         }: Replica,
         now: Duration,
     ) -> io::Result<Self> {
@@ -57,7 +58,7 @@ impl Engine {
         let host = Rc::new(Host::new(config, identity));
         let store = LogStore::new(log, config.message_bytes);
         let rpc = Rc::new(Rpc::new(host.clone(), store.clone()));
-        let machine = StateMachine::new(host.clone(), store.clone(), applier);
+        let machine = StateMachine::new(host.clone(), store.clone(), applier, is_discarded);
         let raft = Raft::new(
             host.identity.id,
             raft_config(&config)?,
@@ -82,7 +83,12 @@ impl Engine {
         spawn(admin.clone().leave_joint_consensus());
         spawn(admin.clone().hand_over_when_full());
         Ok(Self {
-            inbound: Rc::new(Inbound::new(raft.clone(), rpc.clone(), store.clone())),
+            inbound: Rc::new(Inbound::new(
+                raft.clone(),
+                rpc.clone(),
+                store.clone(),
+                machine.clone(),
+            )),
             reporter: Reporter::new(rpc.clone(), &raft, machine),
             raft,
             rpc,

@@ -8,6 +8,7 @@ use openraft_rt::{Instant as _, WatchReceiver};
 use tokio::sync::Mutex;
 
 use crate::api::{Event, Lane};
+use crate::discard::Discarder;
 use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
 use crate::membership::NOT_A_MEMBER;
@@ -15,18 +16,20 @@ use crate::message::{Body, Message, Request, Response};
 use crate::rpc::Rpc;
 use crate::runtime::{Instant, spawn};
 use crate::snapshot;
-use crate::state_machine::Raft;
+use crate::state_machine::{Raft, StateMachine};
 
 pub(crate) struct Inbound {
     raft: Raft,
     rpc: Rc<Rpc>,
     store: LogStore,
+    discarder: Discarder,
     snapshots: Mutex<snapshot::Receiver>,
 }
 
 impl Inbound {
-    pub(crate) fn new(raft: Raft, rpc: Rc<Rpc>, store: LogStore) -> Self {
+    pub(crate) fn new(raft: Raft, rpc: Rc<Rpc>, store: LogStore, machine: StateMachine) -> Self {
         Self {
+            discarder: Discarder::new(rpc.host.clone(), store.clone(), machine),
             raft,
             rpc,
             store,
@@ -136,12 +139,15 @@ impl Inbound {
                 rpc.host.identity.founders_text(),
             )),
             Request::Append(request, needed_from) => {
-                let response = raft.append_entries(request).await.ok()?;
-                if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+                let response = self.discarder.append(raft, request).await?;
+                if !matches!(
+                    response,
+                    Response::Append(AppendEntriesResponse::HigherVote(_))
+                ) {
                     rpc.needed_from.set(needed_from);
                     rpc.leader_seen.set(Some(Instant::now()));
                 }
-                Some(Response::Append(response))
+                Some(response)
             }
             // The leader stops sending to a node when it appends its removal, so the node may never receive that entry.
             Request::PreVote(_) if raft.is_leader() && !self.is_member(from) => {
@@ -164,7 +170,7 @@ impl Inbound {
                 self.snapshots
                     .try_lock()
                     .ok()?
-                    .receive(&rpc.host, raft, from, chunk)
+                    .receive(&rpc.host, raft, &self.discarder, from, chunk)
                     .await,
             ),
         }

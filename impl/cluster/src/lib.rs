@@ -10,13 +10,14 @@
 //! | `codec`, `message`, `versions`, `rpc`, `inbound` | encodings, and requests between members |
 //! | `leadership` | terms, proposals and quorum confirmation |
 //! | `founding`, `membership`, `recovery` | the first and later sets of voters |
-//! | `retention`, `snapshot` | purging the log, and catching up without it |
+//! | `retention`, `snapshot`, `discard` | purging the log, catching up without it, and making room for that |
 //!
 //! This package is internal to the broker. Its items are not covered by the compatibility promise.
 
 mod api;
 mod codec;
 mod directory;
+mod discard;
 mod engine;
 mod founding;
 mod host;
@@ -35,6 +36,8 @@ mod runtime;
 mod snapshot;
 mod state_machine;
 mod status;
+#[cfg(test)]
+mod tests;
 mod types;
 mod versions;
 

@@ -175,6 +175,15 @@ impl Log {
         self.index.0.back().map(|it| it.id).or(self.purged)
     }
 
+    /// Whether this committed entry is in the log or in its base.
+    pub(crate) fn holds(&mut self, committed: LogId) -> bool {
+        Some(committed) <= self.state.base.last
+            || self
+                .index
+                .get(committed.index)
+                .is_some_and(|it| it.id == committed)
+    }
+
     /// The newest membership, whether it is committed or not.
     pub(crate) fn membership(&mut self) -> io::Result<Membership> {
         if let Some(slot) = self.index.0.iter().rfind(|it| it.is_membership)

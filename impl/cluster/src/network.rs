@@ -13,6 +13,7 @@ use openraft::{AsyncRuntime, BasicNode, RaftNetworkFactory, RaftNetworkV2};
 use openraft_rt::Select2;
 
 use crate::api::Lane;
+use crate::discard::NEEDS_SNAPSHOT;
 use crate::identity::ReplicaId;
 use crate::message::{Request, Response};
 use crate::rpc::{Peer, Rpc};
@@ -74,6 +75,14 @@ impl Client {
         }
     }
 
+    fn set_rejecting(&self, is_rejecting: bool) {
+        let mut rejecting = self.rpc.rejecting.borrow_mut();
+        match is_rejecting {
+            true => rejecting.insert(self.peer.id),
+            false => rejecting.remove(&self.peer.id),
+        };
+    }
+
     async fn request_vote(&self, request: Request) -> Result<VoteResponse<Types>, RPCError<Types>> {
         match self.rpc.call(&self.peer, Lane::Control, request).await {
             Some(Response::Vote(response)) => Ok(response),
@@ -113,6 +122,11 @@ impl RaftNetworkV2<Types> for Client {
         let request = Request::Append(request, self.rpc.needed_from.get());
         let response = self.rpc.call(&self.peer, lane, request).await;
         self.has_failed = response.is_none() && lane == Lane::Data;
+        if lane == Lane::Data
+            && let Some(response) = &response
+        {
+            self.set_rejecting(matches!(response, Response::Failed(it) if it == NEEDS_SNAPSHOT));
+        }
         let Some(Response::Append(response)) = response else {
             return Err(unreachable().into());
         };
@@ -159,6 +173,7 @@ impl RaftNetworkV2<Types> for Client {
         cancel: impl Future<Output = ReplicationClosed> + 'static,
         _: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        self.set_rejecting(false);
         match SteppedRuntime::select2(
             cancel,
             snapshot::send(&self.rpc, &self.peer, vote, snapshot.snapshot),

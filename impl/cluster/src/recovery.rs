@@ -50,6 +50,12 @@ fn open(disk: &Arc<dyn Disk>) -> io::Result<(Identity, Log, LastEntry, Directory
     let directory = Directory::open(disk.clone(), Options::default()).map_err(describe)?;
     let identity = read_identity(&directory, disk.as_ref())?;
     let log = Log::open(&directory, 0).map_err(describe)?;
+    let generation = log.state().base.generation;
+    if directory.is_discarded(generation).map_err(describe)? {
+        return Err(io::Error::other(
+            "this member deleted its data to make room for a snapshot that never arrived; recover another one",
+        ));
+    }
     let last = log.last().ok_or_else(|| {
         io::Error::other("this member has never received data; recover another one")
     })?;

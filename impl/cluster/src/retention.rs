@@ -46,7 +46,9 @@ fn needed_from(rpc: &Rpc, metrics: &Metrics, log: &Log) -> u64 {
         let next = replicated(metrics, *id).unwrap_or(start);
         let is_within_limit =
             next >= start && log.bytes_after(next) <= rpc.host.config.retention_bytes;
-        (is_within_limit || rpc.is_reachable(*id)).then_some(next)
+        // openraft sends a snapshot only in place of purged entries.
+        let accepts_entries = !rpc.rejecting.borrow().contains(id);
+        (accepts_entries && (is_within_limit || rpc.is_reachable(*id))).then_some(next)
     });
     needs.min().unwrap_or(start)
 }

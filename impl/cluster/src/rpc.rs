@@ -1,7 +1,7 @@
 //! Requests and responses on top of one-way messages, and what they reveal about other members.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -41,6 +41,8 @@ pub(crate) struct Rpc {
     pub(crate) addresses: RefCell<BTreeMap<ReplicaId, String>>,
     /// The first index that some member still needs. The leader computes it and sends it along with its appends.
     pub(crate) needed_from: Cell<u64>,
+    /// The members that reject the entries of this node's log, because they have discarded their data.
+    pub(crate) rejecting: RefCell<BTreeSet<ReplicaId>>,
     /// When this node last accepted an append or a heartbeat.
     pub(crate) leader_seen: Cell<Option<Instant>>,
 }
@@ -61,6 +63,7 @@ impl Rpc {
             pending: RefCell::default(),
             responded: RefCell::default(),
             needed_from: Cell::new(0),
+            rejecting: RefCell::default(),
             leader_seen: Cell::new(None),
         }
     }

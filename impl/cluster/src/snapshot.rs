@@ -6,6 +6,7 @@ use fencepost_storage::replica::ReplicaStore;
 use openraft_rt::WatchReceiver;
 
 use crate::api::Lane;
+use crate::discard::Discarder;
 use crate::host::Host;
 use crate::identity::ReplicaId;
 use crate::message::{Chunk, Request, Response};
@@ -93,6 +94,7 @@ impl Receiver {
         &mut self,
         host: &Host,
         raft: &Raft,
+        discarder: &Discarder,
         from: ReplicaId,
         chunk: Chunk,
     ) -> Response {
@@ -107,9 +109,19 @@ impl Receiver {
             None if sequence == 0 => {}
             Some(_) | None => return Response::Failed("the transfer was interrupted".to_owned()),
         }
-        let response = import(host, raft, chunk)
-            .await
-            .unwrap_or_else(|error| reject(host, &error));
+        let base = chunk.base.clone();
+        // A full disk would also fail the journal, so room is made before that.
+        let is_low_on_space = host.with_store(|store| store.background().is_low_on_space());
+        if is_low_on_space.await.unwrap_or(false) {
+            make_room(host, discarder, &base).await;
+        }
+        let response = match import(host, raft, chunk).await {
+            Ok(response) => response,
+            Err(error) => {
+                reject(host, discarder, &base, &error).await;
+                Response::Failed(error.to_string())
+            }
+        };
         if !matches!(response, Response::Accepted)
             && let Err(error) = host
                 .with_store(ReplicaStore::remove_other_generations)
@@ -122,17 +134,22 @@ impl Receiver {
     }
 }
 
-fn reject(host: &Host, error: &io::Error) -> Response {
+async fn make_room(host: &Host, discarder: &Discarder, snapshot: &Base) {
+    if let Err(error) = discarder.make_room_for(snapshot).await {
+        host.fail(error);
+    }
+}
+
+async fn reject(host: &Host, discarder: &Discarder, snapshot: &Base, error: &io::Error) {
     match error.kind() {
         // Every further transfer would fail in the same way.
-        io::ErrorKind::StorageFull => host.fail(io::Error::new(
+        io::ErrorKind::StorageFull if discarder.has_discarded() => host.fail(io::Error::new(
             error.kind(),
-            "the disk has no room for a snapshot beside this node's outdated data. Free as much space as the leader's data takes, or \
-             replace the node: run `fencepost cluster init --join` on an empty directory, start it, then run `fencepost cluster add`",
+            "the disk is too small for the leader's data. Free space or enlarge the disk, then start this node again",
         )),
+        io::ErrorKind::StorageFull => make_room(host, discarder, snapshot).await,
         _ => host.warn(format!("cannot receive a snapshot: {error}")),
     }
-    Response::Failed(error.to_string())
 }
 
 async fn import(host: &Host, raft: &Raft, chunk: Chunk) -> io::Result<Response> {

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::rc::Rc;
 
-use fencepost_storage::replica::{Applier, EncodedGroup};
+use fencepost_storage::replica::{Applier, EncodedGroup, ReplicaStore};
 use fencepost_storage::{Entry as JournalEntry, Position};
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
@@ -30,26 +30,23 @@ struct Point {
     membership: Rc<StoredMembership>,
 }
 
+impl From<Base> for Point {
+    fn from(base: Base) -> Self {
+        Self {
+            last: base.last,
+            position: base.position,
+            membership: Rc::new(base.membership),
+        }
+    }
+}
+
 struct Applied {
     applier: Applier,
     current: Point,
     /// One for each applied entry after the base.
     history: VecDeque<Point>,
-}
-
-impl Applied {
-    fn new(applier: Applier, base: Base) -> Self {
-        let current = Point {
-            last: base.last,
-            position: base.position,
-            membership: Rc::new(base.membership),
-        };
-        Self {
-            applier,
-            current,
-            history: VecDeque::new(),
-        }
-    }
+    /// Groups are skipped, because a snapshot will replace the data. See [`crate::discard`].
+    is_discarded: bool,
 }
 
 #[derive(Clone)]
@@ -60,11 +57,18 @@ pub(crate) struct StateMachine {
 }
 
 impl StateMachine {
-    pub(crate) fn new(host: Rc<Host>, store: LogStore, applier: Applier) -> Self {
-        let applied = Rc::new(RefCell::new(Applied::new(
+    pub(crate) fn new(
+        host: Rc<Host>,
+        store: LogStore,
+        applier: Applier,
+        is_discarded: bool,
+    ) -> Self {
+        let applied = Rc::new(RefCell::new(Applied {
             applier,
-            store.log().state().base.clone(),
-        )));
+            current: store.log().state().base.clone().into(),
+            history: VecDeque::new(),
+            is_discarded,
+        }));
         Self {
             host,
             store,
@@ -82,6 +86,31 @@ impl StateMachine {
 
     pub(crate) fn is_low_on_space(&self) -> bool {
         self.applied.borrow().applier.is_low_on_space()
+    }
+
+    pub(crate) fn is_discarded(&self) -> bool {
+        self.applied.borrow().is_discarded
+    }
+
+    /// Skips all groups until a snapshot is installed.
+    pub(crate) fn stop_applying(&self) {
+        self.applied.borrow_mut().is_discarded = true;
+    }
+
+    /// Replaces the store's data, and shows the result to the broker.
+    pub(crate) async fn reopen(
+        &self,
+        replace: fn(&mut ReplicaStore) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let tracked = self.host.config.tracked;
+        let reopened = self.host.with_store(move |store| {
+            replace(store)?;
+            store.follow(tracked)
+        });
+        let (applier, state) = reopened.await?;
+        self.applied.borrow_mut().applier = applier;
+        self.host.emit(Event::Installed(Box::new(state)));
+        Ok(())
     }
 
     /// Moves the base past the entries before `needed_from` that a checkpoint holds.
@@ -107,6 +136,7 @@ impl StateMachine {
             applier,
             current,
             history,
+            is_discarded,
         } = &mut *self.applied.borrow_mut();
         match payload {
             EntryPayload::Blank => {}
@@ -120,7 +150,9 @@ impl StateMachine {
                 )));
             }
             EntryPayload::Normal(group) => {
-                self.apply_group(applier, &group)?;
+                if !*is_discarded {
+                    self.apply_group(applier, &group)?;
+                }
                 current.position = group.last;
             }
         }
@@ -189,15 +221,10 @@ impl RaftStateMachine<Types> for StateMachine {
         self.applied.borrow_mut().history.clear();
         self.store.log().update(|state| state.base = base.clone());
         self.store.durable().await?;
-        let tracked = self.host.config.tracked;
-        let installed = self.host.with_store(move |store| {
-            store.install()?;
-            store.follow(tracked)
-        });
-        let (applier, state) = installed.await?;
+        self.reopen(ReplicaStore::install).await?;
         tracing::info!(node = self.host.identity.id.node, "installed a snapshot");
-        self.applied.replace(Applied::new(applier, base));
-        self.host.emit(Event::Installed(Box::new(state)));
+        let applied = &mut *self.applied.borrow_mut();
+        (applied.current, applied.is_discarded) = (base.into(), false);
         Ok(())
     }
 

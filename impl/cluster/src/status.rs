@@ -85,7 +85,9 @@ impl Reporter {
         let committed = metrics
             .cluster_committed
             .filter(|it| it.leader_id.term == metrics.current_term);
-        if committed.is_some() && metrics.last_applied >= committed {
+        let has_data = !self.machine.is_discarded();
+        self.has_caught_up &= has_data;
+        if has_data && committed.is_some() && metrics.last_applied >= committed {
             self.machine.caught_up();
             self.has_caught_up = true;
         }
@@ -102,7 +104,7 @@ impl Reporter {
             leader,
             membership: *metrics.membership_config.log_id(),
             has_caught_up: self.has_caught_up,
-            is_in_sync: leader.is_some() && self.freshness.as_of.is_some_and(is_recent),
+            is_in_sync: has_data && leader.is_some() && self.freshness.as_of.is_some_and(is_recent),
         };
         if self
             .reported

@@ -4,7 +4,8 @@
 //! through an [`Applier`]. Applying is idempotent, so Raft only needs a lower bound of what the checkpoint holds.
 //!
 //! A checkpoint with its segments is a *generation*. Generation 0 lies where a single node keeps it. A snapshot is staged as
-//! generation N in `snapshot-N/`, and takes effect with the journal record that names it.
+//! generation N in `snapshot-N/`, and takes effect with the journal record that names it. If both do not fit on the
+//! disk, the old generation is discarded first: its checkpoint is renamed to `discarded`, and its segments are deleted.
 
 mod applier;
 mod snapshot;
@@ -142,6 +143,12 @@ impl Directory {
             self.salt,
             visit,
         )
+    }
+
+    /// As [`ReplicaStore::is_discarded`].
+    #[doc(hidden)]
+    pub fn is_discarded(&self, generation: u64) -> Result<bool, OpenError> {
+        store::is_discarded(&self.disk, generation)
     }
 
     /// Opens a generation and removes all others. The store keeps the lock.

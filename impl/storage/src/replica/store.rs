@@ -12,7 +12,7 @@ use super::applier::Applier;
 use super::snapshot::{Export, Import};
 use super::subdirectory::Subdirectory;
 use crate::checkpoint::{self, Checkpoint};
-use crate::journal::Chunk;
+use crate::journal::{Chunk, FileName, Location, Position, Start};
 use crate::logs::{Logs, write};
 use crate::settings::Defaults;
 use crate::{
@@ -21,6 +21,8 @@ use crate::{
 };
 
 const GENERATION: &str = "snapshot-";
+/// What a generation's checkpoint is renamed to when its data is discarded.
+const DISCARDED: &str = "discarded";
 
 /// The state with which a new leader opens its node.
 #[derive(Debug)]
@@ -59,6 +61,8 @@ pub struct ReplicaStore {
     lock: Arc<Lock>,
     generation: u64,
     current: Background,
+    /// `current` is empty, and stays so until a snapshot replaces it.
+    is_discarded: bool,
     staged: Option<Staged>,
 }
 
@@ -71,6 +75,7 @@ impl ReplicaStore {
     ) -> Result<Self, OpenError> {
         let current = open_generation(&disk, generation, lock.clone(), defaults)?;
         let mut store = Self {
+            is_discarded: is_discarded(&disk, generation)?,
             disk,
             lock,
             generation,
@@ -115,6 +120,11 @@ impl ReplicaStore {
 
     /// The state after all entries applied so far.
     pub fn lead(&mut self, leader_epoch: LeaderEpoch) -> io::Result<LeaderState> {
+        if self.is_discarded {
+            return Err(io::Error::other(
+                "this replica has discarded its data, and waits for a snapshot",
+            ));
+        }
         if !self.current.follow()? {
             return Err(io::Error::other("a committed entry truncates a partition"));
         }
@@ -181,17 +191,44 @@ impl ReplicaStore {
 
     /// Switches to the received snapshot. The journal must durably name its generation first.
     pub fn install(&mut self) -> io::Result<()> {
-        let Some(Staged::Complete(mut next)) = self.staged.take() else {
+        let Some(Staged::Complete(next)) = self.staged.take() else {
             return Err(io::Error::other("no snapshot has been received"));
         };
+        self.replace(*next);
+        self.generation += 1;
+        self.is_discarded = false;
+        Ok(())
+    }
+
+    /// Whether the data was discarded, and no snapshot has replaced it yet.
+    #[doc(hidden)]
+    pub fn is_discarded(&self) -> bool {
+        self.is_discarded
+    }
+
+    /// Deletes the current generation to make room for a snapshot. Nothing may be applied until that is installed.
+    #[doc(hidden)]
+    pub fn discard(&mut self) -> io::Result<()> {
+        let disk = &self.current.logs.disk;
+        disk.rename(checkpoint::NAME, DISCARDED)?;
+        self.is_discarded = true;
+        let empty = open_generation(
+            &self.disk,
+            self.generation,
+            self.lock.clone(),
+            self.current.defaults.clone(),
+        );
+        self.replace(empty.map_err(io::Error::other)?);
+        Ok(())
+    }
+
+    fn replace(&mut self, mut next: Background) {
         next.cleaner.key_bytes = self.current.cleaner.key_bytes;
         std::mem::swap(
             &mut next.cleaner.throttle,
             &mut self.current.cleaner.throttle,
         );
-        self.current = *next;
-        self.generation += 1;
-        Ok(())
+        self.current = next;
     }
 
     /// Frees the space of replaced generations and of any snapshot that was not installed.
@@ -207,6 +244,7 @@ impl ReplicaStore {
         }
         if self.generation > 0 {
             self.disk.remove(checkpoint::NAME)?;
+            self.disk.remove(DISCARDED)?;
             segments::remove_others(self.disk.as_ref(), &[])?;
         }
         Ok(())
@@ -217,24 +255,55 @@ fn directory(generation: u64) -> String {
     format!("{GENERATION}{generation}")
 }
 
+fn disk_of(root: &Arc<dyn Disk>, generation: u64) -> Arc<dyn Disk> {
+    match generation {
+        0 => root.clone(),
+        _ => Subdirectory::open(root, &directory(generation)),
+    }
+}
+
+pub(super) fn is_discarded(root: &Arc<dyn Disk>, generation: u64) -> Result<bool, OpenError> {
+    let disk = disk_of(root, generation);
+    let names = disk.list("");
+    let names = names.map_err(|it| OpenError::io(disk.as_ref(), "", it))?;
+    Ok(names.iter().any(|name| name == DISCARDED))
+}
+
+/// The state before the first entry.
+fn empty_checkpoint() -> Checkpoint {
+    let first = Position(1);
+    let file = FileName { term: 0, first };
+    Checkpoint {
+        journal: Start {
+            at: Location { file, offset: 0 },
+            next: first,
+            applied: Position(0),
+        },
+        metadata: MetadataImage::default(),
+        partitions: Default::default(),
+    }
+}
+
 fn open_generation(
     root: &Arc<dyn Disk>,
     generation: u64,
     lock: Arc<Lock>,
     defaults: Defaults,
 ) -> Result<Background, OpenError> {
-    let disk = match generation {
-        0 => root.clone(),
-        _ => Subdirectory::open(root, &directory(generation)),
-    };
-    // A killed process may have renamed the checkpoint without making that durable.
-    disk.sync_dir("")
-        .map_err(|it| OpenError::io(disk.as_ref(), "", it))?;
+    let disk = disk_of(root, generation);
+    let failed = |error| OpenError::io(disk.as_ref(), "", error);
+    // The checkpoint may have been renamed without making that durable.
+    disk.sync_dir("").map_err(failed)?;
     let Checkpoint {
         journal,
         metadata,
         partitions,
-    } = Checkpoint::read_existing(disk.as_ref())?;
+    } = if is_discarded(root, generation)? {
+        segments::remove_others(disk.as_ref(), &[]).map_err(failed)?;
+        empty_checkpoint()
+    } else {
+        Checkpoint::read_existing(disk.as_ref())?
+    };
     segments::claim_root(disk.as_ref(), &Default::default(), &HashSet::new())?;
     let logs = Arc::new(Logs::new(disk, lock, &defaults.options, partitions));
     *write(&logs.checkpointed) = journal.applied;
