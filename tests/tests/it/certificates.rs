@@ -1,11 +1,11 @@
-//! Certificates as OpenSSL and keytool make them, judged by Kafka's TLS engine and by ours, as a client's and as a broker's.
+//! Certificates as OpenSSL and keytool make them, judged by Kafka's TLS engine and by ours, as a client's, a broker's and a peer's.
 //!
 //! We must accept nothing that Kafka rejects. Where only Kafka accepts, the error must name the cause, and [`KAFKA_ONLY`] lists it.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Seek, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use fencepost_tests::setup::{self, Missing};
@@ -274,21 +274,29 @@ impl Generator {
 /// The protocol, and the key store and trust store of the server and of the client.
 type Handshake = (&'static str, [PathBuf; 4]);
 
+fn ssl_config(protocol: &str, keys: &Path, trust: &Path) -> SslConfig {
+    let mut config = SslConfig::default();
+    for (key, value) in [
+        ("ssl.enabled.protocols", protocol),
+        ("ssl.keystore.location", keys.to_str().unwrap()),
+        ("ssl.keystore.password", "changeit"),
+        ("ssl.truststore.location", trust.to_str().unwrap()),
+    ] {
+        config.set(key, value).unwrap();
+    }
+    config
+}
+
+/// Whether a cluster member with these stores starts without an error or a warning.
+fn starts_as_peer((protocol, [keys, trust, ..]): &Handshake) -> bool {
+    let checked = ssl_config(protocol, keys, trust).check_as_peer("localhost");
+    matches!(checked, Ok(None))
+}
+
 fn ours(
     (protocol, [server_keys, server_trust, client_keys, client_trust]): &Handshake,
 ) -> Result<(), String> {
-    let config = |keys: &PathBuf, trust: &PathBuf| {
-        let mut config = SslConfig::default();
-        for (key, value) in [
-            ("ssl.enabled.protocols", *protocol),
-            ("ssl.keystore.location", keys.to_str().unwrap()),
-            ("ssl.keystore.password", "changeit"),
-            ("ssl.truststore.location", trust.to_str().unwrap()),
-        ] {
-            config.set(key, value).unwrap();
-        }
-        config
-    };
+    let config = |keys, trust| ssl_config(protocol, keys, trust);
     let server = config(server_keys, server_trust).server_config(ClientAuth::Required);
     let client = config(client_keys, client_trust).client_config();
     let client = ClientConnection::new(
@@ -356,7 +364,11 @@ fn we_accept_the_certificates_that_kafka_accepts_and_no_others() {
     let control = &generator.cases[0];
     let mut handshakes = Vec::new();
     for case in &generator.cases {
-        for (role, server, client) in [("broker", case, control), ("client", control, case)] {
+        for (role, server, client) in [
+            ("broker", case, control),
+            ("client", control, case),
+            ("peer", case, case),
+        ] {
             let stores = [
                 &server.key_store,
                 &client.trust_store,
@@ -379,7 +391,13 @@ fn we_accept_the_certificates_that_kafka_accepts_and_no_others() {
     assert_eq!(verdicts.len(), handshakes.len());
     let (mut wrong, mut causes, mut accepted) = (Vec::new(), BTreeSet::new(), 0);
     for ((description, handshake), kafka) in handshakes.iter().zip(verdicts) {
-        match (ours(handshake), kafka == "accepted") {
+        let result = ours(handshake);
+        if description.starts_with("peer") && starts_as_peer(handshake) != result.is_ok() {
+            wrong.push(format!(
+                "{description}: the check at startup contradicts {result:?}"
+            ));
+        }
+        match (result, kafka == "accepted") {
             (Ok(()), true) => accepted += 1,
             (Err(_), false) => {}
             (Ok(()), false) => wrong.push(format!("{description}: we accepted, Kafka {kafka}")),
