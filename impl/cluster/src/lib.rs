@@ -8,7 +8,7 @@
 //! | `directory` | creates and opens a member's data directory |
 //! | `log`, `log_store`, `state_machine`, `network`, `runtime` | the interfaces that openraft requires |
 //! | `codec`, `message`, `versions`, `rpc`, `inbound` | encodings, and requests between members |
-//! | `leadership` | terms, proposals and quorum confirmation |
+//! | `leadership`, `commit_notice` | terms, proposals and quorum confirmation |
 //! | `founding`, `membership`, `recovery` | the first and later sets of voters |
 //! | `retention`, `snapshot`, `discard` | purging the log, catching up without it, and making room for that |
 //!
@@ -16,6 +16,7 @@
 
 mod api;
 mod codec;
+mod commit_notice;
 mod directory;
 mod discard;
 mod engine;

@@ -3,16 +3,19 @@
 use std::io;
 use std::rc::Rc;
 
+use futures_util::Stream;
+use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
-use openraft::network::{Backoff, RPCOption};
+use openraft::network::{Backoff, RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, BasicNode, RaftNetworkFactory, RaftNetworkV2};
 use openraft_rt::Select2;
 
 use crate::api::Lane;
+use crate::commit_notice;
 use crate::discard::NEEDS_SNAPSHOT;
 use crate::identity::ReplicaId;
 use crate::message::{Request, Response};
@@ -47,6 +50,8 @@ pub(crate) struct Client {
     /// The last entry that the member has acknowledged to this client.
     matched: Option<LogId>,
 }
+
+type Responses<'s> = BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>;
 
 fn unreachable() -> Unreachable<Types> {
     Unreachable::new(&io::Error::from(io::ErrorKind::TimedOut))
@@ -132,6 +137,17 @@ impl RaftNetworkV2<Types> for Client {
         };
         self.watch_for_reversion(&response, previous, last);
         Ok(response)
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Result<Responses<'s>, RPCError<Types>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Unpin + 'static,
+    {
+        stream_append_sequential(self, commit_notice::merged(requests), option)
     }
 
     async fn vote(

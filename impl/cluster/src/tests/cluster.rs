@@ -14,7 +14,6 @@ use uuid::Uuid;
 
 use crate::{Config, Engine, Event, Input, Output, Status};
 
-const STEP: Duration = Duration::from_millis(10);
 const STEPS_PER_CHECKPOINT: u32 = 50;
 const PARTITION: PartitionId = PartitionId {
     topic: Uuid::from_u128(7),
@@ -43,6 +42,10 @@ pub(super) struct Member {
 pub(super) struct Cluster {
     pub(super) members: Vec<Member>,
     now: Duration,
+    /// The delay of a message, at most.
+    pub(super) step: Duration,
+    /// How many messages were sent.
+    pub(super) messages: usize,
     steps: u32,
     /// The number of records that were proposed.
     written: i64,
@@ -66,6 +69,8 @@ impl Cluster {
         let mut cluster = Self {
             members: members.collect(),
             now: Duration::ZERO,
+            step: Duration::from_millis(10),
+            messages: 0,
             steps: 0,
             written: 0,
         };
@@ -173,6 +178,15 @@ impl Cluster {
         self.process(node).store.is_discarded()
     }
 
+    pub(super) fn has_applied_everything(&mut self, node: usize) -> bool {
+        let store = &mut self.members[node].process.as_mut().unwrap().store;
+        store
+            .background()
+            .checkpoint(Timestamp::from_millis(0))
+            .unwrap();
+        store.reader().stored(PARTITION).1 == Offset::new(self.written)
+    }
+
     /// Waits until the member's segments have as many records as were written, and compares them.
     pub(super) fn assert_catches_up(&mut self, node: usize) {
         let end = Offset::new(self.written);
@@ -198,7 +212,7 @@ impl Cluster {
         let deadline = self.now + Duration::from_secs(120);
         while !is_done(self) {
             assert!(self.now < deadline, "still waiting for {what}");
-            self.now += STEP;
+            self.now += self.step;
             self.steps += 1;
             for node in 0..self.members.len() {
                 self.turn(node);
@@ -216,6 +230,7 @@ impl Cluster {
             (member.process, member.failure) = (None, Some(error));
             Vec::new()
         });
+        self.messages += sent.len();
         for (address, message) in sent {
             let to: usize = address["node".len()..][..1].parse().unwrap();
             if let Some(receiver) = &mut self.members[to].process {

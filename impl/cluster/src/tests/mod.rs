@@ -2,3 +2,4 @@
 
 mod cluster;
 mod discard;
+mod rounds;
