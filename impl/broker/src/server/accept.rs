@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::io;
 use std::net::{self, SocketAddr};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ use super::connection::{self, Limits};
 use super::ending::RateLimit;
 use super::listener::{self, ListenerQuota, Quotas};
 use super::login::ListenerContext;
-use super::message::Message;
+use super::message::Inbox;
 use crate::node::ConnectionId;
 use crate::security::listener::ListenerSecurity;
 use crate::security::session::Endpoint;
@@ -107,7 +107,7 @@ impl Listeners {
         self,
         limits: Limits,
         permits: Arc<Semaphore>,
-        inbox: mpsc::Sender<Message>,
+        inbox: Inbox,
     ) -> io::Result<impl Future<Output = ()>> {
         if let Some(metrics) = &limits.metrics {
             for (endpoint, _) in self.endpoints() {
@@ -175,7 +175,7 @@ async fn accept(
     mut quotas: Quotas,
     limits: Limits,
     permits: Arc<Semaphore>,
-    inbox: mpsc::Sender<Message>,
+    inbox: Inbox,
 ) {
     let refusals = RateLimit::new(1, Duration::from_secs(10));
     let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));

@@ -3,7 +3,6 @@
 use std::future;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -22,7 +21,7 @@ use super::ending::Ending;
 use super::exchange::Exchange;
 use super::incoming::{Frame, FrameLimits, Incoming};
 use super::login::{ListenerContext, Login, Verdict};
-use super::message::Message;
+use super::message::{Inbox, Message};
 use super::sending::send;
 use super::transport::{self, WriteHalf};
 use super::unsent::{Response, Unsent};
@@ -66,7 +65,7 @@ pub(super) async fn serve(
     stream: TcpStream,
     peer: SocketAddr,
     listener: &ListenerContext,
-    inbox: &mpsc::Sender<Message>,
+    inbox: &Inbox,
     limits: &Limits,
 ) -> Ending {
     let mut login = Login::new(listener, peer, limits.metrics.as_deref());
@@ -121,7 +120,7 @@ struct RequestReader<'a> {
     connection: ConnectionId,
     stream: Incoming<'a>,
     login: Login<'a>,
-    inbox: &'a mpsc::Sender<Message>,
+    inbox: &'a Inbox,
     /// For SASL responses. Weak, because the node ends a connection by dropping its sender.
     own_responses: WeakUnboundedSender<Response>,
     in_flight: UnboundedSender<Exchange>,

@@ -1,15 +1,14 @@
-//! The node's thread: it feeds messages to the node and passes responses through the commit gate.
+//! The node's task: it feeds messages to the node and passes responses through the commit gate.
 
 use std::io;
 use std::ops::ControlFlow;
-use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Instant;
 
 use fencepost_storage::Position;
 use tokio::sync::OwnedSemaphorePermit;
 use tracing::warn;
 
-use super::message::Message;
+use super::message::{Message, Messages};
 use super::outbox::Outbox;
 use super::unsent::{Response, Unsent};
 use super::workers::Workers;
@@ -19,9 +18,6 @@ use crate::commit::CommitGate;
 use crate::metrics::Measured;
 use crate::node::{Clock, ConnectionId, Event, Node};
 use crate::state::connections::{Action, Output};
-
-/// The most messages that are handled before their appends are proposed.
-pub(super) const BATCH: usize = 256;
 
 /// A response, and the memory of its request, whose records stay in memory until they are committed.
 type Held = (Response, Option<OwnedSemaphorePermit>);
@@ -54,46 +50,42 @@ impl Driver {
     }
 
     /// Runs until the server is stopped or storage fails.
-    pub(super) fn run(mut self, messages: &mpsc::Receiver<Message>) -> io::Result<()> {
+    pub(super) async fn run(mut self, messages: &mut Messages) -> io::Result<()> {
+        let mut batch = Vec::new();
         loop {
-            self.propose();
+            self.propose()?;
             for job in self.node.take_jobs() {
                 self.workers.submit(NodeTag::default(), job);
             }
             for problem in self.node.take_problems() {
                 warn!("{problem}");
             }
-            let wait = self.node.wakes().saturating_sub(self.started.elapsed());
-            let first = match messages.recv_timeout(wait) {
-                Ok(message) => message,
-                Err(RecvTimeoutError::Disconnected) => Message::Stop,
-                Err(RecvTimeoutError::Timeout) => {
-                    self.step(Event::Wake);
-                    continue;
-                }
-            };
-            for message in std::iter::once(first)
-                .chain(messages.try_iter())
-                .take(BATCH)
-            {
-                if self.handle(message)?.is_break() {
-                    return self.drain(messages);
-                }
+            messages.receive(&mut batch, self.node.wakes()).await;
+            if batch.is_empty() {
+                self.step(Event::Wake);
+            }
+            // The rest of the batch may hold the commit that `drain` would wait for.
+            let mut is_stopping = false;
+            for message in batch.drain(..) {
+                is_stopping |= self.handle(message)?.is_break();
+            }
+            if is_stopping {
+                return self.drain(messages).await;
             }
         }
     }
 
     /// Commits what has been appended, and sends the last responses.
-    fn drain(mut self, messages: &mpsc::Receiver<Message>) -> io::Result<()> {
-        self.propose();
+    async fn drain(mut self, messages: &mut Messages) -> io::Result<()> {
+        self.propose()?;
         while self.gate.as_ref().is_some_and(CommitGate::is_in_flight) {
-            match messages.recv() {
-                Ok(Message::Committed(position)) => self.commit(position),
-                Ok(Message::Failed(error)) => return Err(error),
-                Ok(_) => {}
-                Err(mpsc::RecvError) => break,
+            match messages.next().await {
+                Some(Message::Committed(position)) => self.commit(position),
+                Some(Message::Failed(error)) => return Err(error),
+                Some(_) => {}
+                None => break,
             }
-            self.propose();
+            self.propose()?;
         }
         self.node.flush_watch();
         Ok(())
@@ -151,10 +143,14 @@ impl Driver {
         }
     }
 
-    fn propose(&mut self) {
+    fn propose(&mut self) -> io::Result<()> {
         if let Some(gate) = &mut self.gate {
             gate.propose(|| self.node.take_group());
+            if let Some(written) = gate.journal().take_written() {
+                self.commit(written?);
+            }
         }
+        Ok(())
     }
 
     fn commit(&mut self, position: Position) {
@@ -215,7 +211,7 @@ mod tests {
         let began = Instant::now();
         let config = NodeConfig::new(("localhost".to_owned(), 9092), TransactionVersion::V2);
         let node = Node::new(config, Clock::system(began), Box::new(Unwatched));
-        let (inbox, _events) = mpsc::channel();
+        let (inbox, _events) = Messages::channel(began);
         let (workers, _threads) = Workers::start(false, &inbox).expect("a thread");
         let mut driver = Driver::new(node, began, None, workers);
         let (responses, _received) = unbounded_channel();

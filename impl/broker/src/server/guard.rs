@@ -2,15 +2,14 @@
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::mpsc;
 use std::thread::{Builder, JoinHandle};
 
-use super::message::Message;
+use super::message::{Inbox, Message};
 
 /// Spawns a thread whose error or panic stops the broker.
 pub(super) fn spawn(
     name: &'static str,
-    node: &mpsc::Sender<Message>,
+    node: &Inbox,
     work: impl FnOnce() -> io::Result<()> + Send + 'static,
 ) -> io::Result<JoinHandle<io::Result<()>>> {
     let node = node.clone();

@@ -9,14 +9,14 @@ use fencepost_cluster::Task;
 use fencepost_storage::Background;
 use fencepost_storage::replica::ReplicaStore;
 
-use super::message::Message;
+use super::message::{Inbox, Message};
 use crate::maintenance::{Host, Report, Schedule, Scheduler};
 use crate::node::{Clock, Node};
 
 pub(super) struct MaintenanceThread {
     started: Instant,
     clock_offset_ms: i64,
-    node: mpsc::Sender<Message>,
+    node: Inbox,
     /// The replication engine's work. Disconnected when the node has stopped.
     tasks: mpsc::Receiver<Task>,
     /// The task that has interrupted a compaction.
@@ -27,7 +27,7 @@ impl MaintenanceThread {
     pub(super) fn new(
         started: Instant,
         node: &Node,
-        inbox: mpsc::Sender<Message>,
+        inbox: Inbox,
         tasks: mpsc::Receiver<Task>,
     ) -> Self {
         Self {

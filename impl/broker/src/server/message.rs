@@ -1,11 +1,13 @@
-//! Messages to the node's thread.
+//! Messages to the node's task.
 
 use std::io;
 use std::net::IpAddr;
 use std::sync::mpsc;
+use std::time::{Duration, Instant};
 
-use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use tokio::time::timeout_at;
 
 use super::unsent::Response;
 use crate::cluster::NodeTag;
@@ -13,6 +15,46 @@ use crate::faults::Fault;
 use crate::maintenance::Report;
 use crate::metrics::Measured;
 use crate::node::{ConnectionId, JobDone, Position, Request};
+
+/// The most messages that are handled before their appends are proposed.
+const BATCH: usize = 256;
+/// A later deadline might not fit an `Instant`.
+const LONGEST_WAIT: Duration = Duration::from_secs(100 * 365 * 86_400);
+
+pub(super) type Inbox = UnboundedSender<Message>;
+
+/// The receiving end of an [`Inbox`].
+pub(super) struct Messages {
+    receiver: UnboundedReceiver<Message>,
+    /// The origin of the node's monotonic clock.
+    started: Instant,
+}
+
+impl Messages {
+    pub(super) fn channel(started: Instant) -> (Inbox, Self) {
+        let (inbox, receiver) = unbounded_channel();
+        (inbox, Self { receiver, started })
+    }
+
+    /// Adds the queued messages to `batch`. It adds none if the node's clock reaches `deadline` first.
+    pub(super) async fn receive(&mut self, batch: &mut Vec<Message>, deadline: Duration) {
+        let deadline = self.started + deadline.min(LONGEST_WAIT);
+        let received = self.receiver.recv_many(batch, BATCH);
+        if timeout_at(deadline.into(), received).await == Ok(0) {
+            batch.push(Message::Stop);
+        }
+    }
+
+    pub(super) async fn next(&mut self) -> Option<Message> {
+        self.receiver.recv().await
+    }
+
+    /// Drops all messages, also one that is being sent, so that no caller waits for a result for ever.
+    pub(super) async fn close(mut self) {
+        self.receiver.close();
+        while self.next().await.is_some() {}
+    }
+}
 
 #[derive(Debug)]
 pub(super) enum Message {

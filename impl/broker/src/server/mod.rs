@@ -1,6 +1,6 @@
 //! Sockets and threads around a node. No protocol decision is made here.
 //!
-//! One thread runs the node. Each connection has a task that reads requests and writes responses in order.
+//! One task runs the node. Each connection has a task that reads requests and writes responses in order.
 
 mod accept;
 mod checking;
@@ -17,6 +17,7 @@ mod memory;
 mod message;
 mod outbox;
 pub(crate) mod replication;
+mod runtime;
 mod sending;
 mod signals;
 #[cfg(test)]
@@ -29,14 +30,13 @@ mod writer;
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::mpsc;
+use std::sync::{Arc, OnceLock, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use fencepost_storage::{Background, Writer};
-use tokio::runtime::{self, Runtime};
 use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::time::timeout;
 use tracing::info;
 
 use crate::faults::Fault;
@@ -46,7 +46,8 @@ use crate::node::{Clock, Node, Order, Refusal};
 pub(crate) use accept::Listeners;
 use checking::Checking;
 use connection::Limits;
-use message::Message;
+use message::{Inbox, Message, Messages};
+use runtime::{Runtime, Runtimes};
 pub(crate) use threads::{Threads, Wiring, start_single};
 
 /// How long shutdown waits for clients to read their last responses.
@@ -101,9 +102,12 @@ impl ServerConfig {
 #[derive(Debug)]
 pub struct Server {
     address: SocketAddr,
-    inbox: mpsc::Sender<Message>,
-    runtime: Option<Runtime>,
-    node: Option<JoinHandle<io::Result<()>>>,
+    inbox: Inbox,
+    runtimes: Option<Runtimes>,
+    /// Its own thread, so that the second signal ends a process whose node hangs.
+    signals: OnceLock<Runtime>,
+    /// Disconnected without a result if the node panics.
+    node: Option<oneshot::Receiver<io::Result<()>>>,
     /// The storage and worker threads.
     disk: Vec<JoinHandle<io::Result<()>>>,
     stop_maintenance: Option<mpsc::Sender<fencepost_cluster::Task>>,
@@ -142,7 +146,8 @@ impl Server {
         start: impl FnOnce(Wiring) -> Result<Threads, E>,
     ) -> Result<Self, E> {
         let address = listeners.address();
-        let (inbox, messages) = mpsc::channel();
+        let started = Instant::now();
+        let (inbox, messages) = Messages::channel(started);
         let (endpoint, metrics) = match measured {
             Some((endpoint, metrics)) => (Some(endpoint), Some(Arc::new(metrics))),
             None => (None, None),
@@ -150,7 +155,7 @@ impl Server {
         let threads = start(Wiring {
             inbox: inbox.clone(),
             messages,
-            started: Instant::now(),
+            started,
             metrics: metrics.clone(),
             schedule: Schedule {
                 retention: config.retention_check,
@@ -159,11 +164,9 @@ impl Server {
             },
         })?;
         let checking = Checking::new(threads.checks);
-        let runtime = runtime::Builder::new_multi_thread()
-            .worker_threads(config.threads.max(1))
-            .thread_name("fencepost-io")
-            .enable_all()
-            .build()?;
+        let runtimes = Runtimes::start(config.threads)?;
+        let node = runtimes.spawn_node(threads.node);
+        let runtime = runtimes.network.handle();
         let permits = Arc::new(Semaphore::new(config.max_connections));
         let inside = runtime.enter();
         if let Some((endpoint, metrics)) = endpoint.zip(metrics.clone()) {
@@ -188,8 +191,9 @@ impl Server {
         Ok(Self {
             address,
             inbox,
-            runtime: Some(runtime),
-            node: Some(threads.node),
+            runtimes: Some(runtimes),
+            signals: OnceLock::new(),
+            node: Some(node),
             disk: threads.others,
             stop_maintenance: threads.stop_maintenance,
             permits,
@@ -212,9 +216,8 @@ impl Server {
     /// # Errors
     /// The signal handlers cannot be installed.
     pub fn stop_on_signals(&self) -> io::Result<()> {
-        let Some(runtime) = &self.runtime else {
-            return Ok(());
-        };
+        let started = Runtime::start("fencepost-signals", 1)?;
+        let runtime = self.signals.get_or_init(|| started).handle();
         let _inside = runtime.enter();
         runtime.spawn(signals::handle(signals::Signals::listen()?, self.stopper()));
         Ok(())
@@ -222,40 +225,37 @@ impl Server {
 
     /// Waits for the node, then for the last responses, then for the storage threads.
     fn end(&mut self) -> io::Result<()> {
-        let mut ended = match self.node.take().map(JoinHandle::join) {
-            Some(Ok(ended)) => ended,
-            Some(Err(_)) => Err(io::Error::other("the node thread panicked")),
-            None => Ok(()),
+        let Some((runtimes, node)) = self.runtimes.take().zip(self.node.take()) else {
+            return Ok(());
         };
-        self.stop_accepting.notify_one();
-        let runtime = self.runtime.take();
-        if let Some(runtime) = &runtime {
+        let listening = self.listening.take();
+        let stopped = async {
+            let ended = node.await;
+            self.stop_accepting.notify_one();
+            if let Some(listening) = listening {
+                // However the task ends, it releases the address.
+                let _ = listening.await;
+            }
             // A connection closes once the node has stopped and its responses are written.
             let all = u32::try_from(self.max_connections).unwrap_or(u32::MAX);
-            let drained = self.permits.acquire_many(all);
-            let listening = self.listening.take();
-            let drained = async {
-                if let Some(listening) = listening {
-                    // However the task ends, it releases the address.
-                    let _ = listening.await;
-                }
-                tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_ok()
-            };
-            // The caller may be a task of another runtime, where blocking on this one would panic.
-            let drained = thread::scope(|scope| scope.spawn(|| runtime.block_on(drained)).join());
-            if !drained.unwrap_or_default() {
+            if timeout(DRAIN_TIMEOUT, self.permits.acquire_many(all))
+                .await
+                .is_err()
+            {
                 info!("some clients have not read their last responses");
             }
-        }
+            ended.ok()
+        };
+        // The caller may be a task of another runtime, where blocking on this one would panic.
+        let runtime = runtimes.network.handle();
+        let ended = thread::scope(|scope| scope.spawn(|| runtime.block_on(stopped)).join());
+        let ended = ended.ok().flatten();
+        let mut ended = ended.unwrap_or_else(|| Err(io::Error::other("the node thread panicked")));
         // Dropping the sender makes the maintenance thread write its last checkpoint.
         self.stop_maintenance = None;
         for thread in self.disk.drain(..) {
             // A failure of the last fsync or checkpoint comes after the node has stopped.
             ended = ended.and(thread.join().unwrap_or(Ok(())));
-        }
-        // The runtime goes last, so that a second signal still works.
-        if let Some(runtime) = runtime {
-            runtime.shutdown_background();
         }
         ended
     }
@@ -327,10 +327,7 @@ impl Server {
     }
 }
 
-fn call<T>(
-    inbox: &mpsc::Sender<Message>,
-    message: impl FnOnce(mpsc::Sender<T>) -> Message,
-) -> io::Result<T> {
+fn call<T>(inbox: &Inbox, message: impl FnOnce(mpsc::Sender<T>) -> Message) -> io::Result<T> {
     let (done, result) = mpsc::channel();
     let ended = || io::Error::other("the node thread has stopped");
     inbox.send(message(done)).map_err(|_| ended())?;
@@ -348,7 +345,7 @@ impl Drop for Server {
 /// Renders the metrics, off the network threads.
 async fn render(
     page: Page,
-    inbox: mpsc::Sender<Message>,
+    inbox: Inbox,
     metrics: Arc<Metrics>,
     connections: usize,
 ) -> metrics::Content {

@@ -1,4 +1,4 @@
-//! Routes responses from the node's thread to each connection's task.
+//! Routes responses from the node's task to each connection's task.
 
 use std::collections::{HashMap, VecDeque};
 

@@ -87,21 +87,23 @@ fn a_client_that_exceeds_a_limit_is_disconnected() {
 
 #[test]
 fn responses_are_ordered_and_a_stopped_server_accepts_no_connection() {
-    let server = server(|_| {});
-    let mut stream = connect(&server);
-    for number in 0..100_u8 {
-        let mut request = API_VERSIONS.to_vec();
-        request[11] = number;
-        stream.write_all(&request).expect("a socket");
+    for threads in [1, 3] {
+        let server = server(|config| config.threads = threads);
+        let mut stream = connect(&server);
+        for number in 0..100_u8 {
+            let mut request = API_VERSIONS.to_vec();
+            request[11] = number;
+            stream.write_all(&request).expect("a socket");
+        }
+        for number in 0..100 {
+            assert_eq!(response(&mut stream).expect("a response"), number);
+        }
+        let address = server.address();
+        server.stopper()();
+        server.wait().expect("no disk, no error");
+        assert!(is_closed(&mut stream));
+        assert!(TcpStream::connect(address).is_err());
     }
-    for number in 0..100 {
-        assert_eq!(response(&mut stream).expect("a response"), number);
-    }
-    let address = server.address();
-    server.stopper()();
-    server.wait().expect("no disk, no error");
-    assert!(is_closed(&mut stream));
-    assert!(TcpStream::connect(address).is_err());
 }
 
 #[test]
@@ -109,27 +111,29 @@ fn connections_wait_while_the_request_queue_is_full() {
     let mut config = ServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)));
     config.max_queued_requests = 2;
     let listeners = Listeners::plaintext(config.listen).unwrap();
-    // The test takes the place of the node's thread.
+    // The test takes the place of the node.
     let mut inbox = None;
     let started = Server::start_with(config, listeners, None, |wiring| {
         inbox = Some(wiring.messages);
         io::Result::Ok(Threads {
-            node: thread::spawn(|| Ok(())),
+            node: Box::pin(async { Ok(()) }),
             others: Vec::new(),
             stop_maintenance: None,
             checks: tokio::sync::watch::channel(Default::default()).1,
         })
     });
-    let (server, inbox) = (started.unwrap(), inbox.unwrap());
+    let (server, mut inbox) = (started.unwrap(), inbox.unwrap());
+    let runtime = Runtime::start("test", 1).unwrap();
+    let mut next = |limit| {
+        let message = async { timeout(limit, inbox.next()).await };
+        runtime.handle().block_on(message).ok().flatten()
+    };
     let mut stream = connect(&server);
     stream.write_all(&API_VERSIONS.repeat(3)).unwrap();
-    let [_opened, first, _second] = [(); 3].map(|()| inbox.recv_timeout(TIMEOUT).unwrap());
-    assert!(inbox.recv_timeout(Duration::from_millis(100)).is_err());
+    let [_opened, first, _second] = [(); 3].map(|()| next(TIMEOUT).unwrap());
+    assert!(next(Duration::from_millis(100)).is_none());
     drop(first);
-    assert!(matches!(
-        inbox.recv_timeout(TIMEOUT),
-        Ok(Message::Request { .. })
-    ));
+    assert!(matches!(next(TIMEOUT), Some(Message::Request { .. })));
 }
 
 /// A disk that panics when one thread queries its free space.

@@ -1,8 +1,9 @@
 //! The threads behind the client listeners, and how a single node starts them.
 
 use std::io;
+use std::pin::Pin;
 use std::sync::{Arc, mpsc};
-use std::thread::{Builder, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Instant;
 
 use fencepost_cluster::Task;
@@ -12,17 +13,17 @@ use tokio::sync::watch;
 use super::driver::Driver;
 use super::guard;
 use super::maintenance::MaintenanceThread;
-use super::message::Message;
+use super::message::{Inbox, Messages};
 use super::workers::Workers;
-use super::writer::{self, LocalJournal};
+use super::writer::LocalJournal;
 use crate::maintenance::Schedule;
 use crate::metrics::Metrics;
 use crate::node::{Checks, Clock, Node};
 
 /// The handles that the server provides to its threads.
 pub(crate) struct Wiring {
-    pub(super) inbox: mpsc::Sender<Message>,
-    pub(super) messages: mpsc::Receiver<Message>,
+    pub(super) inbox: Inbox,
+    pub(super) messages: Messages,
     pub(super) started: Instant,
     pub(super) metrics: Option<Arc<Metrics>>,
     pub(super) schedule: Schedule,
@@ -34,8 +35,11 @@ impl Wiring {
     }
 }
 
+pub(super) type NodeTask = Pin<Box<dyn Future<Output = io::Result<()>> + Send>>;
+
 pub(crate) struct Threads {
-    pub(super) node: JoinHandle<io::Result<()>>,
+    /// The server chooses the thread that runs it.
+    pub(super) node: NodeTask,
     /// The storage and worker threads.
     pub(super) others: Vec<JoinHandle<io::Result<()>>>,
     /// Dropping it makes the maintenance thread write its last checkpoint.
@@ -50,7 +54,7 @@ pub(crate) fn start_single(
 ) -> io::Result<Threads> {
     let Wiring {
         inbox,
-        messages,
+        mut messages,
         started,
         metrics,
         schedule,
@@ -58,21 +62,22 @@ pub(crate) fn start_single(
     let (workers, mut others) = Workers::start(disk.is_some(), &inbox)?;
     let (mut journal, mut stop_maintenance) = (None, None);
     if let Some((writer, background)) = disk {
-        let ((proposals, groups), done) = (mpsc::channel(), inbox.clone());
-        let write = move || writer::run(writer, &groups, &done, metrics.as_deref());
-        others.push(guard::spawn("fencepost-journal", &inbox, write)?);
+        let (local, thread) = LocalJournal::start(writer, metrics, &inbox)?;
+        others.push(thread);
         let (stopper, stop) = mpsc::channel();
         let maintenance = MaintenanceThread::new(started, &node, inbox.clone(), stop);
         others.push(guard::spawn("fencepost-segments", &inbox, move || {
             maintenance.run(background, schedule)
         })?);
-        (journal, stop_maintenance) = (Some(LocalJournal(proposals)), Some(stopper));
+        (journal, stop_maintenance) = (Some(local), Some(stopper));
     }
     let (_, checks) = watch::channel(node.checks());
     let driver = Driver::new(node, started, journal, workers);
-    let node = Builder::new()
-        .name("fencepost-node".to_owned())
-        .spawn(move || driver.run(&messages))?;
+    let node = Box::pin(async move {
+        let ended = driver.run(&mut messages).await;
+        messages.close().await;
+        ended
+    });
     Ok(Threads {
         node,
         others,

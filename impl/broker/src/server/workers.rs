@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{Builder, JoinHandle};
 
-use super::message::Message;
+use super::message::{Inbox, Message};
 use crate::cluster::NodeTag;
 use crate::node::Job;
 
@@ -25,7 +25,7 @@ pub(super) struct Workers {
 
 impl Workers {
     /// Starts the threads, which end when this value is dropped.
-    pub(super) fn start(has_disk: bool, node: &Sender<Message>) -> io::Result<(Self, Vec<Thread>)> {
+    pub(super) fn start(has_disk: bool, node: &Inbox) -> io::Result<(Self, Vec<Thread>)> {
         let mut threads = Vec::new();
         let mut start = |name: &str, count: usize| {
             let (sender, jobs) = mpsc::channel();

@@ -64,6 +64,11 @@ impl FlushPolicy {
         };
     }
 
+    /// Whether the topic's batches can require an fsync.
+    pub(super) fn limits(&self, topic: Uuid) -> bool {
+        self.topics.contains_key(&topic)
+    }
+
     /// Records an entry. Returns whether it must be fsynced before it is acknowledged, as all metadata must.
     pub(super) fn record(&mut self, entry: &Entry) -> bool {
         match entry {

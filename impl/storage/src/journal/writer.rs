@@ -15,6 +15,9 @@ use crate::metadata::{Metadata, MetadataImage};
 use crate::options::{Fsync, Options};
 use crate::settings::Defaults;
 
+/// The most bytes of batches in a group that [`Writer::is_quick`].
+const QUICK_BYTES: u64 = 64 << 10;
+
 /// The end of the journal.
 #[derive(Debug)]
 pub struct Writer {
@@ -81,6 +84,23 @@ impl Writer {
             });
         }
         Ok(durable)
+    }
+
+    /// Whether writing this group is one small write to the page cache: it needs no fsync and no new file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_quick(&self, group: &Group) -> bool {
+        let size = |entry: &Entry| match entry {
+            Entry::Batch { at, batch } if !self.policy.limits(at.topic) => {
+                Some(batch.bytes().len() as u64)
+            }
+            Entry::Batch { .. } | Entry::Metadata(_) => None,
+        };
+        let bytes = || group.entries.iter().map(size).sum::<Option<u64>>();
+        self.options.fsync == Fsync::Never
+            // Headers and padding take less than the batches may.
+            && self.location().offset + 2 * QUICK_BYTES <= self.options.journal_file_bytes
+            && bytes().is_some_and(|it| it <= QUICK_BYTES)
     }
 
     /// Applies the flush configs of the recovered topics.

@@ -1,7 +1,6 @@
-//! The node's thread of a cluster member.
+//! The node's task of a cluster member.
 
 use std::io;
-use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Instant;
 
 use tokio::sync::mpsc::UnboundedSender;
@@ -10,8 +9,7 @@ use tokio::sync::watch;
 use crate::cluster::{Input, Member, Output};
 use crate::metrics::Measured;
 use crate::node::{Checks, Clock, Event};
-use crate::server::driver::BATCH;
-use crate::server::message::Message;
+use crate::server::message::{Message, Messages};
 use crate::server::outbox::Outbox;
 use crate::server::unsent::{Response, Unsent};
 use crate::server::workers::Workers;
@@ -47,17 +45,14 @@ impl MemberDriver {
     }
 
     /// Runs until the server is stopped or storage fails.
-    pub(super) fn run(mut self, messages: &mpsc::Receiver<Message>) -> io::Result<()> {
+    pub(super) async fn run(mut self, messages: &mut Messages) -> io::Result<()> {
+        let mut batch = Vec::new();
         while !self.member.has_stopped() {
-            match messages.recv_timeout(self.member.wakes().saturating_sub(self.started.elapsed()))
-            {
-                Ok(first) => std::iter::once(first)
-                    .chain(messages.try_iter())
-                    .take(BATCH)
-                    .try_for_each(|it| self.handle(it))?,
-                Err(RecvTimeoutError::Timeout) => self.step(Input::Client(Event::Wake))?,
-                Err(RecvTimeoutError::Disconnected) => break,
+            messages.receive(&mut batch, self.member.wakes()).await;
+            if batch.is_empty() {
+                self.step(Input::Client(Event::Wake))?;
             }
+            batch.drain(..).try_for_each(|it| self.handle(it))?;
             for output in self.member.poll() {
                 self.output(output);
             }

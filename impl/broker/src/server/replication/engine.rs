@@ -12,7 +12,7 @@ use tracing::warn;
 
 use super::peers::{PeerListener, Peers};
 use crate::metrics::Metrics;
-use crate::server::message::Message;
+use crate::server::message::{Inbox, Message};
 
 /// A slower fsync is logged.
 const SLOW: Duration = Duration::from_millis(500);
@@ -23,7 +23,7 @@ pub(super) struct EngineThread {
     /// Closed when the node has stopped.
     pub(super) inputs: UnboundedReceiver<Input>,
     pub(super) tasks: mpsc::Sender<Task>,
-    pub(super) node: mpsc::Sender<Message>,
+    pub(super) node: Inbox,
 }
 
 impl EngineThread {

@@ -6,7 +6,6 @@ mod peers;
 
 use std::io;
 use std::sync::mpsc;
-use std::thread::Builder;
 
 use fencepost_cluster::Replica;
 use fencepost_storage::replica::ReplicaStore;
@@ -22,7 +21,7 @@ use driver::MemberDriver;
 use engine::EngineThread;
 pub(crate) use peers::{PeerListener, PeerSecurity};
 
-/// Starts the node's thread, the engine's and the maintenance thread. Each ends after the one before it.
+/// Creates the node's task, and starts the engine's thread and the maintenance thread. Each ends after the one before it.
 pub(crate) fn start(
     wiring: Wiring,
     member: Member,
@@ -32,7 +31,7 @@ pub(crate) fn start(
 ) -> io::Result<Threads> {
     let Wiring {
         inbox,
-        messages,
+        mut messages,
         started,
         metrics,
         schedule,
@@ -61,9 +60,11 @@ pub(crate) fn start(
     })?);
     let (publisher, checks) = watch::channel(member.node().checks());
     let driver = MemberDriver::new(member, started, to_engine, workers, publisher);
-    let node = Builder::new()
-        .name("fencepost-node".to_owned())
-        .spawn(move || driver.run(&messages))?;
+    let node = Box::pin(async move {
+        let ended = driver.run(&mut messages).await;
+        messages.close().await;
+        ended
+    });
     Ok(Threads {
         node,
         others,
