@@ -1,5 +1,6 @@
 //! `fencepost bench` on the command line.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -50,6 +51,9 @@ pub struct BrokerLoad {
     /// Also measure this broker on the same machine, and print the ratios.
     #[arg(long, ignore_case = true)]
     pub against: Option<Rival>,
+    /// Also measure this other `fencepost` binary, in turn with this one.
+    #[arg(long, value_name = "PATH")]
+    pub baseline: Option<PathBuf>,
     /// Numbers of concurrent producers, comma-separated [default: 1,8,64].
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..=1000))]
     producers: Vec<u16>,
@@ -68,7 +72,7 @@ pub struct BrokerLoad {
     /// The longest warm-up of each broker, as in 90s; it ends earlier once throughput is stable [default: 6 times --seconds].
     #[arg(long, value_name = "T", value_parser = fencepost_model::args::time)]
     warm_up: Option<Duration>,
-    /// The client of the `commits`, `security` and `cluster` workloads [default: java].
+    /// The client of the `commits`, `security`, `cluster` and `records` workloads [default: java].
     #[arg(long, ignore_case = true)]
     client: Option<ClientArg>,
     /// Transactions per second that the `visible` workload offers [default: 200].
@@ -101,6 +105,8 @@ pub enum LoadArg {
     Floor,
     /// Produce and fetch throughput for records of 100 and 10,000 bytes, with and without compression.
     Records,
+    /// Fencepost's commit latency over TLS beside a stalled consumer, and beside one that fetches 10 MB at a time.
+    Neighbours,
     /// Commit throughput with 100 and 100,000 transactional IDs.
     Ids,
     /// Commit throughput and memory with 10,000 idle connections.
@@ -118,12 +124,12 @@ impl LoadArg {
     }
 }
 
-/// The producer that drives the brokers.
+/// The client that drives the brokers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum ClientArg {
-    /// Kafka's Java producer.
+    /// Kafka's Java client.
     Java,
-    /// A minimal built-in producer, which leaves more CPU to the broker.
+    /// A minimal built-in client, which leaves more CPU to the broker.
     Light,
 }
 
@@ -175,6 +181,7 @@ impl Bench {
         let of_broker = [
             ("--load", !load.load.is_empty()),
             ("--against", load.against.is_some()),
+            ("--baseline", load.baseline.is_some()),
             ("--producers", !load.producers.is_empty()),
             ("--partitions", !load.partitions.is_empty()),
             ("--fsync", load.fsync.is_some()),

@@ -41,6 +41,16 @@ pub(super) fn check(code: ErrorCode) -> Attempt<()> {
     }
 }
 
+/// Whether a request has succeeded. An error that a retry cannot cure is a failure.
+pub(super) fn check_or_retry(code: ErrorCode) -> Attempt<bool> {
+    match ResponseError::try_from_code(code.0) {
+        Some(error) if error.is_retriable() || error == ResponseError::ConcurrentTransactions => {
+            Ok(false)
+        }
+        _ => check(code).map(|()| true),
+    }
+}
+
 pub(super) fn text<T: From<StrBytes>>(text: &str) -> T {
     StrBytes::from_string(text.to_owned()).into()
 }

@@ -7,19 +7,18 @@ use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use fencepost_wire::{Batch, Connection, ErrorCode, Frame, InitProducerId, TransactionResult};
-use kafka_protocol::ResponseError;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
-use super::admin::{self, Attempt, TIMEOUT, check, text};
+use super::admin::{self, Attempt, TIMEOUT, check, check_or_retry, text};
 use super::measured::Broker;
 use super::statistics::percentile;
 use super::usage::Used;
 use super::workload::{Observed, PREFIX, Timing, Workload};
 use fencepost_model::exit::Failure;
 
-const PRODUCE: Frame = Frame {
+pub(super) const PRODUCE: Frame = Frame {
     api_key: 0,
     api_version: 12,
     request_header: 2,
@@ -196,15 +195,10 @@ fn node(nodes: &mut BTreeMap<i32, Connection>, id: i32) -> Attempt<&mut Connecti
 
 fn retrying(mut request: impl FnMut() -> Attempt<ErrorCode>) -> Attempt<()> {
     for _ in 0..RETRIES {
-        let code = request()?;
-        match ResponseError::try_from_code(code.0) {
-            Some(error)
-                if error.is_retriable() || error == ResponseError::ConcurrentTransactions =>
-            {
-                thread::sleep(BACKOFF)
-            }
-            _ => return check(code),
+        if check_or_retry(request()?)? {
+            return Ok(());
         }
+        thread::sleep(BACKOFF);
     }
     check(request()?)
 }

@@ -1,6 +1,7 @@
 //! The brokers under test: their settings and processes.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, io, thread};
@@ -11,7 +12,7 @@ use fencepost_wire::{ClientConfig, Endpoint};
 use tempfile::TempDir;
 
 use super::usage::{self, Used};
-use crate::args::FsyncArg;
+use crate::args::{BrokerLoad, FsyncArg};
 use fencepost_model::exit::Failure;
 
 pub(super) const FENCEPOST: &str = "fencepost";
@@ -20,6 +21,40 @@ pub(super) const KAFKA: &str = "kafka";
 /// The name in reports of [`Broker::tuned_kafka`].
 pub(super) const KAFKA_TUNED: &str = "kafka-tuned";
 const FLUSH_INTERVAL: &str = "log.flush.interval.messages";
+
+/// A `fencepost` binary, with its name in reports.
+#[derive(Clone)]
+pub(super) struct Binary {
+    pub name: &'static str,
+    path: PathBuf,
+}
+
+impl Binary {
+    pub(super) fn own() -> Result<Self, Failure> {
+        Ok(Self {
+            name: FENCEPOST,
+            path: env::current_exe().map_err(failed)?,
+        })
+    }
+
+    /// This program, then the baseline.
+    pub(super) fn all(args: &BrokerLoad) -> Result<Vec<Self>, Failure> {
+        let mut binaries = vec![Self::own()?];
+        if let Some(path) = &args.baseline {
+            let path = path
+                .canonicalize()
+                .map_err(|error| Failure::Usage(format!("--baseline {path:?}: {error}")))?;
+            let name = "baseline";
+            binaries.push(Self { name, path });
+        }
+        Ok(binaries)
+    }
+
+    pub(super) fn named(&self, name: &'static str) -> Self {
+        let path = self.path.clone();
+        Self { name, path }
+    }
+}
 
 /// A single node or a cluster on this machine, with temporary data. Nodes are indexed from 0. Dropping it kills them.
 pub(super) struct Broker {
@@ -47,24 +82,24 @@ impl Broker {
         }
     }
 
-    /// One node of this program, with settings as `KEY=VALUE`.
+    /// One node, with settings as `KEY=VALUE`.
     pub(super) fn fencepost(
-        name: &'static str,
+        binary: &Binary,
         fsync: FsyncArg,
         settings: &[String],
     ) -> Result<Self, Failure> {
         let (node, metrics) = tempfile::tempdir()
-            .and_then(|data| serve(data, fsync, settings))
+            .and_then(|data| serve(binary, data, fsync, settings))
             .map_err(failed)?;
         Ok(Self::new(
-            name,
+            binary.name,
             fsync,
             Processes::Fencepost(vec![node], vec![metrics]),
         ))
     }
 
-    /// A cluster of this program, which always fsyncs.
-    pub(super) fn fencepost_cluster(nodes: usize) -> Result<Self, Failure> {
+    /// A cluster, which always fsyncs.
+    pub(super) fn fencepost_cluster(binary: &Binary, nodes: usize) -> Result<Self, Failure> {
         let voters = (1..=nodes).map(|id| Ok(format!("{id}@{}", free_address()?)));
         let voters = &voters
             .collect::<io::Result<Vec<_>>>()
@@ -72,8 +107,16 @@ impl Broker {
             .join(",");
         // Concurrently, because a node may need a quorum to become ready.
         let started: io::Result<_> = thread::scope(|scope| {
-            let start =
-                |id| scope.spawn(move || serve(cluster_init(id, voters)?, FsyncArg::Group, &[]));
+            let start = |id| {
+                scope.spawn(move || {
+                    serve(
+                        binary,
+                        cluster_init(binary, id, voters)?,
+                        FsyncArg::Group,
+                        &[],
+                    )
+                })
+            };
             let threads: Vec<_> = (1..=nodes).map(start).collect();
             threads
                 .into_iter()
@@ -82,7 +125,7 @@ impl Broker {
         });
         let (nodes, metrics) = started.map_err(failed)?;
         Ok(Self::new(
-            FENCEPOST,
+            binary.name,
             FsyncArg::Group,
             Processes::Fencepost(nodes, metrics),
         ))
@@ -245,7 +288,12 @@ impl Drop for Broker {
 }
 
 /// Starts a node, and returns it with the address of its metrics.
-fn serve(data: TempDir, fsync: FsyncArg, settings: &[String]) -> io::Result<(Serve, SocketAddr)> {
+fn serve(
+    binary: &Binary,
+    data: TempDir,
+    fsync: FsyncArg,
+    settings: &[String],
+) -> io::Result<(Serve, SocketAddr)> {
     let metrics = free_address()?;
     let address = metrics.to_string();
     // With --orders, the node exits when this process does.
@@ -259,15 +307,12 @@ fn serve(data: TempDir, fsync: FsyncArg, settings: &[String]) -> io::Result<(Ser
         "--orders",
     ];
     arguments.extend(settings.iter().flat_map(|it| ["--set", it]));
-    Ok((
-        Serve::start_in(&env::current_exe()?, &arguments, data)?,
-        metrics,
-    ))
+    Ok((Serve::start_in(&binary.path, &arguments, data)?, metrics))
 }
 
-fn cluster_init(id: usize, voters: &str) -> io::Result<TempDir> {
+fn cluster_init(binary: &Binary, id: usize, voters: &str) -> io::Result<TempDir> {
     let data = tempfile::tempdir()?;
-    let output = Command::new(env::current_exe()?)
+    let output = Command::new(&binary.path)
         .args(["cluster", "init", "--cluster-id", "bench"])
         .args(["--node-id", &id.to_string(), "--voters", voters])
         .arg("--data-dir")

@@ -8,7 +8,9 @@ mod floor;
 mod idle;
 mod ids;
 mod light;
+mod light_records;
 mod measured;
+mod neighbours;
 mod partitions;
 mod records;
 mod restart;
@@ -29,7 +31,7 @@ use client::Program;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 use figure::Figure;
-use measured::{Broker, FENCEPOST, KAFKA_TUNED};
+use measured::{Binary, Broker, KAFKA_TUNED};
 use row::Row;
 use sampling::Sampler;
 use workload::Workload;
@@ -48,9 +50,9 @@ struct Report {
 
 /// Runs the benchmark.
 pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
-    // The default soft limit is often 1,024 descriptors.
     let mut bench = Bench {
         args,
+        binaries: Binary::all(args)?,
         program: Program::default(),
         json,
         report: Report::default(),
@@ -61,6 +63,14 @@ pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
             bench.add_figure(floor::measure(fsync, args.samples())?)?;
         }
         bench.single_nodes(fsync)?;
+        if wants(LoadArg::Neighbours) {
+            for binary in bench.binaries.clone() {
+                for figure in neighbours::measure(&security::with_tls(&binary, fsync, &[])?, args)?
+                {
+                    bench.add_figure(figure)?;
+                }
+            }
+        }
         if wants(LoadArg::Security) {
             bench.compare(
                 &security::brokers(fsync)?,
@@ -85,6 +95,7 @@ pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
 /// A benchmark run and its results so far.
 struct Bench<'a> {
     args: &'a BrokerLoad,
+    binaries: Vec<Binary>,
     program: Program,
     json: bool,
     report: Report,
@@ -95,7 +106,12 @@ impl Bench<'_> {
     fn single_nodes(&mut self, fsync: FsyncArg) -> Result<(), Failure> {
         let args = self.args;
         let mut loads = args.loads().to_vec();
-        loads.retain(|it| !matches!(it, LoadArg::Floor | LoadArg::Security | LoadArg::Cluster));
+        loads.retain(|it| {
+            !matches!(
+                it,
+                LoadArg::Floor | LoadArg::Neighbours | LoadArg::Security | LoadArg::Cluster
+            )
+        });
         if loads.is_empty() {
             return Ok(());
         }
@@ -103,7 +119,11 @@ impl Bench<'_> {
             .iter()
             .flat_map(|load| Workload::all(*load, args))
             .collect();
-        let mut brokers = vec![Broker::fencepost(FENCEPOST, fsync, &[])?];
+        let brokers = self
+            .binaries
+            .iter()
+            .map(|it| Broker::fencepost(it, fsync, &[]));
+        let mut brokers = brokers.collect::<Result<Vec<_>, _>>()?;
         let against_kafka = args.against == Some(Rival::Kafka);
         if against_kafka {
             brokers.push(Broker::kafka(fsync)?);
@@ -141,14 +161,17 @@ impl Bench<'_> {
             Idle => idle::measure(broker, program, seconds),
             Partitions => partitions::measure(broker, program, seconds),
             Restart => restart::measure(broker, program, self.args.gigabytes()),
-            Records | Commits | Bulk | Transform | Visible | Security | Cluster | Floor => {
-                Ok(Vec::new())
-            }
+            Records | Neighbours | Commits | Bulk | Transform | Visible | Security | Cluster
+            | Floor => Ok(Vec::new()),
         }
     }
 
     fn clusters(&mut self) -> Result<(), Failure> {
-        let mut clusters = vec![Broker::fencepost_cluster(CLUSTER_NODES)?];
+        let clusters = self
+            .binaries
+            .iter()
+            .map(|it| Broker::fencepost_cluster(it, CLUSTER_NODES));
+        let mut clusters = clusters.collect::<Result<Vec<_>, _>>()?;
         if self.args.against == Some(Rival::Kafka) {
             clusters.push(Broker::tuned_kafka(
                 FsyncArg::Never,
@@ -160,7 +183,8 @@ impl Bench<'_> {
         let rows = failover::measure(&mut clusters, &self.program, self.args.samples())?;
         self.print(&table::failover(&rows))?;
         for (_, figures) in rows {
-            if let [ours, kafka] = &figures[..]
+            if let [ours, .., kafka] = &figures[..]
+                && kafka.broker == KAFKA_TUNED
                 && kafka.value > 0.0
             {
                 self.report.ratios.insert(

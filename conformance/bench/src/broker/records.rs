@@ -1,16 +1,17 @@
-//! Produce and fetch throughput without transactions, with one Java producer and one Java consumer.
+//! Produce and fetch throughput without transactions, with one producer and one consumer.
 
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 
-use super::admin;
+use super::admin::{self, Attempt};
 use super::client::{Client, Program};
 use super::figure::Figure;
+use super::light_records::{Consumer, Producer};
 use super::measured::Broker;
 use super::sampling::WARM_UP_ROUNDS;
 use super::statistics::is_stable;
-use crate::args::BrokerLoad;
+use crate::args::{BrokerLoad, ClientArg};
 use fencepost_model::exit::Failure;
 use fencepost_model::progress;
 
@@ -47,7 +48,10 @@ pub(super) fn measure(
 ) -> Result<Vec<Figure>, Failure> {
     let mut clients = Vec::new();
     for broker in brokers {
-        let mut client = program.start("Records", &[broker.address().to_string()])?;
+        let mut client = match args.client() {
+            ClientArg::Java => Some(program.start("Records", &[broker.address().to_string()])?),
+            ClientArg::Light => None,
+        };
         warm_up(broker, &mut client, args.warm_up())?;
         clients.push(client);
     }
@@ -72,7 +76,7 @@ pub(super) fn measure(
 }
 
 /// Cycles through the workloads until the geometric mean of their throughputs is stable, or until `limit`.
-fn warm_up(broker: &Broker, client: &mut Client, limit: Duration) -> Result<(), Failure> {
+fn warm_up(broker: &Broker, client: &mut Option<Client>, limit: Duration) -> Result<(), Failure> {
     // Each workload produces and then consumes.
     let phases = 2 * workloads().count() as u32;
     let milliseconds = (limit / WARM_UP_ROUNDS / phases).as_millis() as u32;
@@ -97,10 +101,10 @@ fn warm_up(broker: &Broker, client: &mut Client, limit: Duration) -> Result<(), 
     Ok(())
 }
 
-/// Produces to a new topic, consumes it, and deletes it to bound the disk space.
+/// Produces to a new topic, consumes it, and deletes it to bound the disk space. Without Java's client, it uses the light one.
 fn sample(
     broker: &Broker,
-    client: &mut Client,
+    client: &mut Option<Client>,
     round: &str,
     (size, compression): (u32, &str),
     milliseconds: u32,
@@ -108,14 +112,25 @@ fn sample(
     let kind = format!("{size}b_{compression}");
     let topic = format!("{kind}-{round}");
     let mut figures = Vec::new();
-    for (verb, arguments) in [
-        ("produce", format!("{topic} {size} {compression}")),
-        ("consume", topic.clone()),
-    ] {
-        let (moved, before, after) = client
-            .run::<Moved, _>(&format!("{verb} {arguments} {milliseconds}"), || {
-                broker.used().cpu_ms
-            })?;
+    let cpu = || broker.used().cpu_ms;
+    let [produced, consumed] = match client {
+        Some(java) => [
+            java.run(
+                &format!("produce {topic} {size} {compression} {milliseconds}"),
+                cpu,
+            )?,
+            java.run(&format!("consume {topic} {milliseconds}"), cpu)?,
+        ],
+        None => {
+            let time = Duration::from_millis(milliseconds.into());
+            let mut producer = Producer::connect(broker, &topic, size, compression == "lz4")?;
+            [
+                timed(broker, || producer.run(time))?,
+                timed(broker, || Consumer::connect(broker, &topic)?.run(time))?,
+            ]
+        }
+    };
+    for (verb, (moved, before, after)) in [("produce", produced), ("consume", consumed)] {
         let name = format!("{verb}_{kind}");
         figures.push(Figure::of(broker, &name, moved.rate(), RATE));
         if let (Some(before), Some(after), 1..) = (before, after, moved.records) {
@@ -127,4 +142,15 @@ fn sample(
         admin::check(it.delete_topic(&topic)?)
     })?;
     Ok(figures)
+}
+
+/// Also returns the broker's CPU time before and after.
+fn timed(
+    broker: &Broker,
+    run: impl FnOnce() -> Attempt<u64>,
+) -> Result<(Moved, Option<u64>, Option<u64>), Failure> {
+    let (before, began) = (broker.used().cpu_ms, Instant::now());
+    let records = run().map_err(|it| Failure::Internal(format!("{}: {it}", broker.name())))?;
+    let seconds = began.elapsed().as_secs_f64();
+    Ok((Moved { records, seconds }, before, broker.used().cpu_ms))
 }

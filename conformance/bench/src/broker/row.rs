@@ -18,6 +18,9 @@ pub(super) struct Sample {
     pub p99_ms: Option<f64>,
     /// CPU time of all nodes for 1,000 transactions.
     pub cpu_ms_per_1000: Option<f64>,
+    /// The part of it on the thread of Fencepost's state machines.
+    pub node_cpu_ms_per_1000: Option<f64>,
+    pub context_switches_per_transaction: Option<f64>,
     pub flushes_per_transaction: Option<f64>,
     /// Unknown with `fsync=never`, where the disk writes later.
     pub disk_bytes_per_transaction: Option<f64>,
@@ -38,6 +41,8 @@ impl Sample {
             p50_ms: observed.p50_ms,
             p99_ms: observed.p99_ms,
             cpu_ms_per_1000: used(|it| it.cpu_ms).and_then(|it| each(it * 1_000)),
+            node_cpu_ms_per_1000: used(|it| it.node_cpu_ms).and_then(|it| each(it * 1_000)),
+            context_switches_per_transaction: used(|it| it.context_switches).and_then(each),
             flushes_per_transaction: used(|it| it.flushes).or(observed.flushes).and_then(each),
             disk_bytes_per_transaction: used(|it| it.disk_bytes)
                 .filter(|_| broker.fsync() == FsyncArg::Group)
@@ -53,6 +58,8 @@ impl Sample {
             p50_ms: of(|it| it.p50_ms),
             p99_ms: of(|it| it.p99_ms),
             cpu_ms_per_1000: of(|it| it.cpu_ms_per_1000),
+            node_cpu_ms_per_1000: of(|it| it.node_cpu_ms_per_1000),
+            context_switches_per_transaction: of(|it| it.context_switches_per_transaction),
             flushes_per_transaction: of(|it| it.flushes_per_transaction),
             disk_bytes_per_transaction: of(|it| it.disk_bytes_per_transaction),
             failed: samples.iter().map(|it| it.failed).sum(),

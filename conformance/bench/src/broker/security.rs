@@ -7,7 +7,7 @@ use kafka_protocol::messages::{CreateAclsRequest, CreateAclsResponse};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 use super::admin::{Attempt, TIMEOUT, check, text};
-use super::measured::{Broker, FENCEPOST};
+use super::measured::{Binary, Broker};
 use super::workload::PREFIX;
 use crate::args::FsyncArg;
 use fencepost_model::exit::Failure;
@@ -22,8 +22,12 @@ const CREATE_ACLS: Frame = Frame {
     response_header: 1,
 };
 
-/// Fencepost without security, with TLS, with ACLs, and with both.
-pub(super) fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
+/// A node whose listener has TLS, with further settings.
+pub(super) fn with_tls(
+    binary: &Binary,
+    fsync: FsyncArg,
+    settings: &[String],
+) -> Result<Broker, Failure> {
     let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).map_err(failed)?;
     let [certificate, key] = [generated.cert.pem(), generated.signing_key.serialize_pem()]
         .map(|pem| pem.replace('\n', " "));
@@ -39,6 +43,12 @@ pub(super) fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
         "ssl.truststore.type=PEM".to_owned(),
         format!("ssl.truststore.certificates={certificate}"),
     ];
+    Broker::fencepost(binary, fsync, &[&tls, settings].concat())?.with_client(&client)
+}
+
+/// Fencepost without security, with TLS, with ACLs, and with both.
+pub(super) fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
+    let own = Binary::own()?;
     // A super user would bypass the ACLs. Instead the cluster resource has none, which lets the client create the others.
     let acls = [
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer".to_owned(),
@@ -46,13 +56,14 @@ pub(super) fn brokers(fsync: FsyncArg) -> Result<Vec<Broker>, Failure> {
     ];
     let with_acls = |broker| create_acls(&broker).map(|()| broker).map_err(failed);
     Ok(vec![
-        Broker::fencepost(FENCEPOST, fsync, &[])?,
-        Broker::fencepost("fencepost-tls", fsync, &tls)?.with_client(&client)?,
-        with_acls(Broker::fencepost("fencepost-acls", fsync, &acls)?)?,
-        with_acls(
-            Broker::fencepost("fencepost-tls-acls", fsync, &[&tls[..], &acls].concat())?
-                .with_client(&client)?,
-        )?,
+        Broker::fencepost(&own, fsync, &[])?,
+        with_tls(&own.named("fencepost-tls"), fsync, &[])?,
+        with_acls(Broker::fencepost(
+            &own.named("fencepost-acls"),
+            fsync,
+            &acls,
+        )?)?,
+        with_acls(with_tls(&own.named("fencepost-tls-acls"), fsync, &acls)?)?,
     ])
 }
 

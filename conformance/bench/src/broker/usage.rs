@@ -16,6 +16,10 @@ const FLUSHES: &str = "fencepost_journal_flushes_total ";
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Used {
     pub cpu_ms: Option<u64>,
+    /// The part of `cpu_ms` on the thread that runs Fencepost's state machines, which no further core can share.
+    pub node_cpu_ms: Option<u64>,
+    /// Of the threads that still run.
+    pub context_switches: Option<u64>,
     /// The bytes written by all processes to the disk that holds the temporary directory.
     pub disk_bytes: Option<u64>,
     /// The fsync count. For Apache Kafka, the client program collects it.
@@ -25,17 +29,32 @@ pub(super) struct Used {
 impl Used {
     /// The sum over these processes, and over the metrics endpoints if there are any.
     pub(super) fn by(processes: impl Iterator<Item = Option<u32>>, metrics: &[SocketAddr]) -> Self {
-        let cpu = |process: Option<u32>| {
-            cpu_ms(&fs::read_to_string(format!("/proc/{}/stat", process?)).ok()?)
-        };
+        let processes: Vec<_> = processes.collect();
+        let sum = |of: fn(u32) -> Option<u64>| processes.iter().map(|it| of((*it)?)).sum();
         Self {
-            cpu_ms: processes.map(cpu).sum(),
+            cpu_ms: sum(|it| cpu_ms(&fs::read_to_string(format!("/proc/{it}/stat")).ok()?)),
+            node_cpu_ms: sum(|it| {
+                cpu_ms(&of_threads(it, "stat")?.find(|it| it.contains(" (fencepost-node) "))?)
+            }),
+            context_switches: sum(|it| {
+                let counts = of_threads(it, "status")?.map(|status| {
+                    let count = |name| number_after(&status, name);
+                    Some(count("voluntary_ctxt_switches:")? + count("nonvoluntary_ctxt_switches:")?)
+                });
+                counts.sum()
+            }),
             disk_bytes: disk_bytes(),
             flushes: metrics
                 .first()
                 .and_then(|_| metrics.iter().copied().map(flushes).sum()),
         }
     }
+}
+
+/// The contents of one `/proc` file of each thread.
+fn of_threads(process: u32, name: &str) -> Option<impl Iterator<Item = String>> {
+    let threads = fs::read_dir(format!("/proc/{process}/task")).ok()?;
+    Some(threads.filter_map(move |it| fs::read_to_string(it.ok()?.path().join(name)).ok()))
 }
 
 pub(super) fn resident_bytes(process: u32) -> Option<u64> {

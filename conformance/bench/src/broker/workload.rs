@@ -47,7 +47,7 @@ impl Workload {
                 args.partitions().iter().flat_map(with_partitions).collect()
             }
             Bulk | Transform | Visible => vec![first],
-            Records | Ids | Idle | Restart | Partitions | Floor => Vec::new(),
+            Records | Neighbours | Ids | Idle | Restart | Partitions | Floor => Vec::new(),
         }
     }
 
