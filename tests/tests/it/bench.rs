@@ -2,6 +2,7 @@
 //!
 //! Without java or mvn it is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
+use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 use serde_json::Value;
 
@@ -170,6 +171,34 @@ fn the_light_client_commits_over_tls_and_under_acls() {
 }
 
 #[test]
+fn a_baseline_is_measured_in_turn_with_light_record_clients_and_neighbours() {
+    let baseline = program().to_str().expect("a UTF-8 path");
+    let flags = "--load commits,records,neighbours --client light --producers 1 --partitions 1 --fsync never --seconds 1 \
+                 --samples 1 --warm-up 1s --baseline";
+    let flags: Vec<_> = flags.split(' ').chain([baseline]).collect();
+    let report = measured(&flags).expect("it needs no Java");
+    assert_eq!(
+        column(&report["results"], "broker"),
+        ["fencepost", "baseline"]
+    );
+    for counter in ["node_cpu_ms_per_1000", "context_switches_per_transaction"] {
+        let values = column(&report["results"], counter);
+        assert!(!cfg!(target_os = "linux") || values.iter().all(|it| it.is_number()));
+    }
+    let figures = report["figures"].as_array().expect("a list");
+    for name in [
+        "produce_100b_lz4",
+        "consume_10000b_none",
+        "commit_p99_beside_stalled_consumer",
+        "commit_p99_beside_large_fetches",
+    ] {
+        let of_brokers = figures.iter().filter(|it| it["name"] == name);
+        let measured = of_brokers.filter(|it| it["value"].as_f64() > Some(0.0));
+        assert_eq!(measured.count(), 2, "{name}: {report}");
+    }
+}
+
+#[test]
 fn an_inapplicable_or_invalid_flag_is_rejected() {
     refused(
         &["broker", "--repeats", "2"],
@@ -182,6 +211,7 @@ fn an_inapplicable_or_invalid_flag_is_rejected() {
     );
     refused(&["search", "--against", "kafka"], "--against");
     refused(&["broker", "--producers", "1,0"], "0");
+    refused(&["broker", "--baseline", "/no/such/file"], "--baseline");
     refused(&["broker", "--fsync", "always"], "group");
     refused(&["broker", "--against", "nobody"], "kafka");
 }
