@@ -6,6 +6,8 @@
 //! | partition | [`partition::Partition::handle`] | idempotence, verification, last stable offset, aborted transactions |
 //! | group coordinator | [`group::GroupCoordinator::handle`] | committed offsets, classic and KIP-848 membership |
 //! | producer | [`client::TransactionManager::step`] | the client side of a transaction |
+//! | two-phase producer | [`client::TwoPhaseManager::step`] | prepared transactions (KIP-939) |
+//! | idempotent producer | [`client::IdempotentProducer::step`] | sequences and epoch bumps without a transactional ID |
 //!
 //! The caller passes in one input at a time, carries out the returned effects (appends, requests, responses) in order, and
 //! reports their results as further inputs. [`batch`] and [`records`] implement Kafka's log formats.

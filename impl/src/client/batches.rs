@@ -99,6 +99,12 @@ impl Batches {
         found.is_some_and(|batch| batch.number.is_some_and(|number| number.in_flight))
     }
 
+    /// Whether a batch that was sent is waiting to be sent again.
+    pub(super) fn has_retry(&self) -> bool {
+        let mut numbers = self.queue.iter().filter_map(|batch| batch.number);
+        numbers.any(|number| !number.in_flight)
+    }
+
     /// Whether the broker rejects this batch only because an earlier one is missing.
     pub(super) fn waits_for_earlier(&self, id: BatchId) -> bool {
         let expected = self.last_acked.map_or(Sequence::ZERO, |last| last.plus(1));
@@ -190,6 +196,12 @@ impl Batches {
     /// Takes out every batch.
     pub(super) fn take_all(&mut self) -> Vec<Batch> {
         std::mem::take(&mut self.queue)
+    }
+
+    /// Restarts the sequences for a new epoch. No queued batch has been sent.
+    pub(super) fn restart(&mut self) {
+        self.last_acked = None;
+        self.rewind();
     }
 
     /// Resumes after the last acknowledged sequence, for a producer that keeps its epoch after a rejected batch.
