@@ -5,7 +5,7 @@ use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
 use fencepost_junit as junit;
-use fencepost_lockstep::{self as lockstep, Options, Report, Run};
+use fencepost_lockstep::{self as lockstep, Deviation, Options, Report, Run};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_text};
@@ -16,6 +16,7 @@ use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
 use std::sync::{Mutex, OnceLock};
@@ -37,6 +38,14 @@ struct Compared<'a> {
     #[serde(flatten)]
     run: &'a Run,
     reachable_states: u64,
+    /// The rules under which the model ran instead of Kafka's.
+    deviations: Vec<Deviation>,
+}
+
+impl Compared<'_> {
+    fn is_whole(&self) -> bool {
+        self.run.model_states == self.reachable_states
+    }
 }
 
 /// The random walks of a profile.
@@ -131,9 +140,11 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let strayed = walks.as_ref().and_then(|it| it.divergence.as_ref());
     let claim = strayed.map_or(claim, |_| "A random walk diverged.".to_owned());
     let passed = cases.as_ref().is_none_or(|it| it.bad.is_empty());
-    let ok = report.ok && strayed.is_none() && passed && replayed;
+    let must_be_whole = args.names.is_empty() && args.profile != ConformProfile::Pairs;
+    let is_cut = |it: &Compared<'_>| must_be_whole && !it.is_whole();
+    let ok = report.ok && !compared.iter().any(is_cut) && strayed.is_none() && passed && replayed;
     if let Some(path) = &args.junit {
-        let mut cases: Vec<_> = report.runs.iter().map(case).collect();
+        let mut cases: Vec<_> = compared.iter().map(|it| case(it.run, is_cut(it))).collect();
         cases.extend(journal.iter().map(conform_journal::case));
         if walks.is_some() {
             let failure = strayed.map(ToString::to_string);
@@ -196,16 +207,21 @@ impl<'a> Reachable<'a> {
             .offsets
             .iter()
             .filter(|(entry, rules)| is_run(entry.name, rules.name()));
-        let reachable_states = match (protocol.next(), offsets.next()) {
-            (Some(((entry, rules), count)), _) => {
-                *count.get_or_init(|| lockstep::reachable_states(entry, *rules))
-            }
-            (None, Some((entry, rules))) => lockstep::reachable_offsets_states(entry, *rules),
+        let (reachable_states, deviations) = match (protocol.next(), offsets.next()) {
+            (Some(((entry, rules), count)), _) => (
+                *count.get_or_init(|| lockstep::reachable_states(entry, *rules)),
+                lockstep::deviations(entry, *rules),
+            ),
+            (None, Some((entry, rules))) => (
+                lockstep::reachable_offsets_states(entry, *rules),
+                Vec::new(),
+            ),
             (None, None) => unreachable!("every run was selected"),
         };
         Compared {
             run,
             reachable_states,
+            deviations,
         }
     }
 }
@@ -213,17 +229,23 @@ impl<'a> Reachable<'a> {
 fn share(runs: &[Compared<'_>]) -> String {
     let compared: u64 = runs.iter().map(|it| it.run.model_states).sum();
     let reachable: u64 = runs.iter().map(|it| it.reachable_states).sum();
-    match runs
+    let rules: BTreeSet<_> = runs
         .iter()
-        .filter(|it| it.run.model_states != it.reachable_states)
-        .count()
-    {
+        .flat_map(|it| &it.deviations)
+        .map(|it| it.rule)
+        .collect();
+    let share = match runs.iter().filter(|it| !it.is_whole()).count() {
         0 => format!("All {reachable} reachable states were compared, so the two are bisimilar."),
         cut => format!(
             "Only {compared} of {reachable} reachable states were compared, because exclusions end paths in {cut} of {} runs.",
             runs.len()
         ),
+    };
+    if rules.is_empty() {
+        return share;
     }
+    let rules = Vec::from_iter(rules).join(" and ");
+    format!("{share} Where Fencepost deliberately differs from Kafka, the model ran with {rules}.")
 }
 
 /// The mutation profile also covers scenarios that are too large to search.
@@ -360,6 +382,7 @@ fn text(
     Compared {
         run,
         reachable_states,
+        deviations,
     }: &Compared<'_>,
 ) -> String {
     let mut text = format!(
@@ -379,6 +402,9 @@ fn text(
         run.hidden_states,
         run.seconds
     );
+    for it in deviations {
+        let _ = writeln!(text, "  compared with --rule {}: {}", it.rule, it.reason);
+    }
     let crashes: u64 = run.crash_points.iter().map(|row| row.count).sum();
     let _ = writeln!(
         text,
@@ -446,10 +472,10 @@ fn list(names: &[&str]) -> String {
     }
 }
 
-fn case(run: &Run) -> junit::Case {
+fn case(run: &Run, is_cut: bool) -> junit::Case {
     let failure = match (&run.divergence, run.complete) {
         (Some(divergence), _) => Some(divergence.to_string()),
-        (None, true) => None,
+        (None, true) => is_cut.then(|| "an exclusion ends a path".to_owned()),
         (None, false) => Some("not every state pair was explored".to_owned()),
     };
     let name = format!("{} {}", run.scenario, run.rules);

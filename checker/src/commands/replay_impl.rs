@@ -99,7 +99,7 @@ fn sentence(file: &TraceFile, happened: &Outcome) -> String {
         }
         (Outcome::LeftOut { step, why }, _) => {
             format!(
-                "Step {step} has no counterpart in the implementation, so the rest was not compared: {why}."
+                "At step {step} the implementation differs by design, so the rest was not compared: {why}."
             )
         }
         (Outcome::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),

@@ -6,7 +6,7 @@ use fencepost_lockstep::{
     DEFAULT, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
 };
 use fencepost_spec::offsets;
-use fencepost_spec::scenario::{CATALOGUE, RuleSet, find};
+use fencepost_spec::scenario::{CATALOGUE, RuleSet, named};
 use std::collections::BTreeMap;
 
 fn main() {
@@ -47,7 +47,7 @@ fn main() {
         return;
     }
     let (Some(entry), Some(rules)) = (
-        words.first().and_then(|word| find(word)),
+        words.first().and_then(|word| named(word).ok()),
         words.get(1).and_then(|word| RuleSet::parse(word)),
     ) else {
         eprintln!(

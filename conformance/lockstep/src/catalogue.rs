@@ -86,7 +86,13 @@ pub const DEFAULT: &[Case] = &[
     case("timer-once", Tv2),
     case("inputs-read-on", Tv1),
     case("inputs-read-on", Tv2),
+    case("leaderless", Tv1),
     case("leaderless", Tv2),
+    case("compaction", Tv1),
+    case("compaction", Tv2),
+    case("compaction-replica", Tv1),
+    case("compaction-replica", Tv2),
+    case("static-member", Tv2),
     case("operator", Tv1),
     case("operator", Tv2),
     case("abandoned", Tv2),
@@ -123,6 +129,9 @@ pub const MUTATION: &[Case] = &[
     case("retry-eager", Tv1),
     case("lost-marker", Tv2),
     case("rebalance", Tv2),
+    case("leaderless", Tv2),
+    case("compaction", Tv1),
+    case("compaction-replica", Tv2),
 ];
 
 /// Cases in which each model state must pair with exactly one production state. The model state then determines all of

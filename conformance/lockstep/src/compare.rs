@@ -1,11 +1,13 @@
 //! Compares the states of the two sides.
 
+use super::compacted::{align, align_log};
 use super::{Counters, Exclusion, Exclusions, Mismatch};
 use crate::actors::{Difference, Frame, Production};
 use crate::map::{materialised, normal_coordinator, normal_group, normal_partition};
 use fencepost_spec::fault::Fault;
-use fencepost_spec::partition::Partition;
+use fencepost_spec::partition::{Partition, Record};
 use fencepost_spec::step::Context;
+use fencepost_spec::types::{Ghost, List};
 use fencepost_spec::world::State;
 use std::ops::DerefMut;
 use std::sync::Arc;
@@ -98,6 +100,7 @@ fn abstract_into(
             if takes_snapshots(frame) {
                 forget_batches(&mut found);
             }
+            align(&state.partitions[at], &mut found);
             differs |= replace(&mut state.partitions[at], found);
         }
     }
@@ -177,7 +180,32 @@ pub(super) fn compare(
             });
         }
     }
+    for (partition, replica) in after.partitions.iter().zip(production.replicas()) {
+        compare_follower(partition, replica.follower_log().map_err(refused)?)?;
+    }
+    if let Some((partition, offsets)) = after.offsets_partition().zip(production.offsets()) {
+        compare_follower(partition, offsets.follower_log().map_err(refused)?)?;
+    }
     Ok(found)
+}
+
+fn compare_follower(model: &Partition, mut found: Option<List<Record, 6>>) -> Result<(), Mismatch> {
+    let ghost = Ghost::NONE;
+    let expected: Option<List<Record, 6>> = model
+        .follower
+        .as_ref()
+        .map(|log| log.iter().map(|it| Record { ghost, ..*it }).collect());
+    if let (Some(expected), Some(found)) = (&expected, &mut found) {
+        align_log(expected, found);
+    }
+    if found == expected {
+        return Ok(());
+    }
+    Err(Mismatch::Value {
+        what: format!("log of p{}'s follower", model.index.0),
+        model: format!("{expected:?}"),
+        production: format!("{found:?}"),
+    })
 }
 
 pub(super) fn refused(difference: Difference) -> Mismatch {

@@ -86,8 +86,8 @@ impl Mismatch {
 fn raw_differences(model: &State, production: &State) -> Vec<String> {
     let text = |state: &State| {
         format!(
-            "{:#?}\n{:#?}\n{:#?}",
-            state.coordinators, state.partitions, state.group
+            "{:#?}\n{:#?}\n{:#?}\n{:#?}",
+            state.coordinators, state.partitions, state.group, state.producers
         )
     };
     let (model, production) = (text(model), text(production));

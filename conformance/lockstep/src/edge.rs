@@ -3,10 +3,11 @@
 use super::compare::{Since, abstracted, compare, normal, refused};
 use super::crash::{Passed, Taken};
 use super::fail_over;
-use super::known_differences::known_difference;
+use super::known_differences::{known_difference, stale_member};
 use super::{Counters, Exclusion, Mismatch, Tamper};
 use crate::actors::{
-    ClientOutput, Difference, Frame, Outbox, Production, StepOutput, THIRD_COPY, read_step,
+    ClientOutput, Difference, Frame, Outbox, Production, StepOutput, THIRD_COPY, adaptation,
+    read_step,
 };
 use crate::map::without_ghost;
 use fencepost_spec::coordinator::Stage;
@@ -49,7 +50,8 @@ pub struct After {
 }
 
 impl Lockstep {
-    /// Pairs the model `world` with production.
+    /// Pairs the model `world` with production. A step in which production [deviates](crate::deviations()) from its rules is
+    /// excluded.
     pub fn new(world: World) -> Self {
         let single = Scenario {
             granularity: Granularity::E0,
@@ -115,7 +117,6 @@ impl Lockstep {
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
         if self.compares
-            && !self.world.scenario.pace.apply_lag
             && let Some(read) = read_step(production, &frame, action).map_err(refused)?
             && read.model != read.production
         {
@@ -136,6 +137,9 @@ impl Lockstep {
                 return Ok(Edge::Excluded);
             }
             Single::Core(then) => self.settle(*then, &mut production, &mut crashed, tally)?,
+        }
+        if let Some(step) = adaptation(&frame, action) {
+            tally.exclusions.adapt(step);
         }
         if !self.compares {
             let found = abstracted(&frame, after, &production).map_err(refused)?;
@@ -187,12 +191,13 @@ impl Lockstep {
         };
         let expected = new_messages(before, action, &then);
         let known = known_difference(before, action, &expected, &sent);
+        let stale = stale_member(&self.frame(before), action, &expected, &sent);
         match (same_messages(expected.clone(), sent), known) {
             (Ok(()), _) => {}
             (Err(_), _) if !self.compares => {}
             (Err(_), Some(exclusion)) if exclusion.cuts() => return Ok(Single::Cut(exclusion)),
             (Err(_), Some(exclusion)) => tally.exclusions.meet(exclusion),
-            (Err(mismatch), None) => return Err(mismatch),
+            (Err(mismatch), None) => tally.exclusions.adapt(stale.ok_or(mismatch)?),
         }
         if self.compares && crashed.is_ok() && !writes.is_empty() {
             let taken = Taken {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// Something that is excluded from the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Exclusion {
-    /// Both sides use the model's network, transaction-state log, external transaction manager and consumer positions.
+    /// Both sides use the model's network, transaction-state log and external transaction manager.
     Environment,
     /// The model's client is coarser.
     Client(Gap),
@@ -34,8 +34,6 @@ impl Exclusion {
     /// Every exclusion but the actions that production has no counterpart for.
     pub const ALL: &[Self] = &[
         Self::Environment,
-        Self::Client(Gap::TwoPhase),
-        Self::Client(Gap::Idempotent),
         Self::Client(Gap::GivenUpOffsets),
         Self::Client(Gap::LateUpgrade),
         Self::Client(Gap::Lookup),
@@ -96,7 +94,9 @@ impl Exclusion {
             Self::SnapshotBatches => {
                 "production's snapshots retain them; Kafka's have only each producer's last batch"
             }
-            Self::Applied => "production applies a record in the step that appends it",
+            Self::Applied => {
+                "production applies a record in the step that appends it, so the harness caps its last stable offset"
+            }
             Self::Action(excluded) => excluded.reason,
         }
     }
@@ -122,16 +122,30 @@ impl Exclusion {
 
 /// How often each exclusion applied.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Exclusions(BTreeMap<Exclusion, u64>);
+pub struct Exclusions {
+    counts: BTreeMap<Exclusion, u64>,
+    adaptations: BTreeMap<Excluded, u64>,
+}
 
 impl Exclusions {
     /// Counts one occurrence.
     pub fn meet(&mut self, exclusion: Exclusion) {
-        *self.0.entry(exclusion).or_default() += 1;
+        *self.counts.entry(exclusion).or_default() += 1;
+    }
+
+    /// Counts a step that production takes in another form, or whose comparison is weaker. The search continues after it.
+    pub(crate) fn adapt(&mut self, step: Excluded) {
+        *self.adaptations.entry(step).or_default() += 1;
+    }
+
+    pub(crate) fn adaptations(&self) -> impl Iterator<Item = (Excluded, u64)> {
+        self.adaptations.iter().map(|(step, count)| (*step, *count))
     }
 
     /// Iterates over the exclusions and their counts.
     pub fn iter(&self) -> impl Iterator<Item = (Exclusion, u64)> {
-        self.0.iter().map(|(exclusion, count)| (*exclusion, *count))
+        self.counts
+            .iter()
+            .map(|(exclusion, count)| (*exclusion, *count))
     }
 }

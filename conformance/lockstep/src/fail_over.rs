@@ -4,6 +4,7 @@
 //! replica rolls its state back instead, which must give the same result.
 
 use super::Mismatch;
+use super::compacted::is_compacted;
 use super::compare::{forget_batches, refused, takes_snapshots};
 use crate::actors::{Frame, Production};
 use crate::map::normal_partition;
@@ -20,6 +21,10 @@ pub(super) fn compare_truncated(
     partition: PartitionIndex,
 ) -> Result<(), Mismatch> {
     let index = usize::from(partition.0);
+    // Rolling back keeps the producer state of removed batches, and replaying the log does not.
+    if is_compacted(&frame.before.partitions[index]) {
+        return Ok(());
+    }
     let mut recovered = model.partitions[index].clone();
     recovered.recover(frame.rules);
     let expected = comparable(frame, normal_partition(&recovered, false));

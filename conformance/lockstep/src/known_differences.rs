@@ -3,8 +3,10 @@
 //! Each is recognised by the step, the state of the model's actor and both responses. Any other difference is a divergence.
 
 use super::Exclusion;
+use crate::actors::{Excluded, Frame};
 use fencepost_spec::coordinator::{Slot, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State};
@@ -20,8 +22,46 @@ pub(super) fn known_difference(
     else {
         return None;
     };
+    if let (Message::OffsetFetch(_), Some(group)) = (message, &before.group) {
+        let waits = !group.unapplied.is_empty()
+            && error(model) == Some(ErrorCode::UnstableOffsetCommit)
+            && error(production) == Some(ErrorCode::None);
+        return waits.then_some(Exclusion::MarkerAhead);
+    }
     let slots = &before.coordinators[usize::from((*broker)?.0)].slots;
     at_coordinator(slots, message, (error(model), error(production)))
+}
+
+/// Whether both sides reject a verified offset commit of a static member whose instance ID was released and reassigned meanwhile.
+pub(super) fn stale_member(
+    frame: &Frame<'_>,
+    action: &Action,
+    model: &[Message],
+    production: &[Message],
+) -> Option<Excluded> {
+    let has = |fault| frame.scenario.budgets.left(fault) > 0;
+    let is_verified = matches!(
+        action,
+        Action::Deliver {
+            message: Message::VerifyAnswer { .. },
+            ..
+        }
+    );
+    let rejects_member = |sent| {
+        matches!(
+            error(sent),
+            Some(
+                ErrorCode::UnknownMemberId
+                    | ErrorCode::FencedInstanceId
+                    | ErrorCode::IllegalGeneration
+            )
+        )
+    };
+    let applies = has(Fault::StaticReplacement) && has(Fault::MemberExpiry) && is_verified;
+    (applies && rejects_member(model) && rejects_member(production)).then_some(Excluded {
+        what: "error code for a static member that expired during verification",
+        reason: "the model has one member per producer; production has a new one for each instance ID",
+    })
 }
 
 fn at_coordinator(
@@ -47,16 +87,18 @@ fn at_coordinator(
         | Message::WriteTxnMarkersAnswer(_)
         | Message::AppendTxnRecordAnswer(_) => return None,
     };
-    let kept = slots[usize::from(id.0)]
-        .metadata
-        .is_some_and(|it| it.state == TransactionState::Ongoing && it.next.is_some());
+    let metadata = slots[usize::from(id.0)].metadata;
+    let metadata = metadata.filter(|it| it.next.is_some());
+    let kept = metadata.is_some_and(|it| it.state == TransactionState::Ongoing);
+    // Once it is decided, the model checks a request against the marker's epoch and production against the client's.
+    let decided = metadata.is_some_and(|it| it.two_phase && it.state.prepared().is_some());
+    let waits = |code| refuses(code) || code == ErrorCode::ConcurrentTransactions;
     let tv1 = matches!(message, Message::EndTxn(m) if m.version == TransactionVersion::Tv1);
+    let both = |is: &dyn Fn(ErrorCode) -> bool| model.is_some_and(is) && production.is_some_and(is);
     if kept && tv1 {
         Some(Exclusion::KeptTv1)
-    } else if kept && model.is_some_and(refuses) && production.is_some_and(refuses) {
-        Some(Exclusion::KeptIdentity)
     } else {
-        None
+        (kept && both(&refuses) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
     }
 }
 
@@ -73,7 +115,11 @@ fn refuses(code: ErrorCode) -> bool {
 fn error(sent: &[Message]) -> Option<ErrorCode> {
     match sent {
         [Message::CoordinatorAnswer(m)] => Some(m.error),
-        [Message::VerifyAnswer { error, .. }] => Some(*error),
+        [
+            Message::VerifyAnswer { error, .. }
+            | Message::TxnOffsetCommitAnswer { error, .. }
+            | Message::OffsetFetchAnswer { error, .. },
+        ] => Some(*error),
         _ => None,
     }
 }

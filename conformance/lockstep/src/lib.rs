@@ -5,16 +5,19 @@
 //! response without changing state.
 //!
 //! After each step, copies of the state machines also receive what the model omits: stale responses, timers just before
-//! their deadline, and truncation at a fail-over. [`run_offsets_case`] compares the offsets model with the group coordinator.
+//! their deadline, and truncation at a fail-over. Where Fencepost deliberately [deviates](deviations()) from Kafka, the model runs
+//! under Fencepost's rule. [`run_offsets_case`] compares the offsets model with the group coordinator.
 
 pub mod actors;
 pub mod map;
 
 mod catalogue;
 mod client;
+mod compacted;
 mod compare;
 mod counters;
 mod crash;
+mod deviations;
 mod divergence;
 mod edge;
 mod exclusion;
@@ -36,6 +39,7 @@ mod walk;
 pub use catalogue::{Case, DEFAULT, MUTATION};
 pub use counters::Counters;
 pub use crash::{CrashPoints, WriteKind};
+pub use deviations::{Deviation, deviations};
 pub use divergence::{Divergence, Mismatch, Side};
 pub use edge::{After, Edge, Lockstep};
 pub use exclusion::{Exclusion, Exclusions};

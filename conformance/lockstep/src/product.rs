@@ -1,6 +1,7 @@
 //! Breadth-first search of the product of model and production.
 
 use super::compare::{applied, takes_snapshots};
+use super::deviations::{deviations, implemented, implemented_world};
 use super::divergence::Location;
 use super::hidden;
 use super::properties::{self, Disagree, PropertyVerdicts};
@@ -11,7 +12,7 @@ use crate::parallel;
 use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::trace::Line;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::{Action, State};
 use stateright::Model;
 use std::collections::{HashMap, HashSet};
 use std::time::Instant;
@@ -49,11 +50,10 @@ pub fn run_all(
     }))
 }
 
-/// Runs one scenario under one rule set.
+/// Runs one scenario under one rule set, with Fencepost's [`deviations()`] from it.
 pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
     let began = Instant::now();
-    let world = World::new(entry.scenario(rules), entry.rules(rules));
-    let mut lockstep = Lockstep::new(world);
+    let mut lockstep = Lockstep::new(implemented_world(entry, rules));
     if let Some(tamper) = options.tamper {
         lockstep = lockstep.tampered(tamper);
     }
@@ -65,11 +65,13 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     let expected = entry.runs.iter().find(|(it, _)| *it == rules);
     let expected = expected.map_or(&[][..], |(_, expected)| expected);
     let complete = outcome.as_ref().is_ok_and(|complete| *complete);
+    // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
+    let reaches_all = complete && !product.is_cut() && deviations(entry, rules).is_empty();
     let seconds = began.elapsed().as_secs_f64();
     let divergence = outcome.err().map(|found| {
         let found = *found;
         let place = Location {
-            entry,
+            entry: implemented(entry, rules),
             rules,
             mutant: None,
             lines: product.lines(found.at, found.action.as_ref()),
@@ -91,8 +93,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
             product.path(at)
         }),
         complete,
-        // An expected violation may be unreachable if it lies beyond a step that production lacks.
-        properties: Properties::new(&product.judged, expected, complete && !product.is_cut()),
+        properties: Properties::new(&product.judged, expected, reaches_all),
         crash_points: crash_rows(&product.tally.crash_points),
         exclusions: rows(&product.tally.exclusions),
         seconds,

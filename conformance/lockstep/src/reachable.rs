@@ -3,16 +3,16 @@
 use std::collections::HashSet;
 use std::hash::Hash;
 
+use crate::deviations::implemented_world;
 use fencepost_search::Fingerprint;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::{Entry, RuleSet};
-use fencepost_spec::world::World;
 use stateright::Model;
 
-/// The number of reachable states of a protocol scenario. [`Run::model_states`](crate::Run::model_states) is lower if an
-/// exclusion ends a path.
+/// The number of reachable states of a protocol scenario under Fencepost's [rules](crate::deviations()).
+/// [`Run::model_states`](crate::Run::model_states) is lower if an exclusion ends a path.
 pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
-    count(&World::new(entry.scenario(rules), entry.rules(rules)))
+    count(&implemented_world(entry, rules))
 }
 
 /// As [`reachable_states`], for the offsets model.

@@ -92,18 +92,16 @@ pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
         client: right.client.clone(),
         ..world.rules.clone()
     };
-    let readers = Rules {
-        fetch: right.fetch.clone(),
-        ..world.rules.clone()
-    };
+    let mut assuming = world.rules.clone();
+    assuming.storage.evict_only_when_quiet = right.storage.evict_only_when_quiet;
     if trace.mutant.is_none() {
         None
     } else if world.rules == right {
         Some("the mutant is Kafka's own behaviour and changes no rule")
     } else if clients == right && leaves_a_client_out(trace) {
         Some("the faulty client is excluded before that step")
-    } else if readers == right && world.scenario.pace.apply_lag {
-        Some("reads are excluded while appended records are not yet applied")
+    } else if assuming == right {
+        Some("the mutant lifts an assumption about the environment, which no broker can enforce")
     } else {
         None
     }

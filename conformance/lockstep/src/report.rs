@@ -42,7 +42,7 @@ pub struct Properties {
     /// The properties that this rule set is known to violate in this scenario.
     pub expected: Vec<&'static str>,
     /// Whether the model violates the same properties at every step, and the violations match `expected`: exactly if every step
-    /// was taken, or as a subset if some were excluded.
+    /// was taken under those rules, or else as a subset.
     pub ok: bool,
 }
 
@@ -170,6 +170,11 @@ pub(super) fn rows(exclusions: &Exclusions) -> Vec<ExclusionRow> {
             count,
             reason: exclusion.reason().to_owned(),
         })
+        .chain(exclusions.adaptations().map(|(it, count)| ExclusionRow {
+            what: it.what.to_owned(),
+            count,
+            reason: it.reason.to_owned(),
+        }))
         .collect()
 }
 

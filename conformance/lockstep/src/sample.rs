@@ -1,6 +1,7 @@
 //! Samples what default `conform` cannot afford to search: the remaining scenarios, and requests that no correct client sends.
 
 use crate::catalogue::DEFAULT;
+use crate::deviations::implemented;
 use crate::walk::{choices, without_strangers};
 use crate::{Counters, Divergence, Lockstep, Walk, parallel};
 use fencepost_spec::coordinator::Coordinator;
@@ -83,6 +84,7 @@ struct Sampler {
 
 impl Sampler {
     fn new(entry: &'static Entry, rules: RuleSet) -> Self {
+        let entry = implemented(entry, rules);
         let lockstep = Lockstep::new(World::new(entry.scenario(rules), entry.rules(rules)));
         Self {
             entry,

@@ -24,8 +24,23 @@ impl Coordinator {
         now: Timestamp,
         effects: &mut Effects,
     ) {
-        let moment = now.plus_millis(self.config.transactional_id_expiration_ms.saturating_neg());
-        self.remove_ids_idle_until(moment, now, effects);
+        self.remove_ids_idle_until(self.expiration_cutoff(now), now, effects);
+    }
+
+    /// The same check for one transactional ID. Lockstep gives all IDs the same update time, and expires them singly.
+    #[doc(hidden)]
+    pub fn remove_if_expired(&mut self, id: &TransactionalId, now: Timestamp) -> Effects {
+        let (cutoff, mut effects) = (self.expiration_cutoff(now), Effects::new());
+        if let Ok(led) = self.owner_mut(id)
+            && led.idle_until(cutoff).contains(id)
+        {
+            led.forget(vec![id.clone()], now, &mut effects);
+        }
+        effects
+    }
+
+    fn expiration_cutoff(&self, now: Timestamp) -> Timestamp {
+        now.plus_millis(self.config.transactional_id_expiration_ms.saturating_neg())
     }
 
     pub(super) fn remove_ids_idle_until(

@@ -23,6 +23,19 @@ impl Coordinator {
             let _refused = self.fence_and_abort(&id, Then::AbortTimedOut, now, effects);
         }
     }
+
+    /// The same check for one transactional ID. Lockstep gives all transactions the same start time, and times them out singly.
+    #[doc(hidden)]
+    pub fn abort_if_timed_out(&mut self, id: &TransactionalId, now: Timestamp) -> Effects {
+        let mut effects = Effects::new();
+        if self
+            .owner(id)
+            .is_ok_and(|led| led.timed_out(now).contains(id))
+        {
+            let _refused = self.fence_and_abort(id, Then::AbortTimedOut, now, &mut effects);
+        }
+        effects
+    }
 }
 
 fn led(ownership: &Ownership) -> Option<&LedPartition> {

@@ -289,6 +289,12 @@ impl GroupCoordinator {
         self.partition.forget_aborted(markers);
     }
 
+    /// As [`Partition::expire_producer`], on the underlying partition.
+    #[doc(hidden)]
+    pub fn expire_producer(&mut self, id: crate::types::ProducerId, now: Timestamp) {
+        self.partition.expire_producer(id, now);
+    }
+
     /// The offsets at the log end.
     #[must_use]
     pub fn offsets(&self) -> &Offsets {

@@ -6,16 +6,28 @@ use crate::types::{ProducerId, Timestamp};
 impl Partition {
     /// Expires verification state, and producers without an open transaction, after `producer.id.expiration.ms`.
     pub(super) fn expire(&mut self, now: Timestamp) {
-        let limit = self.config.producer_id_expiration_ms;
-        let is_old = |since: Timestamp| now.millis_since(since) >= limit;
-        let old: Vec<ProducerId> = self
-            .producers
-            .latest()
-            .iter()
-            .filter(|(_, state)| is_old(state.last_timestamp))
-            .map(|(id, _)| id)
-            .collect();
+        let old: Vec<ProducerId> = self.idle_producers(now).collect();
         self.producers.forget(&old);
+        let is_old = self.is_old(now);
         self.verifications.expire(|entry| is_old(entry.since));
+    }
+
+    /// The same check for one producer's state. Lockstep gives all batches the same timestamp, and expires producers singly.
+    #[doc(hidden)]
+    pub fn expire_producer(&mut self, id: ProducerId, now: Timestamp) {
+        if self.idle_producers(now).any(|idle| idle == id) {
+            self.producers.forget(&[id]);
+        }
+    }
+
+    fn idle_producers(&self, now: Timestamp) -> impl Iterator<Item = ProducerId> {
+        let is_old = self.is_old(now);
+        let producers = self.producers.latest().iter();
+        producers.filter_map(move |(id, state)| is_old(state.last_timestamp).then_some(id))
+    }
+
+    fn is_old(&self, now: Timestamp) -> impl Fn(Timestamp) -> bool + use<> {
+        let limit = self.config.producer_id_expiration_ms;
+        move |since| now.millis_since(since) >= limit
     }
 }

@@ -130,6 +130,9 @@ pub use options::{Fsync, Options};
 pub use partition_log::RecoveredPartition;
 pub use random::Random;
 pub use reader::Reader;
+// Public for `fencepost-lockstep` only.
+#[doc(hidden)]
+pub use segments::{Cleaned, compact_in_memory};
 pub use settings::{DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID};
 pub use sim_disk::SimDisk;
 

@@ -1,4 +1,4 @@
-//! Coordinator elections: the inputs that the driver delivers when leadership of the transaction-state partition moves.
+//! The coordinator's inputs other than messages: elections, restarts, upgrades and timers.
 
 use super::broker::LOG_PARTITION;
 use super::{Broker, Difference, Outbox};
@@ -105,6 +105,39 @@ impl Broker {
     pub(super) fn upgrade(&mut self, version: TransactionVersion) -> Result<(), Difference> {
         let input = Input::TransactionVersionChanged(map::cluster_version(version));
         self.sweep(input, self.clock.late(), &mut Outbox::default())
+    }
+
+    /// Times out one of the scenario's `ids` transactional IDs. The harness's clock makes all of them due together, so the
+    /// periodic check is used only if there is no other.
+    pub(super) fn time_out(
+        &mut self,
+        id: TransactionalId,
+        ids: usize,
+        out: &mut Outbox,
+    ) -> Result<(), Difference> {
+        let now = self.clock.late();
+        let effects = match ids {
+            1 => self.core.step(Input::AbortTimedOutTransactions, now),
+            _ => self
+                .core
+                .abort_if_timed_out(&map::transactional_id(id), now),
+        };
+        self.absorb(effects, out)
+    }
+
+    /// The same for the expiry of a transactional ID.
+    pub(super) fn expire(
+        &mut self,
+        id: TransactionalId,
+        ids: usize,
+        out: &mut Outbox,
+    ) -> Result<(), Difference> {
+        let now = self.clock.much_later();
+        let effects = match ids {
+            1 => self.core.step(Input::RemoveExpiredTransactionalIds, now),
+            _ => self.core.remove_if_expired(&map::transactional_id(id), now),
+        };
+        self.absorb(effects, out)
     }
 
     /// The clock steps back by a minute.

@@ -1,107 +1,118 @@
-//! Model steps that the harness cannot map to a single production step.
+//! Model steps that production cannot take, or takes in another form.
 
-use super::{Excluded, Frame, Offsets};
-use fencepost_spec::coordinator::{Slot, TransactionMetadata, TransactionState};
+use super::{Excluded, Frame};
+use fencepost_spec::fault::{Budgets, Fault};
 use fencepost_spec::group::GroupState;
 use fencepost_spec::message::Message;
+use fencepost_spec::rules::StorageRules;
+use fencepost_spec::step::Step;
 use fencepost_spec::types::*;
 use fencepost_spec::world::Action;
 
-/// A request that already has two copies outstanding.
+/// How many identical requests a partition may hold.
+pub(super) const MAX_COPIES: u8 = 64;
+
+/// A request that has too many identical copies outstanding.
 pub const THIRD_COPY: Excluded = Excluded {
-    what: "third copy of a request",
-    reason: "the harness's correlation IDs distinguish only two copies",
+    what: "more than 64 copies of a request",
+    reason: "the harness's correlation IDs distinguish no more",
 };
 
-/// The reason, if any, why the harness cannot take this step on production.
-///
-/// A model sweep handles one transactional ID or producer. Production sweeps, like Kafka's, handle all that are due, and the
-/// harness's clock makes them all due at once. A sweep is therefore compared only if there is a single candidate.
+/// Why production cannot take this step. The first two are deviations, which only a run under Kafka's own rules reaches.
 pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
-    match *action {
-        Action::Timeout(broker, id) => others_are_due(frame, broker, id, |slot| {
-            let open = |it: TransactionMetadata| it.state == TransactionState::Ongoing;
-            slot.metadata.is_some_and(open)
-        }),
-        // An id that was created and never logged expires too (KAFKA-14880).
-        Action::ExpireId(broker, id) => others_are_due(frame, broker, id, |slot| {
-            let idle = |it: TransactionMetadata| it.state.may_expire();
-            slot.metadata.map_or(slot.created.is_some(), idle)
-        }),
-        Action::Evict(partition, id) => {
-            let partition = &frame.before.partitions[usize::from(partition.0)];
-            let mut producers = partition.producers.iter();
-            let asked = !partition.verification.is_empty();
-            let alone = producers.all(|it| it.producer_id == id || it.open.is_some());
-            (asked || !alone).then_some(SWEEP)
+    let (what, reason) = match *action {
+        Action::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
+            "marker for a partition without a leader",
+            "Kafka 4.4.0 drops it; production deliberately retries it",
+        ),
+        Action::Compact(partition) if outruns_follower(frame, partition) => (
+            "removal of a marker that a replica has not fetched",
+            "Kafka 4.4.0 removes it; production deliberately replicates every marker",
+        ),
+        Action::Deliver {
+            message: Message::InitProducerId(request),
+            ..
         }
-        Action::Restart(partition)
-        | Action::FailOver(partition)
-        | Action::TakeSnapshot(partition)
-            if frame.before.partitions[usize::from(partition.0)].deleted =>
-        {
-            Some(DELETED_PARTITION)
-        }
-        Action::ExpireOffsets => {
-            let group = frame.before.group.as_ref()?;
-            (group.state != GroupState::Stable).then_some(EXPIRY_IN_REBALANCE)
-        }
-        // The model drops the response immediately, but production holds it until the marker is replicated.
-        Action::LoseMarkerAnswer(_) if frame.scenario.pace.replica_behind => Some(WAITING_ANSWER),
-        _ => None,
-    }
+        | Action::Stranger {
+            message: Message::InitProducerId(request),
+            ..
+        } if request.keep_prepared_txn && frame.before.version == TransactionVersion::Tv1 => (
+            "keep_prepared_txn under TV1",
+            "production returns UNSUPPORTED_VERSION; the model accepts it",
+        ),
+        Action::ExpireOffsets if awaits_application(frame) => (
+            "expiry between a marker's append and its application",
+            "only a mutant enables it, and production applies a marker in the step that appends it",
+        ),
+        Action::SkipTest(_) => ("skipped completion check", "only a mutant enables it"),
+        _ => return None,
+    };
+    Some(Excluded { what, reason })
 }
 
-/// The model's group does not wait for the replication of its log, which it never loses. Production's does.
-pub(super) fn offsets_lag(offsets: &Offsets, action: &Action) -> Option<Excluded> {
-    let waits = match action {
-        Action::Materialise => offsets.awaits_marker(),
-        Action::Deliver { message, .. } | Action::Stranger { message, .. } => {
-            matches!(message, Message::OffsetFetch(_)) && offsets.is_behind()
-        }
+fn awaits_application(frame: &Frame<'_>) -> bool {
+    let mut pending = frame.before.group.iter().flat_map(|it| &it.staged);
+    pending.any(|it| it.decided)
+}
+
+fn outruns_follower(frame: &Frame<'_>, partition: PartitionIndex) -> bool {
+    let rules = StorageRules {
+        compact_after_replicas: true,
+        ..frame.rules.storage.clone()
+    };
+    let mut partition = (*frame.before.partitions[usize::from(partition.0)]).clone();
+    partition.compact(&rules) == Step::NotEnabled
+}
+
+/// How production takes this step, if it has no exact counterpart. The search continues after it.
+pub(crate) fn adaptation(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
+    let state = frame.before;
+    let offsets = state.offsets_partition();
+    let is_down = offsets.is_some_and(|it| it.recovering);
+    let is_behind = offsets.is_some_and(|it| it.high_watermark < it.log_end);
+    let rebalances = state
+        .group
+        .as_ref()
+        .is_some_and(|it| it.state != GroupState::Stable);
+    let expiries = |budgets: Budgets| budgets.left(Fault::OffsetExpiry);
+    let has_expired = expiries(state.budgets) < expiries(frame.scenario.budgets);
+    let (what, reason) = match action {
+        Action::Compact(_) => (
+            "emptied batches, and markers that decide no record",
+            "the model's cleaner leaves the last batch; production, like Kafka, leaves the producer's last batch or marker",
+        ),
         Action::PrepareRebalance
         | Action::CompleteRebalance(_)
         | Action::ExpireMember
         | Action::ReplaceStaticMember(_)
-        | Action::ExpireOffsets => offsets.is_behind(),
-        _ => false,
+            if is_down =>
+        {
+            (
+                "membership change while the group coordinator is down",
+                "production loads the group, makes the change and stops again",
+            )
+        }
+        Action::Recover(partition)
+            if offsets.is_some_and(|it| it.index == *partition) && has_expired =>
+        {
+            (
+                "expired offsets after the group is reloaded",
+                "the model has no tombstones and restores them, so the harness commits them again",
+            )
+        }
+        Action::ExpireOffsets if rebalances => (
+            "offset expiry during a rebalance",
+            "production, like Kafka, keeps the offsets of a rebalancing group (KIP-211), so the harness sends OffsetDelete",
+        ),
+        Action::Materialise
+        | Action::Deliver {
+            message: Message::OffsetFetch(_),
+            ..
+        } if is_behind => (
+            "timing of a group's response before its log is replicated",
+            "the model responds at once; the harness takes the response that production is holding",
+        ),
+        _ => return None,
     };
-    waits.then_some(UNREPLICATED_OFFSETS)
-}
-
-const UNREPLICATED_OFFSETS: Excluded = Excluded {
-    what: "group step before the offsets partition is replicated",
-    reason: "production responds once the high watermark has passed the group's earlier records; the model does not wait",
-};
-
-const DELETED_PARTITION: Excluded = Excluded {
-    what: "restart of a deleted partition",
-    reason: "production has no replica left to restart",
-};
-
-const EXPIRY_IN_REBALANCE: Excluded = Excluded {
-    what: "offset expiry during a rebalance",
-    reason: "production, like Kafka, keeps the offsets of a rebalancing group (KIP-211); the model may expire them",
-};
-
-const WAITING_ANSWER: Excluded = Excluded {
-    what: "lost response to an unreplicated marker",
-    reason: "the model drops the pending response; production holds it until the high watermark passes the marker",
-};
-
-const SWEEP: Excluded = Excluded {
-    what: "timer with several entries due",
-    reason: "the model expires one per step; production, like Kafka, expires all at once",
-};
-
-fn others_are_due(
-    frame: &Frame<'_>,
-    broker: BrokerId,
-    id: TransactionalId,
-    is_due: impl Fn(&Slot) -> bool,
-) -> Option<Excluded> {
-    let slots = &frame.before.coordinators[usize::from(broker.0)].slots;
-    let mut others = (0..).map(TransactionalId).zip(slots);
-    let due = others.any(|(other, slot)| other != id && slot.pending.is_none() && is_due(slot));
-    due.then_some(SWEEP)
+    Some(Excluded { what, reason })
 }

@@ -1,8 +1,7 @@
 //! The production state machines, adapted to the model's messages.
 //!
 //! Each is wrapped with the minimal state that its driver would keep: tickets of in-flight appends, unsent markers, the disk
-//! contents, or a client's script. The network, the fault budgets, the consumers' positions and the transaction-state log are
-//! the model's.
+//! contents, or a client's script. The network, the fault budgets and the transaction-state log are the model's.
 
 mod abstraction;
 mod broker;
@@ -19,7 +18,9 @@ mod replica;
 
 pub use broker::{Broker, Sending};
 pub use client::{Client, ClientInput, ClientOutput, Gap};
+pub(crate) use client::{EMPTY_TRANSACTIONS, has_empty_transactions};
 pub use limits::THIRD_COPY;
+pub(crate) use limits::adaptation;
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
 pub use production::{Excluded, Frame, Production, StepOutput};
@@ -50,8 +51,8 @@ pub enum Difference {
     /// An appended record does not round-trip to the same bytes.
     #[error("an appended record does not round-trip: {0}")]
     Record(String),
-    /// A third copy of a request. The harness's tokens distinguish only two.
-    #[error("a third copy of a request is outstanding")]
+    /// More identical copies of a request than the harness's tokens distinguish.
+    #[error("too many copies of a request are outstanding")]
     ThirdCopy,
     /// Production lacks something that the model's step requires.
     #[error("production has no {0}")]

@@ -1,19 +1,19 @@
-//! Compares a consumer's reads from a production partition with the model's.
+//! Compares the production consumer's reads with the model's. Its only state is its position, which each fetch compares.
 
 use super::replica::abstract_batch;
 use super::{Difference, Frame, Production};
 use crate::map;
 use fencepost::batch::RecordBatch;
-use fencepost::client::read_committed;
 use fencepost_spec::client::{Reader, ReaderStage};
 use fencepost_spec::partition::Record;
 use fencepost_spec::types::*;
 use fencepost_spec::world::Action;
+use std::fmt::Debug;
 
 /// The result of one consumer step on both sides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Read {
-    /// The model's bound, end of data, or delivered records.
+    /// The model's bound, end of data, or delivered records and next position.
     pub model: String,
     /// The same for production.
     pub production: String,
@@ -34,47 +34,42 @@ pub fn read_step(
     let reader = &frame.before.readers[usize::from(i)];
     let at = usize::from(reader.partition.0);
     let model = &frame.before.partitions[at];
-    let core = production.replicas()[at].core()?;
+    let replica = &production.replicas()[at];
+    if replica.is_deleted() {
+        return Ok(None);
+    }
     let rules = &frame.rules.fetch;
     let isolation = map::isolation(reader.isolation);
-    let from = map::offset(reader.position);
-    let refused = |error| Difference::effect("fetch", error);
+    let consume = |upper| {
+        replica.consume(
+            (map::offset(reader.position), map::offset(upper)),
+            isolation,
+        )
+    };
+    let mut after = reader.clone();
     let read = match (*action, reader.stage) {
         (Action::TakeBound(_), _) => {
-            let bound = model.fetch_bound(rules, reader.isolation);
-            Read {
-                model: format!("{:?}", bound.map(|it| it.upper)),
-                production: format!("{:?}", Some(map::spec_offset(core.fetch_bound(isolation))?)),
+            let mut bound = map::spec_offset(replica.core()?.fetch_bound(isolation))?;
+            if reader.isolation == IsolationLevel::ReadCommitted {
+                // Production has applied its whole log.
+                bound = bound.min(model.applied);
             }
+            let expected = model.fetch_bound(rules, reader.isolation);
+            Read::of(expected.map(|it| it.upper), Some(bound))
         }
         (Action::TakeData(_), ReaderStage::Bounded { bound, .. }) => {
-            let bound = map::offset(bound.upper);
-            let data = core.fetch_data(from, bound, usize::MAX).map_err(refused)?;
-            let mut after = reader.clone();
             after.take_data(model, rules);
-            Read {
-                model: format!("{:?}", end_of_data(&after)),
-                production: format!("{:?}", Some(map::spec_offset(data.upper)?)),
-            }
+            let end = map::spec_offset(consume(bound.upper)?.position)?;
+            Read::of(end_of_data(&after), Some(end))
         }
         (Action::TakeAborted(_), ReaderStage::HasData { upper, .. }) => {
-            let upper = map::offset(upper);
-            let data = core.fetch_data(from, upper, usize::MAX).map_err(refused)?;
-            let kept = match reader.isolation {
-                IsolationLevel::ReadUncommitted => data.batches,
-                IsolationLevel::ReadCommitted => {
-                    let aborted = core.fetch_aborted(from, upper);
-                    let consumed = read_committed(from, &data.batches, &aborted);
-                    consumed
-                        .map_err(|error| Difference::effect("consumer", error))?
-                        .batches
-                }
-            };
-            let delivered = reader.clone().take_aborted(model, rules);
-            Read {
-                model: format!("{:?}", delivered.map(without_ghosts)),
-                production: format!("{:?}", Some(records(&kept)?)),
-            }
+            let consumed = consume(upper)?;
+            let delivered = after.take_aborted(model, rules).map(without_ghosts);
+            let position = map::spec_offset(consumed.position)?;
+            Read::of(
+                (delivered, after.position),
+                (Some(records(&consumed.batches)?), position),
+            )
         }
         (_, _) => {
             return Err(Difference::Missing(
@@ -83,6 +78,15 @@ pub fn read_step(
         }
     };
     Ok(Some(read))
+}
+
+impl Read {
+    fn of<T: Debug>(model: T, production: T) -> Self {
+        Self {
+            model: format!("{model:?}"),
+            production: format!("{production:?}"),
+        }
+    }
 }
 
 fn end_of_data(reader: &Reader) -> Option<Offset> {
@@ -103,7 +107,7 @@ fn without_ghosts(records: impl IntoIterator<Item = Record>) -> Vec<Record> {
 fn records(batches: &[RecordBatch]) -> Result<Vec<Record>, Difference> {
     batches
         .iter()
-        .filter(|batch| !batch.header().is_control)
+        .filter(|batch| batch.header().record_count > 0)
         .map(|batch| Ok(abstract_batch(batch)?))
         .collect()
 }

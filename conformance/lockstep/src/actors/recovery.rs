@@ -7,7 +7,9 @@ use crate::map::{self, RecordForm, Unmapped, log_record};
 use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord, RecordBatch, ScanEnd, scan};
 use fencepost::coordinator::LogRecord;
-use fencepost::partition::{AbortedIndex, Partition, PartitionConfig, Snapshot, Stored};
+use fencepost::partition::{
+    AbortedIndex, Checkpoint, Partition, PartitionConfig, Recovery, Snapshot, Stored,
+};
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
 use fencepost_spec::coordinator::{Coordinator, TransactionLog};
 use fencepost_spec::group::Group;
@@ -69,13 +71,19 @@ pub(super) struct Disk {
     aborted: Bytes,
     /// The last checkpointed high watermark.
     high_watermark: ImplOffset,
+    /// The log end before the write, which compaction may have left without a batch.
+    end: ImplOffset,
 }
 
 impl Disk {
-    /// The disk of a partition whose log ends before this offset.
-    pub(super) fn below(end: ImplOffset, core: &Partition, snapshot: Option<&Snapshot>) -> Self {
+    /// The disk of a partition whose log ends before this offset. `evicted` are the batches that only its segments hold.
+    pub(super) fn below(
+        end: ImplOffset,
+        (evicted, core): (&[RecordBatch], &Partition),
+        snapshot: Option<&Snapshot>,
+    ) -> Self {
         let log = core.log();
-        let batches = log.batches_from(log.start_offset());
+        let batches = evicted.iter().chain(log.batches_from(log.start_offset()));
         let batches = batches.take_while(|batch| batch.base_offset() < end);
         let file = |snapshot: &Snapshot| (snapshot.offset, snapshot.to_bytes());
         Self {
@@ -83,6 +91,7 @@ impl Disk {
             snapshots: snapshot.map(file).into_iter().collect(),
             aborted: core.aborted().to_bytes(),
             high_watermark: core.high_watermark(),
+            end,
         }
     }
 
@@ -90,7 +99,7 @@ impl Disk {
     pub(super) fn recover(
         &self,
         config: PartitionConfig,
-    ) -> Result<(Partition, Option<Snapshot>), Difference> {
+    ) -> Result<(Recovered, Option<Snapshot>), Difference> {
         let mut snapshots = self.snapshots.iter().rev();
         let snapshot =
             snapshots.find_map(|(offset, bytes)| Snapshot::from_bytes(*offset, bytes).ok());
@@ -101,10 +110,47 @@ impl Disk {
                 .map_err(|error| Difference::effect("transaction index", error))?,
             high_watermark: self.high_watermark,
         };
-        let core = Partition::recover(config, stored)
-            .map_err(|error| Difference::effect("partition", error))?;
-        Ok((core, snapshot))
+        Ok((recover(config, stored, self.end)?, snapshot))
     }
+}
+
+/// A partition after recovery.
+pub(super) struct Recovered {
+    pub(super) core: Partition,
+    /// The batches that it has left in its segments.
+    pub(super) evicted: Vec<RecordBatch>,
+}
+
+/// Recovers a log that ends at `end` or later. If compaction has left gaps, only a checkpoint knows its start and end.
+pub(super) fn recover(
+    config: PartitionConfig,
+    stored: Stored,
+    end: ImplOffset,
+) -> Result<Recovered, Difference> {
+    let corrupt = |error| Difference::effect("partition", error);
+    let mut batches = stored.batches.clone();
+    let end = batches.last().map_or(end, |it| it.next_offset().max(end));
+    if usize::try_from(end.get()) == Ok(batches.len()) {
+        return Ok(Recovered {
+            core: Partition::recover(config, stored).map_err(corrupt)?,
+            evicted: Vec::new(),
+        });
+    }
+    let checkpoint = Checkpoint {
+        log_start_offset: ImplOffset::ZERO,
+        log_end_offset: end,
+        high_watermark: stored.high_watermark,
+        snapshot: stored.snapshot,
+        aborted: stored.aborted,
+    };
+    let mut recovery = Recovery::begin(config, checkpoint);
+    recovery.replay(stored.batches).map_err(corrupt)?;
+    let core = recovery.finish();
+    batches.retain(|it| it.next_offset() <= core.log().held_from());
+    Ok(Recovered {
+        core,
+        evicted: batches,
+    })
 }
 
 /// The batches up to a torn tail. Corruption before the tail is an error.
@@ -257,7 +303,11 @@ impl Production {
             return offsets_after_crash((after, known), batch, moment);
         };
         let end = batch.map_or(replica.core()?.log().end_offset(), RecordBatch::base_offset);
-        let mut disk = Disk::below(end, replica.core()?, self.replicas()[at].snapshot());
+        let mut disk = Disk::below(
+            end,
+            (replica.evicted(), replica.core()?),
+            self.replicas()[at].snapshot(),
+        );
         disk.high_watermark = old.core()?.high_watermark();
         disk.aborted = self.replicas()[at].core()?.aborted().to_bytes();
         let written = match (batch, replica.snapshot()) {
@@ -292,7 +342,7 @@ fn offsets_after_crash(
     let (Some(offsets), Some(known), Some(batch)) = (offsets, known, batch) else {
         return Err(missing());
     };
-    let mut disk = Disk::below(batch.base_offset(), offsets.partition(), None);
+    let mut disk = Disk::below(batch.base_offset(), (&[], offsets.partition()), None);
     disk.high_watermark = known.partition().high_watermark();
     let cuts = moment.cuts(batch.bytes()).into_iter();
     let recovered = cuts.map(|cut| {

@@ -34,7 +34,7 @@ pub enum PartitionToken {
         identity: Identity,
         /// The batch's sequence number.
         sequence: Sequence,
-        /// Which copy: 0 or 1.
+        /// Which copy, from 0.
         copy: u8,
     },
     /// A coordinator, for a marker.
@@ -47,14 +47,14 @@ pub enum PartitionToken {
         transactional_id: TransactionalId,
         /// The completion round.
         round: u8,
-        /// Which copy: 0 or 1.
+        /// Which copy, from 0.
         copy: u8,
     },
     /// A producer, for a transactional offset commit.
     TxnOffsetCommit {
         /// The producer and its request.
         correlation: Correlation,
-        /// Which copy: 0 or 1.
+        /// Which copy, from 0.
         copy: u8,
     },
     /// A group member, for its committed offset.
@@ -195,11 +195,17 @@ impl PartitionToken {
                 sequence,
                 copy,
             } => {
-                packer.put("copy", u64::from(copy), 1)?;
+                // Few bits are left. Only requests without attempt numbers have many identical copies.
+                let is_numbered = correlation.attempt > 0;
+                packer.put("numbered", u64::from(is_numbered), 1)?;
+                packer.put("copy", u64::from(copy), if is_numbered { 1 } else { 6 })?;
+                if is_numbered {
+                    packer.put("attempt", u64::from(correlation.attempt), 5)?;
+                }
                 packer.put("producer", u64::from(correlation.producer.0), 2)?;
-                packer.put("attempt", u64::from(correlation.attempt), 5)?;
                 packer.batch(identity, sequence)?;
-                0
+                packer.put("tag", 0, 1)?;
+                return Ok(RequestId(packer.0));
             }
             Self::Marker {
                 broker,
@@ -208,7 +214,7 @@ impl PartitionToken {
                 round,
                 copy,
             } => {
-                packer.put("copy", u64::from(copy), 1)?;
+                packer.put("copy", u64::from(copy), 8)?;
                 packer.put("broker", u64::from(broker.0), 2)?;
                 packer.put("coordinator epoch", u64::from(coordinator_epoch.0), 8)?;
                 packer.put("transactional id", u64::from(transactional_id.0), 3)?;
@@ -216,7 +222,7 @@ impl PartitionToken {
                 1
             }
             Self::TxnOffsetCommit { correlation, copy } => {
-                packer.put("copy", u64::from(copy), 1)?;
+                packer.put("copy", u64::from(copy), 8)?;
                 packer.correlation(&correlation, 8)?;
                 2
             }
@@ -225,18 +231,26 @@ impl PartitionToken {
                 3
             }
         };
-        packer.put("tag", tag, 2)?;
+        packer.put("tag", tag << 1 | 1, 3)?;
         Ok(RequestId(packer.0))
     }
 
     /// Unpacks a token.
     pub fn unpack(number: RequestId) -> Self {
         let mut fields = Unpacker(number.0);
-        match fields.take(2) {
+        let tag = if fields.take(1) == 0 {
+            0
+        } else {
+            fields.take(2)
+        };
+        match tag {
             0 => {
                 let (identity, sequence) = fields.batch();
-                let attempt = fields.take_u8(5);
                 let producer = ProducerIndex(fields.take_u8(2));
+                let (attempt, copy) = match fields.0 >> 6 {
+                    0 => (0, fields.take_u8(6)),
+                    _numbered => (fields.take_u8(5), fields.take_u8(1)),
+                };
                 Self::Produce {
                     correlation: Correlation {
                         producer,
@@ -245,7 +259,7 @@ impl PartitionToken {
                     },
                     identity,
                     sequence,
-                    copy: fields.take_u8(1),
+                    copy,
                 }
             }
             1 => {
@@ -258,14 +272,14 @@ impl PartitionToken {
                     coordinator_epoch,
                     transactional_id,
                     round,
-                    copy: fields.take_u8(1),
+                    copy: fields.take_u8(8),
                 }
             }
             2 => {
                 let correlation = fields.correlation(8);
                 Self::TxnOffsetCommit {
                     correlation,
-                    copy: fields.take_u8(1),
+                    copy: fields.take_u8(8),
                 }
             }
             _three => Self::OffsetFetch(fields.correlation(8)),
@@ -344,6 +358,15 @@ mod tests {
                 identity: IDENTITY,
                 sequence: Sequence(i32::MAX),
                 copy: 1,
+            },
+            PartitionToken::Produce {
+                correlation: Correlation {
+                    attempt: 0,
+                    ..batches
+                },
+                identity: IDENTITY,
+                sequence: Sequence(i32::MAX),
+                copy: 63,
             },
             PartitionToken::Marker {
                 broker: BrokerId(1),

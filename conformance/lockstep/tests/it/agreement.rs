@@ -3,7 +3,7 @@
 use fencepost_lockstep::actors::Moment;
 use fencepost_lockstep::{
     Case, Exclusion, Lockstep, MUTATION, Options, ReplayError, Report, Tamper, WriteKind,
-    out_of_sight, replay, run, run_all, sample_runs,
+    out_of_sight, reachable_states, replay, run, run_all, sample_runs,
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AddPartitionsToTxn, EndTxn, Message, WriteTxnMarkers};
@@ -52,7 +52,10 @@ fn small_scenarios_agree_in_every_reachable_state() {
     let refused: u64 = found.runs.iter().map(|run| run.refused_actions).sum();
     assert!(edges > 150_000, "{edges}");
     assert!(refused > 20_000, "{refused}");
-    for run in &found.runs {
+    for (run, case) in found.runs.iter().zip(MUTATION) {
+        let entry = find(case.scenario).expect("a scenario of the catalogue");
+        let reachable = reachable_states(entry, case.rules);
+        assert_eq!(run.model_states, reachable, "{case:?}");
         assert!(
             run.impl_states > 1,
             "{}: production did nothing",
@@ -107,8 +110,9 @@ fn every_exclusion_applies_in_some_scenario() {
         "any-client-kept",
         "offsets-late",
         "pipeline",
+        "P: id 0, 2 transactions, send p0;faults: given-up-produce 1;rules: upgrade",
     ];
-    let more = more.into_iter().filter_map(find);
+    let more = more.into_iter().map(|it| named(it).expect("a scenario"));
     let runs: Vec<_> = more
         .flat_map(|entry| entry.runs.iter().map(move |(rules, _)| (entry, *rules)))
         .collect();
@@ -178,7 +182,7 @@ fn every_saved_counterexample_diverges_from_production() {
         "{diverged} diverge from production, {left_out} have an excluded step, {unseen} mutate only the model"
     );
     assert!(followed.is_empty(), "production reproduces {followed:#?}");
-    assert!(diverged > 60 && unseen > 10, "{diverged} {unseen}");
+    assert!(diverged > 190 && unseen < 10, "{diverged} {unseen}");
 }
 
 const fn case(scenario: &'static str, rules: RuleSet) -> Case {
@@ -378,6 +382,51 @@ const FAULTS: &[Fault] = &[
             takes: |action| match action {
                 Action::Restart(partition) => Some(Action::FailOver(partition)),
                 other => Some(other),
+            },
+            ..Tamper::NONE
+        },
+    },
+    Fault {
+        name: "the cleaner removes nothing",
+        case: case("compaction", RuleSet::Tv2),
+        tamper: Tamper {
+            takes: |action| Some(action).filter(|it| !matches!(it, Action::Compact(_))),
+            ..Tamper::NONE
+        },
+    },
+    Fault {
+        name: "a follower fetches nothing",
+        case: case("compaction-replica", RuleSet::Tv2),
+        tamper: Tamper {
+            takes: |action| Some(action).filter(|it| !matches!(it, Action::FollowerFetch(_))),
+            ..Tamper::NONE
+        },
+    },
+    Fault {
+        name: "the marker of a leaderless partition is not retried",
+        case: case("leaderless", RuleSet::Tv2),
+        tamper: Tamper {
+            takes: |action| Some(action).filter(|it| !matches!(it, Action::FindNoLeader(_))),
+            ..Tamper::NONE
+        },
+    },
+    Fault {
+        name: "an idempotent producer ignores a delivery timeout",
+        case: case("idempotent", RuleSet::Tv2),
+        tamper: Tamper {
+            takes: |action| Some(action).filter(|it| !matches!(it, Action::GiveUp(..))),
+            ..Tamper::NONE
+        },
+    },
+    Fault {
+        name: "a new instance does not keep the prepared transaction",
+        case: case("two-phase-rotation", RuleSet::Tv2),
+        tamper: Tamper {
+            sends: |mut message| {
+                if let Message::InitProducerId(m) = &mut message {
+                    m.keep_prepared_txn = false;
+                }
+                Some(message)
             },
             ..Tamper::NONE
         },

@@ -4,3 +4,4 @@ mod agreement;
 mod epochs;
 mod offsets_model;
 mod random;
+mod reach;

@@ -1,6 +1,6 @@
 //! The production client as the model's producer.
 
-use super::{Client, Running, StepContext};
+use super::{Client, Running, StepContext, has_empty_transactions};
 use crate::actors::{Difference, Frame};
 use crate::map::{self, Unmapped};
 use fencepost::client::{Request, State};
@@ -19,25 +19,34 @@ impl Client {
         version: TransactionVersion,
         model: &Producer,
     ) -> Result<Producer, Difference> {
+        let context = StepContext::new(frame, model.index);
         match self {
             Self::LeftOut(_) => Ok(model.clone()),
+            Self::Unstarted if has_empty_transactions(context.workload) => Ok(model.clone()),
             Self::Unstarted => Ok(Producer {
                 phase: Phase::Unstarted,
-                identity: None,
+                identity: context.seeded_identity(),
                 ..model.clone()
             }),
             Self::Closed(closed) => Ok(Producer {
                 phase: closed.phase,
-                identity: closed.identity,
+                identity: closed.identity.or(context.seeded_identity()),
                 txn: closed.txn,
                 outcome: closed.outcome,
+                takeover: closed.takeover,
                 ..model.clone()
             }),
             Self::Running(client) => {
-                let context = StepContext::new(frame, model.index);
                 client.abstract_producer(StepContext { version, ..context }, model)
             }
         }
+    }
+}
+
+impl StepContext<'_> {
+    /// The model's seeded producer has its producer ID and epoch before it starts.
+    fn seeded_identity(self) -> Option<Identity> {
+        self.seeded.map(|(identity, _)| identity)
     }
 }
 
@@ -58,6 +67,8 @@ impl Running {
                 Some(Request::InitProducerId { expected: Some(_) }) => Phase::Bumping,
                 Some(_) | None => Phase::Initializing,
             },
+            State::Ready if self.core.is_idempotent() => Phase::InTransaction,
+            State::InTransaction if self.core.is_prepared() => Phase::Prepared,
             State::InTransaction => Phase::InTransaction,
             State::AbortableError => Phase::AbortableError,
             State::CommittingTransaction => Phase::Ending(TransactionResult::Commit),
@@ -87,12 +98,12 @@ impl Running {
                 attempt: sent.attempt,
                 copies: sent.copies,
                 answered: sent.answered,
-                transactional: true,
+                transactional: !self.core.is_idempotent(),
             })
         });
         Ok(Producer {
             phase,
-            identity: self.identity()?,
+            identity: self.identity()?.or(context.seeded_identity()),
             txn: self.txn,
             version: self.version(),
             item: self.model_item(),
@@ -108,6 +119,7 @@ impl Running {
             position: self.position,
             generation: self.generation,
             outcome: self.outcome,
+            takeover: self.takeover,
             ..model.clone()
         })
     }
@@ -130,12 +142,15 @@ impl Running {
             });
         }
         let mut registered = PartitionSet::EMPTY;
-        for partition in self.core.partitions_in_transaction() {
+        let Some(manager) = self.core.manager() else {
+            return Ok(registered);
+        };
+        for partition in manager.partitions_in_transaction() {
             registered = registered.with(context.topics.spec_partition(partition)?);
         }
         let offsets = PartitionIndex(context.topics.data);
         let by_group = registered.is_empty() || model.registered.contains(offsets);
-        if self.core.transaction_started() && by_group {
+        if manager.transaction_started() && by_group {
             registered = registered.with(offsets);
         }
         Ok(registered)
@@ -143,6 +158,9 @@ impl Running {
 
     fn next_sequence(&self, context: StepContext<'_>, model: &Producer) -> [Sequence; 3] {
         let mut next = model.next_sequence;
+        if context.seeded.is_some() && self.core.producer().is_none() {
+            return next;
+        }
         for (at, next) in (0..context.topics.data).zip(&mut next) {
             let partition = context.topics.partition(PartitionIndex(at));
             let batches = self.core.batches().get(&partition);

@@ -3,8 +3,8 @@
 use super::driver::{batch_id, partition_of};
 use super::{ClientInput, ClientOutput, Ended, Gap, Running, StepContext};
 use crate::actors::Difference;
-use crate::actors::offsets::membership::member_name;
-use crate::map::{DATA_TOPIC, GROUP};
+use crate::actors::offsets::consumer::Consumer;
+use crate::map::{DATA_TOPIC, GROUP, cluster_version};
 use fencepost::client::{Call, ConsumerGroupMetadata, Input, OffsetAndMetadata, State};
 use fencepost::types::{GenerationId, GroupId, MemberId, Offset as ImplOffset, TopicPartition};
 use fencepost_spec::client::{Item, Outcome, Phase, Workload};
@@ -29,9 +29,8 @@ impl Running {
         output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
         match input {
-            ClientInput::Start | ClientInput::TwoPhase => {
-                return Err(Difference::Missing("client to start".to_owned()));
-            }
+            ClientInput::Start => return Err(Difference::Missing("client to start".to_owned())),
+            ClientInput::TwoPhase => self.prepare_or_end(context, output)?,
             ClientInput::Crash => return Ok(Some(Ended::Closed(Phase::Crashed))),
             ClientInput::End(result) => self.end(context, *result, output)?,
             ClientInput::ResendRequest => self.lose_request(context, output)?,
@@ -47,7 +46,7 @@ impl Running {
         Ok(ended)
     }
 
-    fn end(
+    pub(super) fn end(
         &mut self,
         context: StepContext<'_>,
         result: TransactionResult,
@@ -60,6 +59,11 @@ impl Running {
         self.ending = true;
         self.item = 0;
         self.report(asked);
+        if context.may_upgrade && self.txn + 1 < context.workload.transactions {
+            let mut upgraded = Box::new(self.core.clone());
+            upgraded.step(Input::Features(cluster_version(TransactionVersion::Tv2)));
+            self.upgraded = Some(upgraded);
+        }
         self.drive(context, Input::Call(call), output)
     }
 
@@ -69,9 +73,14 @@ impl Running {
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
+        if self.core.is_idempotent() {
+            return self.proceed_idempotent(context, output);
+        }
         loop {
             let state = self.core.state();
-            if self.ending && matches!(state, State::Ready | State::Initializing) {
+            if self.is_taking_over() && state == State::Ready {
+                self.ended();
+            } else if self.ending && matches!(state, State::Ready | State::Initializing) {
                 self.ended();
                 // An application that never fetches its offset moves on to the next input, even after an abort.
                 let workload = context.workload;
@@ -89,6 +98,9 @@ impl Running {
                 }
             }
             let goes_on = match state {
+                State::Ready if self.txn >= context.workload.transactions => {
+                    return Ok(Some(Ended::Closed(Phase::Done)));
+                }
                 State::Ready => {
                     self.item = 0;
                     self.drive(context, Input::Call(Call::BeginTransaction), output)?;
@@ -98,8 +110,9 @@ impl Running {
                     true => return Ok(Some(Ended::Closed(Phase::Done))),
                     false => self.next_item(context, output)?,
                 },
-                State::AbortableError => self.abort(context, output)?,
-                State::FatalError => {
+                // The external decision is final, so the application cannot abort a resumed transaction instead.
+                State::AbortableError if !self.is_taking_over() => self.abort(context, output)?,
+                State::AbortableError | State::FatalError => {
                     self.failed();
                     return Ok(Some(Ended::Closed(Phase::Fatal)));
                 }
@@ -117,18 +130,18 @@ impl Running {
     /// Records that the transaction ended with the requested result.
     fn ended(&mut self) {
         self.ending = false;
-        let reported = match self.outcome.get(usize::from(self.txn)) {
+        let is_own = !self.is_taking_over();
+        let reported = match self.current_outcome() {
             Some(Outcome::CommitAsked) => Outcome::CommitTold,
             Some(_) | None => Outcome::AbortTold,
         };
         self.report(reported);
-        self.txn += 1;
+        self.txn += u8::from(is_own);
     }
 
     /// Records the outcome of a requested commit after the producer has failed.
     fn failed(&mut self) {
-        let asked = self.outcome.get(usize::from(self.txn));
-        if self.ending && asked == Some(&Outcome::CommitAsked) {
+        if self.ending && self.current_outcome() == Some(&mut Outcome::CommitAsked) {
             self.report(if self.is_definite() {
                 Outcome::ErrorTold
             } else {
@@ -138,19 +151,26 @@ impl Running {
     }
 
     fn report(&mut self, outcome: Outcome) {
-        if let Some(slot) = self.outcome.get_mut(usize::from(self.txn)) {
+        if let Some(slot) = self.current_outcome() {
             *slot = outcome;
         }
     }
 
+    fn current_outcome(&mut self) -> Option<&mut Outcome> {
+        match self.is_taking_over() {
+            true => Some(&mut self.takeover),
+            false => self.outcome.get_mut(usize::from(self.txn)),
+        }
+    }
+
     /// Runs the next item of the script, unless the client is blocked.
-    fn next_item(
+    pub(super) fn next_item(
         &mut self,
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<bool, Difference> {
         let most = usize::from(context.workload.max_in_flight);
-        if self.waits() || self.in_flight().count() >= most {
+        if self.waits() || self.in_flight().count() + self.core.unsent() >= most {
             return Ok(false);
         }
         match context.workload.items.get(usize::from(self.item)) {
@@ -184,10 +204,14 @@ impl Running {
 
     fn member(&self, index: ProducerIndex) -> ConsumerGroupMetadata {
         let generation = self.generation;
+        let consumer = Consumer {
+            producer: index,
+            instance: None,
+        };
         ConsumerGroupMetadata {
             group: GroupId::new(GROUP),
             generation: generation.map(|it| GenerationId::new(i32::from(it.0))),
-            member_id: MemberId::new(generation.map_or("", |_| member_name(index))),
+            member_id: generation.map_or_else(|| MemberId::new(""), |_| consumer.member_id()),
             instance_id: None,
         }
     }
@@ -210,7 +234,7 @@ impl Running {
     }
 
     /// Whether all input is consumed: an offset was fetched, and it is at the end of the input.
-    fn consumed_all(&self, workload: &Workload) -> bool {
+    pub(super) fn consumed_all(&self, workload: &Workload) -> bool {
         let consumes = workload.items.contains(&Item::FetchOffset);
         consumes && self.item > 0 && self.position.0 >= workload.inputs
     }

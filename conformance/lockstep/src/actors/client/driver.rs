@@ -2,7 +2,9 @@
 
 use super::{ClientOutput, Gap, Running, StepContext};
 use crate::actors::Difference;
-use fencepost::client::{BatchId, Cause, Effect, Input, Operation, Request, Response};
+use fencepost::client::{
+    BatchId, Cause, Effect, Input, Operation, Request, Response, State, TwoPhaseInput,
+};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::TopicPartition;
 use fencepost_spec::client::Workload;
@@ -68,7 +70,7 @@ impl Running {
     /// Whether an EndTxn error proves that nothing was committed: the request was never retried, or the error is
     /// INVALID_TXN_STATE.
     pub(super) fn is_definite(&self) -> bool {
-        let refused = match self.core.last_error() {
+        let refused = match self.core.manager().and_then(|it| it.last_error()) {
             Some(Cause::Answered { code, .. }) => code == ImplError::InvalidTxnState,
             Some(Cause::BatchExpired | Cause::Aborted | Cause::Poisoned) | None => false,
         };
@@ -82,10 +84,22 @@ impl Running {
         input: Input,
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
+        self.drive_any(context, TwoPhaseInput::Transactional(input), output)
+    }
+
+    pub(super) fn drive_any(
+        &mut self,
+        context: StepContext<'_>,
+        input: TwoPhaseInput,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
         let waiting = self.core.in_flight().cloned();
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
-            for effect in self.core.step(input) {
+            if let Some(upgraded) = &mut self.upgraded {
+                upgraded.step_any(input.clone());
+            }
+            for effect in self.core.step_any(input) {
                 match effect {
                     Effect::Refused(_) => return Err(Difference::effect("client", effect)),
                     Effect::Send {
@@ -93,7 +107,8 @@ impl Running {
                         ..
                     } => {
                         output.gaps.push(Gap::Lookup);
-                        inputs.push_back(Input::Answered(Response::Code(ImplError::None)));
+                        let found = Input::Answered(Response::Code(ImplError::None));
+                        inputs.push_back(TwoPhaseInput::Transactional(found));
                     }
                     Effect::Send { request, .. } => {
                         if waiting.as_ref() != Some(&request) {
@@ -102,7 +117,8 @@ impl Running {
                         output.messages.push(self.message(context, &request)?);
                     }
                     Effect::Produce(batch) => {
-                        inputs.extend(self.produce(context, &batch, output)?);
+                        let response = self.produce(context, &batch, output)?;
+                        inputs.extend(response.map(TwoPhaseInput::Transactional));
                     }
                     Effect::BatchFinished { batch, .. } => {
                         self.sent.retain(|sent| sent.batch != batch);
@@ -114,14 +130,23 @@ impl Running {
                 }
             }
         }
+        if !matches!(
+            self.core.state(),
+            State::CommittingTransaction | State::AbortingTransaction
+        ) {
+            self.upgraded = None;
+        }
         Ok(())
     }
 
-    /// The item of the script that the model's client would be at.
+    /// The item of the script that the model's client would be at. It does not count a batch that it is holding back.
     pub(super) fn model_item(&self) -> u8 {
-        let registers = self.request() == Some(RequestKind::AddPartitionsToTxn);
+        let held = match self.core.is_idempotent() {
+            true => self.core.unsent() as u8,
+            false => u8::from(self.request() == Some(RequestKind::AddPartitionsToTxn)),
+        };
         // A mutant can end the transaction, which resets the item, while AddPartitionsToTxn is in flight.
-        self.item.saturating_sub(u8::from(registers))
+        self.item.saturating_sub(held)
     }
 
     /// The payload of an in-flight batch.

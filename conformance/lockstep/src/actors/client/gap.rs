@@ -3,13 +3,13 @@
 /// Client behaviour that is excluded from the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Gap {
-    /// Two-phase commit clients (KIP-939).
+    /// Two-phase commit clients (KIP-939). They are compared, so no run reports this.
     TwoPhase,
-    /// Producers without a transactional ID.
+    /// Producers without a transactional ID. They are compared, so no run reports this.
     Idempotent,
     /// Everything after an abandoned TxnOffsetCommit.
     GivenUpOffsets,
-    /// Everything after an upgrade that the client learns of while ending a transaction.
+    /// Everything after an upgrade that the client learns of during an epoch bump.
     LateUpgrade,
     /// Coordinator lookup.
     Lookup,
@@ -24,10 +24,8 @@ pub enum Gap {
 }
 
 impl Gap {
-    /// Every gap.
+    /// Every gap that a run can report.
     pub const ALL: &[Self] = &[
-        Self::TwoPhase,
-        Self::Idempotent,
         Self::GivenUpOffsets,
         Self::LateUpgrade,
         Self::Lookup,
@@ -55,7 +53,7 @@ impl Gap {
             Self::TwoPhase => "two-phase commit client",
             Self::Idempotent => "client without a transactional ID",
             Self::GivenUpOffsets => "client after an abandoned TxnOffsetCommit",
-            Self::LateUpgrade => "client after an upgrade during EndTxn",
+            Self::LateUpgrade => "client after an upgrade during an epoch bump",
             Self::Lookup => "client's FindCoordinator",
             Self::EarlyCopy => "client's out-of-order batch retry",
             Self::AskedInError => "client's retry after an abortable error",
@@ -67,13 +65,12 @@ impl Gap {
     /// The reason for the exclusion.
     pub fn reason(self) -> &'static str {
         match self {
-            Self::TwoPhase => "the transaction manager does not prepare (KIP-939)",
-            Self::Idempotent => "the transaction manager supports only transactional producers",
+            Self::TwoPhase | Self::Idempotent => "none: these clients are compared",
             Self::GivenUpOffsets => {
                 "production, like Kafka, retries until it gets a response; the model's client aborts"
             }
             Self::LateUpgrade => {
-                "production, like Kafka, selects the next transaction version before EndTxn; the model does so after it"
+                "production starts TV2 with the bumped epoch; the model's client bumps it again"
             }
             Self::Lookup => {
                 "the model has no coordinator lookup, so the harness responds immediately"

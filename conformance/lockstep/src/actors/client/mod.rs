@@ -1,28 +1,47 @@
-//! The production client in the role of a model producer: its transaction manager, a driver that carries its requests, and the
+//! The production client in the role of a model producer: its state machine, a driver that carries its requests, and the
 //! application that calls it.
 //!
 //! The application runs the model's script as API calls. The driver keeps only what a connection would know: which request or
-//! copy of a batch a response belongs to. All protocol decisions are left to the transaction manager.
+//! copy of a batch a response belongs to. All protocol decisions are left to the state machine.
 
 mod abstraction;
 mod application;
 mod driver;
 mod gap;
+mod idempotent;
+mod machine;
 mod outgoing;
 mod probes;
 mod resend;
 mod responses;
+mod two_phase;
 
 pub use gap::Gap;
 
-use super::{Difference, Frame};
+use super::{Difference, Excluded, Frame};
 use crate::map::Topics;
 use driver::Sent;
-use fencepost::client::{Input, ProducerConfig, TransactionManager};
-use fencepost_spec::client::{Outcome, Phase, Producer, Workload};
+use fencepost::client::Input;
+use fencepost_spec::client::{Item, Outcome, Phase, Producer, Workload};
+use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::Granularity;
 use fencepost_spec::types::*;
+use fencepost_spec::world::{Manager, Seed};
+use machine::Machine;
+
+/// The exclusion of a client that [has empty transactions](has_empty_transactions).
+pub(crate) const EMPTY_TRANSACTIONS: Excluded = Excluded {
+    what: "client whose transactions are empty",
+    reason: "production, like Kafka, skips EndTxn (KAFKA-5260); the model's client sends it",
+};
+
+/// Whether the script ends transactions that have neither a record nor an offset.
+pub(crate) fn has_empty_transactions(workload: &Workload) -> bool {
+    workload.transactional_id.is_some()
+        && workload.transactions > 0
+        && workload.items.iter().all(|it| *it == Item::FetchOffset)
+}
 
 /// A producer instance.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,12 +63,16 @@ pub struct Closed {
     identity: Option<Identity>,
     txn: u8,
     outcome: [Outcome; 3],
+    takeover: Outcome,
 }
 
 /// A running client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Running {
-    core: TransactionManager,
+    core: Machine,
+    /// While it ends a TV1 transaction: the same client, had it learnt of an upgrade just before. Production selects the next
+    /// version before EndTxn and the model after it, so an upgrade in between continues with this one.
+    upgraded: Option<Box<Machine>>,
     /// The application's position in its script: the transaction and the next item.
     txn: u8,
     item: u8,
@@ -60,13 +83,17 @@ pub struct Running {
     ending: bool,
     /// The outcome of each transaction, as the application knows it.
     outcome: [Outcome; 3],
+    /// The outcome of the transaction that it has resumed (KIP-939).
+    takeover: Outcome,
+    /// Whether a batch without a transaction was rejected, after which the application closes.
+    is_rejected: bool,
     /// Whether its consumer is waiting for an OffsetFetch response.
     fetching: bool,
     /// The in-flight request's number, its attempt, and whether it has been retried.
     number: u8,
     attempt: u8,
     resent: bool,
-    /// The batches in flight, in the order in which they were first sent.
+    /// The batches in flight, in the order of the script.
     sent: Vec<Sent>,
 }
 
@@ -80,6 +107,11 @@ struct StepContext<'a> {
     version: TransactionVersion,
     /// Whether requests carry their attempt number.
     tagged: bool,
+    may_upgrade: bool,
+    /// What the external transaction manager has stored and decided.
+    manager: Manager,
+    /// The producer ID and epoch with which this producer has already written up to a sequence of p0.
+    seeded: Option<(Identity, Sequence)>,
 }
 
 impl<'a> StepContext<'a> {
@@ -92,6 +124,14 @@ impl<'a> StepContext<'a> {
             },
             version: frame.before.version,
             tagged: frame.scenario.granularity == Granularity::E2,
+            may_upgrade: frame.before.budgets.left(Fault::Upgrade) > 0,
+            manager: frame.before.manager,
+            seeded: match frame.scenario.seed {
+                Seed::SequenceAt(last) if index.0 == 0 => {
+                    Some((Identity::new(ProducerId(1), ProducerEpoch::FIRST), last))
+                }
+                _ => None,
+            },
         }
     }
 }
@@ -128,17 +168,14 @@ pub enum ClientInput {
 
 impl Client {
     /// Creates the client for a model producer in the scenario's initial state.
-    pub fn new(producer: &Producer, workload: &Workload) -> Self {
-        if workload.two_phase {
-            Self::LeftOut(Gap::TwoPhase)
-        } else if workload.transactional_id.is_none() {
-            Self::LeftOut(Gap::Idempotent)
-        } else if producer.is_started() {
+    pub fn new(producer: &Producer, _workload: &Workload) -> Self {
+        if producer.is_started() {
             Self::Closed(Closed {
                 phase: producer.phase,
                 identity: producer.identity,
                 txn: producer.txn,
                 outcome: producer.outcome,
+                takeover: producer.takeover,
             })
         } else {
             Self::Unstarted
@@ -157,13 +194,16 @@ impl Client {
     ) -> Result<ClientOutput, Difference> {
         let context = StepContext::new(frame, index);
         let mut output = ClientOutput::default();
+        if has_empty_transactions(context.workload) {
+            return Ok(output);
+        }
         let ended = match (&mut *self, input) {
             (Self::LeftOut(gap), _) => {
                 output.gaps.push(*gap);
                 return Ok(output);
             }
             (Self::Unstarted, ClientInput::Start) => {
-                let mut client = Running::new(context.version);
+                let mut client = Running::new(context);
                 let ended = client.start(context, &mut output)?;
                 *self = Self::Running(Box::new(client));
                 ended
@@ -193,7 +233,9 @@ impl Client {
         let Self::Running(client) = self else {
             return Ok(());
         };
-        if client.has_chosen_next_version(workload) {
+        if let Some(upgraded) = client.upgraded.take() {
+            client.core = *upgraded;
+        } else if client.has_chosen_next_version(workload) {
             *self = Self::LeftOut(Gap::LateUpgrade);
             return Ok(());
         }
@@ -213,6 +255,7 @@ impl Client {
                 identity: client.identity().ok().flatten(),
                 txn: client.txn,
                 outcome: client.outcome,
+                takeover: client.takeover,
             }),
             (_, Ended::LeftOut(gap)) => {
                 output.messages.clear();
@@ -232,18 +275,18 @@ enum Ended {
 }
 
 impl Running {
-    fn new(version: TransactionVersion) -> Self {
+    fn new(context: StepContext<'_>) -> Self {
         Self {
-            core: TransactionManager::new(ProducerConfig {
-                features: crate::map::cluster_version(version),
-                coordinator_can_bump: true,
-            }),
+            core: Machine::new(context),
+            upgraded: None,
             txn: 0,
             item: 0,
             position: Payload(0),
             generation: None,
             ending: false,
             outcome: [Outcome::Open; 3],
+            takeover: Outcome::Open,
+            is_rejected: false,
             fetching: false,
             number: 0,
             attempt: 0,

@@ -4,7 +4,7 @@ use super::application::input;
 use super::driver::{Early, Sent, partition_of, payload};
 use super::{ClientOutput, Running, StepContext};
 use crate::actors::Difference;
-use crate::actors::offsets::membership::spec_member_of;
+use crate::actors::offsets::consumer::spec_member_of;
 use crate::map;
 use fencepost::client::{Input, ProduceBatch, Request};
 use fencepost::error_code::ErrorCode as ImplError;
@@ -42,6 +42,18 @@ impl Running {
     ) -> Result<Message, Difference> {
         let correlation = self.correlation(context);
         let unmapped = || Difference::effect("client", request);
+        if let Request::InitProducerId { expected } = request {
+            let fields = self.core.init_fields();
+            return Ok(Message::InitProducerId(InitProducerId {
+                correlation,
+                transactional_id: context.workload.transactional_id,
+                expected: expected.map(map::spec_identity).transpose()?,
+                enable_2pc: fields.enable_2pc,
+                keep_prepared_txn: fields.keep_prepared_txn,
+                timeout_in_range: true,
+                authorized: true,
+            }));
+        }
         let transactional_id = context.workload.transactional_id.ok_or_else(unmapped)?;
         let add = |producer, partition| {
             Ok::<_, Difference>(AddPartitionsToTxn {
@@ -53,16 +65,7 @@ impl Running {
             })
         };
         Ok(match request {
-            Request::FindCoordinator(_) => return Err(unmapped()),
-            Request::InitProducerId { expected } => Message::InitProducerId(InitProducerId {
-                correlation,
-                transactional_id: Some(transactional_id),
-                expected: expected.map(map::spec_identity).transpose()?,
-                enable_2pc: false,
-                keep_prepared_txn: false,
-                timeout_in_range: true,
-                authorized: true,
-            }),
+            Request::FindCoordinator(_) | Request::InitProducerId { .. } => return Err(unmapped()),
             Request::AddPartitionsToTxn {
                 producer,
                 partitions,
@@ -143,7 +146,9 @@ impl Running {
                     answered: false,
                     early: Early::None,
                 };
-                self.sent.push(sent);
+                // Batches that were held back leave in the order of their partitions.
+                let at = self.sent.partition_point(|it| it.batch < sent.batch);
+                self.sent.insert(at, sent);
                 sent
             }
         };
@@ -175,7 +180,7 @@ impl Running {
             identity,
             partition: sent.partition,
             sequence,
-            transactional: true,
+            transactional: !self.core.is_idempotent(),
             version,
             payload: payload(context.workload, self.position, sent.batch),
             ghost: Ghost::NONE,

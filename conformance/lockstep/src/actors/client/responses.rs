@@ -5,8 +5,9 @@ use super::driver::{Early, Sent, partition_of};
 use super::{ClientOutput, Running, StepContext};
 use crate::actors::Difference;
 use crate::map::{self, impl_error};
-use fencepost::client::{Api, BatchId, Class, Input, Request, Response, classify};
+use fencepost::client::{Api, BatchId, Class, Effect, Input, Request, Response, classify};
 use fencepost::error_code::ErrorCode as ImplError;
+use fencepost_spec::client::Item;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
@@ -27,8 +28,12 @@ impl Running {
                 if self.is_asked_in_error(m.error)? {
                     return self.ask_in_error(context, output);
                 }
+                if let Some(resumed) = m.identity.zip(m.ongoing) {
+                    return self.take_over(context, resumed, output);
+                }
                 let response = self.response(m)?;
-                self.request_answered(context, response, output)
+                self.request_answered(context, response, output)?;
+                self.skip_seeded_records(context)
             }
             Message::TxnOffsetCommitAnswer { correlation, error } => {
                 if !self.awaits(RequestKind::TxnOffsetCommit, *correlation) {
@@ -168,22 +173,43 @@ impl Running {
         }
         let said_before = output.messages.len();
         let partition = partition_of(context, sent.partition);
-        let answer = |code| Input::BatchAnswered {
-            partition: partition.clone(),
-            batch: sent.batch,
-            code,
+        let batch = sent.batch;
+        let input = match impl_error(error)? {
+            // The client retries until the batch expires. The model never recreates a deleted topic, so this is one step.
+            ImplError::UnknownTopicOrPartition => Input::BatchExpired { partition, batch },
+            code => Input::BatchAnswered {
+                partition,
+                batch,
+                code,
+            },
         };
         // The client decides whether to retry. The driver records that a response arrived.
-        self.note_answered(sent.batch);
-        if error == ErrorCode::UnknownTopicOrPartition {
-            // The client retries until the batch expires. The model never recreates a deleted topic, so this is one step.
-            let expired = Input::BatchExpired {
-                partition,
-                batch: sent.batch,
+        self.note_answered(batch);
+        let remaining = &context.workload.items[usize::from(self.item)..];
+        let is_idempotent = self.core.is_idempotent();
+        if error != ErrorCode::None
+            && (is_idempotent || remaining.contains(&Item::Send(sent.partition)))
+        {
+            let effects = self.core.clone().step(input.clone());
+            // A postponed retry blocks later batches, which the model sends. So only a copy of the client gets this response.
+            if effects.is_empty() {
+                return self.copy_early(context, &sent, output);
+            }
+            let fails = |it: &Effect| {
+                matches!(
+                    it,
+                    Effect::BatchFinished {
+                        outcome: Err(_),
+                        ..
+                    }
+                )
             };
-            return self.drive(context, expired, output);
+            if is_idempotent && effects.iter().any(fails) {
+                self.is_rejected = true;
+                return Ok(());
+            }
         }
-        self.drive(context, answer(impl_error(error)?), output)?;
+        self.drive(context, input, output)?;
         let waits = self.sent.iter_mut().find(|it| it.batch == sent.batch);
         let has_gone = output.messages.len() > said_before;
         if let Some(waits) = waits.filter(|_| !has_gone) {

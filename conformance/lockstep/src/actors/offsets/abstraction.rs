@@ -2,7 +2,8 @@
 
 use super::{Offsets, is_marker, key};
 use crate::actors::Difference;
-use crate::actors::offsets::membership::spec_member;
+use crate::actors::offsets::consumer::spec_member;
+use crate::actors::offsets::membership::REQUEST;
 use crate::actors::replica::{abstract_batch, abstract_leading, abstract_leading_without_log};
 use crate::map::{self, PartitionToken, Unmapped};
 use fencepost::group::ParkedCommit;
@@ -39,7 +40,7 @@ impl Offsets {
             // There are fewer tombstones than offsets.
             Offset(offset.0 - below.count() as u8)
         };
-        let mut partition = abstract_leading_without_log(empty, core)?;
+        let mut partition = abstract_leading_without_log(empty, core, &[])?;
         for batch in log
             .batches_from(log.start_offset())
             .filter(|batch| !is_tombstone(batch))
@@ -68,7 +69,7 @@ impl Offsets {
 
     fn with_group_parts(&self, mut partition: s::Partition) -> Result<s::Partition, Difference> {
         partition.applied = partition.log_end;
-        if self.is_stopped() {
+        if self.is_recovering() {
             return Ok(s::Partition {
                 log: partition.log,
                 log_end: partition.log_end,
@@ -85,12 +86,14 @@ impl Offsets {
             .collect::<Result<_, _>>()?;
         partition.parked.sort_unstable();
         // The model's group keeps the markers that await their acknowledgement.
-        for (reached, request, answer) in self.core.waiting().filter(|it| !is_marker(it.1)) {
+        let waiting = self.core.waiting();
+        for (reached, request, answer) in waiting.filter(|it| !is_marker(it.1) && it.1 != REQUEST) {
             partition.waiting.push(s::Waiting {
                 offset: self.model_offset(ImplOffset::new(reached.get() - 1))?,
                 answer: self.answer(request, answer)?,
             });
         }
+        partition.waiting.sort_unstable();
         for entry in &mut partition.producers {
             entry.batches.clear();
         }
@@ -193,7 +196,7 @@ impl Offsets {
 
     /// The last stable offset, not counting tombstones.
     pub(in crate::actors) fn last_stable_offset(&self) -> Result<Option<Offset>, Difference> {
-        if self.is_stopped() {
+        if self.is_recovering() {
             return Ok(None);
         }
         self.model_offset(self.partition().last_stable_offset())

@@ -5,19 +5,20 @@
 //! rebalance in separate steps, so one helper triggers it and the other holds it open by rejoining last.
 
 use super::Offsets;
-use crate::actors::{Difference, Excluded};
+use super::consumer::Consumer;
+use crate::actors::Difference;
 use crate::map::{GROUP, Unmapped};
 use bytes::Bytes;
 use fencepost::group::{
-    Event, Group as ImplGroup, GroupPhase, Heartbeat, JoinGroup, MemberIdentity, Output, SyncGroup,
+    Event, Group as ImplGroup, GroupPhase, Heartbeat, JoinGroup, MemberIdentity, OffsetCommit,
+    OffsetToCommit, Output, SyncGroup,
 };
-use fencepost::types::{GenerationId, GroupId, GroupInstanceId, MemberId, RequestId, Timestamp};
+use fencepost::types::{
+    GenerationId, GroupId, GroupInstanceId, MemberId, Offset, RequestId, Timestamp,
+};
 use fencepost_spec::group::{Group, GroupState, MemberSet};
 use fencepost_spec::message::GroupMember;
 use fencepost_spec::types::{Generation, ProducerIndex};
-
-/// The model's producer index for a non-member.
-const STRANGER: ProducerIndex = ProducerIndex(7);
 
 /// The assignment of the input partition's owner.
 const INPUT: &[u8] = b"input";
@@ -28,11 +29,13 @@ const NO_TOPICS: &[u8] = b"\0\0\0\0\0\0\xff\xff\xff\xff";
 /// The ID of the harness's own requests. No packed token is this large.
 pub(in crate::actors) const REQUEST: RequestId = RequestId(u64::MAX);
 
-/// The producers' member IDs. The last one stands for any non-member.
-const MEMBERS: [&str; 3] = ["member-0", "member-1", "member-of-another-group"];
-
 /// The producers that can be members.
-const PRODUCERS: [ProducerIndex; 2] = [ProducerIndex(0), ProducerIndex(1)];
+const PRODUCERS: [ProducerIndex; 4] = [
+    ProducerIndex(0),
+    ProducerIndex(1),
+    ProducerIndex(2),
+    ProducerIndex(3),
+];
 
 /// The group leader, which triggers the model's rebalances.
 const LEADER: &str = "a-leader";
@@ -49,10 +52,8 @@ pub(super) const SESSION_MS: i32 = 10_000;
 /// The helper members' session timeout.
 const LONG_SESSION_MS: i32 = 1_800_000;
 
-/// Each producer's `group.instance.id` under static membership, as the index of the producer that first held it.
-pub(in crate::actors) type Instances = [Option<u8>; 2];
-
-const OWN_INSTANCES: Instances = [Some(0), Some(1)];
+/// The number of the `group.instance.id` in each producer's offset commits, under static membership.
+pub(in crate::actors) type Instances = [Option<u8>; PRODUCERS.len()];
 
 /// The group's members and the input partition's owner, as the model represents them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -102,59 +103,17 @@ impl Membership {
     }
 }
 
-/// A producer's member ID.
-pub(in crate::actors) fn member_name(producer: ProducerIndex) -> &'static str {
-    MEMBERS[usize::from(producer.0).min(MEMBERS.len() - 1)]
-}
-
-fn member_id(producer: ProducerIndex) -> MemberId {
-    MemberId::new(member_name(producer))
-}
-
-fn instance_id(instance: u8) -> GroupInstanceId {
-    GroupInstanceId::new(&format!("instance-{instance}"))
-}
-
-/// Converts a member identity to the model's group member.
-pub(in crate::actors) fn spec_member(
-    member: &MemberIdentity,
-) -> Result<Option<GroupMember>, Unmapped> {
-    spec_member_of(member.generation, &member.member_id)
-}
-
-/// Converts a generation and member ID to the model's group member.
-pub(in crate::actors) fn spec_member_of(
-    generation: Option<GenerationId>,
-    member_id: &MemberId,
-) -> Result<Option<GroupMember>, Unmapped> {
-    let Some(generation) = generation else {
-        return Ok(None);
-    };
-    let unmapped = || Unmapped::new("member", member_id);
-    let number = u8::try_from(generation.get()).map_err(|_| unmapped())?;
-    let mut known = MEMBERS.iter();
-    let at = known.position(|id| *id == member_id.as_str());
-    let id = match at.ok_or_else(unmapped)? {
-        at if at + 1 == MEMBERS.len() => STRANGER,
-        at => ProducerIndex(at as u8),
-    };
-    Ok(Some(GroupMember {
-        id,
-        generation: Generation(number),
-    }))
-}
-
 impl Offsets {
     /// Brings the group to its first generation, in which the first producer owns the input partition. Under static membership
     /// each producer has its own instance ID.
     pub(in crate::actors) fn with_members(mut self, are_static: bool) -> Result<Self, Difference> {
         if are_static {
-            self.instances = OWN_INSTANCES;
+            self.instances = PRODUCERS.map(|it| Some(it.0));
         }
         let first = PRODUCERS[0];
         self.join_helper(LEADER, false)?;
         self.join_helper(KEEPER, false)?;
-        self.join(first, false)?;
+        self.join(self.committer(first), false)?;
         // Twice the initial delay, because it is extended when more members join.
         self.tick_after(2 * INITIAL_REBALANCE_DELAY_MS)?;
         self.sync(first)?;
@@ -167,15 +126,40 @@ impl Offsets {
             None => MemberIdentity::anonymous(),
             Some(member) => MemberIdentity {
                 generation: Some(GenerationId::new(i32::from(member.generation.0))),
-                member_id: member_id(member.id),
-                instance_id: self.instance_of(member.id),
+                member_id: self.committer(member.id).member_id(),
+                instance_id: self.committer(member.id).instance_id(),
             },
         }
     }
 
-    fn instance_of(&self, producer: ProducerIndex) -> Option<GroupInstanceId> {
+    /// The consumer that a producer's offset commits name.
+    fn committer(&self, producer: ProducerIndex) -> Consumer {
         let instance = self.instances.get(usize::from(producer.0));
-        instance.copied().flatten().map(instance_id)
+        Consumer {
+            producer,
+            instance: instance.copied().flatten(),
+        }
+    }
+
+    /// The members other than the helpers.
+    fn consumers(&self) -> Vec<Consumer> {
+        let members = self.group().into_iter().flat_map(|it| it.members().keys());
+        members.filter_map(Consumer::named).collect()
+    }
+
+    fn consumers_of(&self, producer: ProducerIndex) -> Vec<Consumer> {
+        let mut consumers = self.consumers();
+        consumers.retain(|it| it.producer == producer);
+        consumers
+    }
+
+    /// Whether another producer's consumer holds the instance ID in this one's offset commits.
+    fn is_fenced(&self, producer: ProducerIndex) -> bool {
+        let own = self.committer(producer);
+        let holder = own
+            .instance_id()
+            .and_then(|it| self.group()?.static_member(&it));
+        holder.is_some_and(|holder| *holder != own.member_id())
     }
 
     /// Starts a rebalance by having the leader rejoin.
@@ -188,21 +172,21 @@ impl Offsets {
         &mut self,
         owner: ProducerIndex,
     ) -> Result<(), Difference> {
-        let is_there = |offsets: &Self, id: &MemberId| {
-            let group = offsets.group();
-            let member = group.and_then(|group| group.members().get(id).cloned());
-            member.map(|member| member.joining.is_some())
-        };
-        if is_there(self, &member_id(owner)).is_none() {
-            self.join(owner, false)?;
+        if self.consumers_of(owner).is_empty() {
+            let consumer = self.new_consumer(owner);
+            self.join(consumer, false)?;
         }
-        for producer in PRODUCERS {
-            if is_there(self, &member_id(producer)) == Some(false) {
-                self.join(producer, true)?;
+        let is_awaited = |offsets: &Self, id: &MemberId| {
+            let member = offsets.group().and_then(|group| group.members().get(id));
+            member.is_some_and(|member| member.joining.is_none())
+        };
+        for consumer in self.consumers() {
+            if is_awaited(self, &consumer.member_id()) {
+                self.join(consumer, true)?;
             }
         }
         for helper in [LEADER, KEEPER] {
-            if is_there(self, &MemberId::new(helper)) == Some(false) {
+            if is_awaited(self, &MemberId::new(helper)) {
                 self.join_helper(helper, true)?;
             }
         }
@@ -210,15 +194,42 @@ impl Offsets {
         self.sync(owner)
     }
 
-    /// Expires the owner's session while all other members keep heartbeating.
-    pub(in crate::actors) fn expire_member(&mut self) -> Result<(), Difference> {
-        let later = SESSION_MS.into();
-        self.heartbeats(Some(self.owner), later)?;
-        // The model's members share no instance ID once its holder has left.
-        if matches!(self.instances, [Some(a), Some(b)] if a == b) {
-            self.instances = OWN_INSTANCES;
+    /// The consumer with which a producer joins. The model lets a fenced one rejoin and stay fenced, so that one joins under a
+    /// new instance ID and keeps committing under its old one.
+    fn new_consumer(&mut self, producer: ProducerIndex) -> Consumer {
+        let own = self.committer(producer);
+        if self.is_fenced(producer) {
+            let instance = Some(self.unused_instance());
+            return Consumer { instance, ..own };
         }
-        self.tick_after(later)
+        for other in PRODUCERS.into_iter().filter(|it| *it != producer) {
+            if own.instance.is_some() && self.committer(other).instance == own.instance {
+                self.instances[usize::from(other.0)] = Some(self.unused_instance());
+            }
+        }
+        own
+    }
+
+    fn unused_instance(&self) -> u8 {
+        let joined = self.consumers().into_iter().map(|it| it.instance);
+        let used = joined.chain(self.instances).flatten();
+        used.max().map_or(0, |highest| highest + 1)
+    }
+
+    /// Expires the owner's sessions while all other members keep heartbeating. In the model that also ends all fencing, unless
+    /// the owner was fenced itself.
+    pub(in crate::actors) fn expire_member(&mut self) -> Result<(), Difference> {
+        let (later, ends_fencing) = (SESSION_MS.into(), !self.is_fenced(self.owner));
+        self.heartbeats(Some(self.owner), later)?;
+        self.tick_after(later)?;
+        for producer in PRODUCERS.into_iter().filter(|_| ends_fencing) {
+            if let Some(consumer) = self.consumers_of(producer).first() {
+                self.instances[usize::from(producer.0)] = consumer.instance;
+            } else if self.is_fenced(producer) {
+                self.instances[usize::from(producer.0)] = Some(self.unused_instance());
+            }
+        }
+        Ok(())
     }
 
     /// Sends a heartbeat from every member except `silent`.
@@ -231,10 +242,10 @@ impl Offsets {
         else {
             return Ok(());
         };
-        let silent = silent.map(member_id);
+        let is_silent = |id| Consumer::named(id).is_some_and(|it| Some(it.producer) == silent);
         let members = group.members().iter();
         let heartbeats: Vec<_> = members
-            .filter(|(id, _)| Some(*id) != silent.as_ref())
+            .filter(|(id, _)| !is_silent(id))
             .map(|(id, member)| Heartbeat {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
@@ -248,37 +259,32 @@ impl Offsets {
             .try_for_each(|it| self.member_step(Event::Heartbeat(it), later_ms))
     }
 
-    /// A new process joins with the owner's instance ID. Excluded if it is a member or has a commit in progress, because its
-    /// instance ID cannot change.
+    /// The producer starts a consumer under each of the owner's instance IDs. Its earlier consumers stay, because the model's
+    /// group does not rebalance.
     pub(in crate::actors) fn replace_static_member(
         &mut self,
-        member: ProducerIndex,
-    ) -> Result<Option<Excluded>, Difference> {
-        let is_member = self
-            .group()
-            .is_some_and(|group| group.members().contains_key(&member_id(member)));
-        let is_committing = self
-            .core
-            .parked()
-            .any(|(_, it)| it.commit.member.member_id == member_id(member));
-        if is_member || is_committing {
-            return Ok(Some(Excluded {
-                what: "member that takes over another member's group.instance.id",
-                reason: "a consumer has one group.instance.id, fixed before it joins",
-            }));
+        producer: ProducerIndex,
+    ) -> Result<(), Difference> {
+        for replaced in self.consumers_of(self.owner) {
+            self.join(
+                Consumer {
+                    producer,
+                    ..replaced
+                },
+                false,
+            )?;
         }
-        let taken = self.instances.get(usize::from(self.owner.0)).copied();
-        if let Some(instance) = self.instances.get_mut(usize::from(member.0)) {
-            *instance = taken.flatten();
+        let own = self.consumers_of(producer);
+        if !own.contains(&self.committer(producer)) {
+            self.instances[usize::from(producer.0)] = own.first().and_then(|it| it.instance);
         }
-        self.join(member, false)?;
-        self.owner = member;
-        Ok(None)
+        self.owner = producer;
+        Ok(())
     }
 
-    fn join(&mut self, producer: ProducerIndex, again: bool) -> Result<(), Difference> {
-        let instance_id = self.instance_of(producer);
-        self.join_as(member_name(producer), instance_id, SESSION_MS, again)
+    fn join(&mut self, consumer: Consumer, again: bool) -> Result<(), Difference> {
+        let name = consumer.member_id();
+        self.join_as(name.as_str(), consumer.instance_id(), SESSION_MS, again)
     }
 
     fn join_helper(&mut self, name: &str, again: bool) -> Result<(), Difference> {
@@ -315,13 +321,15 @@ impl Offsets {
         let group = self.group().ok_or_else(missing)?;
         let generation = group.generation().ok_or_else(missing)?;
         let leader = group.leader().cloned();
+        let owner = self.consumers_of(owner).first().map(|it| it.member_id());
         let members = group.members().iter();
         let mut members: Vec<_> = members
             .map(|(id, member)| (id.clone(), member.instance_id.clone()))
             .collect();
         members.sort_by_key(|(member, _)| Some(member) != leader.as_ref());
         for (member_id_of, instance_id) in members {
-            let assignments = vec![(member_id(owner), Bytes::from_static(INPUT))];
+            let assignments =
+                Vec::from_iter(owner.clone().map(|it| (it, Bytes::from_static(INPUT))));
             let sync = Event::SyncGroup(SyncGroup {
                 request: REQUEST,
                 group: GroupId::new(GROUP),
@@ -337,6 +345,37 @@ impl Offsets {
             self.member_step(sync, 0)?;
         }
         Ok(())
+    }
+
+    /// Commits an offset outside any transaction.
+    pub(super) fn commit_as_leader(&mut self, offset: Offset) -> Result<(), Difference> {
+        let member = match self.group().and_then(ImplGroup::generation) {
+            None => MemberIdentity::anonymous(),
+            generation => MemberIdentity {
+                generation,
+                member_id: MemberId::new(LEADER),
+                instance_id: None,
+            },
+        };
+        let commit = OffsetCommit {
+            request: REQUEST,
+            group: GroupId::new(GROUP),
+            member,
+            offsets: vec![OffsetToCommit {
+                partition: super::key().partition,
+                offset,
+                leader_epoch: None,
+                metadata: String::new(),
+            }],
+        };
+        let retention_ms = None;
+        self.member_step(
+            Event::OffsetCommit {
+                commit,
+                retention_ms,
+            },
+            0,
+        )
     }
 
     fn tick_after(&mut self, millis: i64) -> Result<(), Difference> {
@@ -375,6 +414,7 @@ impl Offsets {
         let generation = u8::try_from(number)
             .map(Generation)
             .map_err(|_| Unmapped::new("generation", number))?;
+        let consumers = self.consumers();
         let none = MemberSet::default().without(PRODUCERS[0]);
         let all = |is: &dyn Fn(ProducerIndex) -> bool| {
             let found = PRODUCERS.into_iter().filter(|producer| is(*producer));
@@ -385,12 +425,8 @@ impl Offsets {
             generation,
             // The model keeps a departed member as the last owner.
             owner: owner(group)?.unwrap_or(self.owner),
-            members: all(&|producer| group.members().contains_key(&member_id(producer))),
-            replaced: all(&|producer| {
-                let instance = self.instance_of(producer);
-                let holder = instance.and_then(|it| group.static_member(&it).cloned());
-                holder.is_some_and(|holder| holder != member_id(producer))
-            }),
+            members: all(&|producer| consumers.iter().any(|it| it.producer == producer)),
+            replaced: all(&|producer| self.is_fenced(producer)),
         })
     }
 }
@@ -401,10 +437,9 @@ fn owner(group: &ImplGroup) -> Result<Option<ProducerIndex>, Difference> {
         .iter()
         .filter(|(_, member)| &member.assignment[..] == INPUT)
         .map(|(id, _)| id);
-    match (owners.next().map(MemberId::as_str), owners.next()) {
+    match (owners.next().map(Consumer::named), owners.next()) {
         (None, _) => Ok(None),
-        (Some("member-0"), None) => Ok(Some(ProducerIndex(0))),
-        (Some("member-1"), None) => Ok(Some(ProducerIndex(1))),
+        (Some(Some(consumer)), None) => Ok(Some(consumer.producer)),
         (first, _) => Err(Unmapped::new("owner of the input", first).into()),
     }
 }

@@ -2,12 +2,15 @@
 //! step.
 
 mod abstraction;
-pub(super) mod membership;
+pub(super) mod consumer;
+mod leadership;
+mod membership;
 mod probes;
 
-use super::recovery::Disk;
+use super::limits::MAX_COPIES;
 use super::{Difference, Outbox, Write};
 use crate::map::{self, Clock, GROUP, PartitionToken, group_response};
+use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::group::{
     Answer, Event, GroupConfig, GroupCoordinator, OffsetFetch, Output, Response,
@@ -31,12 +34,20 @@ pub struct Offsets {
     lags: bool,
     /// Marker acknowledgements that are held back until the model applies the marker.
     held: Vec<Message>,
+    /// The markers that the model has acknowledged and production still holds for replication.
+    acknowledged: Vec<RequestId>,
     /// Each producer's instance ID.
     pub(super) instances: Instances,
     /// The member that was last assigned the input partition.
     pub(super) owner: ProducerIndex,
     /// The membership at the time the broker stopped, kept until it has reloaded its log.
     stopped: Option<Membership>,
+    /// A replica that fetches at its own pace.
+    follower: Option<Box<Partition>>,
+    /// Whether the follower has been elected, and the model's partition has yet to recover.
+    is_promoted: bool,
+    /// The offset that expired last.
+    expired: Option<Offset>,
 }
 
 const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
@@ -55,9 +66,13 @@ impl Offsets {
             core: serving(Partition::new(config)),
             lags: false,
             held: Vec::new(),
-            instances: [None; 2],
+            acknowledged: Vec::new(),
+            instances: Instances::default(),
             owner: ProducerIndex(0),
             stopped: None,
+            follower: None,
+            is_promoted: false,
+            expired: None,
         }
     }
 
@@ -72,52 +87,6 @@ impl Offsets {
     /// The group coordinator's underlying partition.
     pub(super) fn partition(&self) -> &Partition {
         self.core.partition()
-    }
-
-    /// Recovers the offsets partition from this disk, ready to serve.
-    pub(super) fn recovered(&self, disk: &Disk) -> Result<Self, Difference> {
-        let (partition, _) = disk.recover(self.config)?;
-        Ok(Self {
-            index: self.index,
-            config: self.config,
-            core: serving(partition),
-            lags: self.lags,
-            held: Vec::new(),
-            instances: self.instances,
-            owner: self.owner,
-            stopped: None,
-        })
-    }
-
-    /// Stops the broker. Pending requests fail because it is no longer the coordinator, and held acknowledgements are never
-    /// sent.
-    pub(super) fn stop(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        self.stopped = Some(self.membership()?);
-        let leader_epoch = LeaderEpoch::new(LEADERSHIP.get() + 1);
-        let effects = self.step_core(Event::BecomeFollower { leader_epoch }, now());
-        self.effects(effects, out)?;
-        for answer in std::mem::take(&mut self.held) {
-            out.push(lost(answer));
-        }
-        Ok(())
-    }
-
-    /// Recovers from the bytes on disk. In the model a rebalance survives the restart. The log has the last completed
-    /// generation, so the harness repeats the event that started the rebalance.
-    pub(super) fn recover(&mut self) -> Result<(), Difference> {
-        let stopped = self.stopped.ok_or_else(|| missing_stop(self.index))?;
-        let end = self.core.partition().log().end_offset();
-        *self = self.recovered(&Disk::below(end, self.core.partition(), None))?;
-        match stopped.state {
-            GroupState::PreparingRebalance if !stopped.has_owner() => self.expire_member(),
-            GroupState::PreparingRebalance => self.prepare_rebalance(),
-            GroupState::Stable => Ok(()),
-        }
-    }
-
-    /// Whether its broker is down.
-    pub(super) fn is_stopped(&self) -> bool {
-        self.stopped.is_some()
     }
 
     /// Handles TxnOffsetCommit.
@@ -149,7 +118,15 @@ impl Offsets {
             partitions: Some(vec![key().partition]),
             require_stable: true,
         };
-        self.step(Event::OffsetFetch(fetch), out)
+        if self.partition().high_watermark() == self.partition().log().end_offset() {
+            return self.step(Event::OffsetFetch(fetch), out);
+        }
+        // The model responds at once, and production once its log is replicated.
+        let mut ahead = self.clone();
+        let mut effects = ahead.step_core(Event::OffsetFetch(fetch), now());
+        effects.extend(ahead.replicate_up_to(self.partition().log().end_offset()));
+        effects.retain(|it| matches!(it, Output::Reply { request: to, .. } if *to == request));
+        self.effects(effects, out)
     }
 
     /// Handles a marker. An error is returned immediately, and an acknowledgement is held back.
@@ -167,26 +144,21 @@ impl Offsets {
     /// Advances the high watermark by one record.
     pub(super) fn replicate_one(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let up_to = Offset::new(self.partition().high_watermark().get() + 1);
-        let effects = self.step_core(Event::Replicated { up_to }, now());
-        self.effects(effects, out)
+        let effects = self.replicate_up_to(up_to);
+        self.effects(effects, out)?;
+        self.replicate(out)
     }
 
-    /// Whether the log has records above the high watermark.
-    pub(super) fn is_behind(&self) -> bool {
-        self.partition().high_watermark() < self.partition().log().end_offset()
-    }
-
-    /// Whether the oldest marker that the model has not applied is still unreplicated.
-    pub(super) fn awaits_marker(&self) -> bool {
-        self.held.is_empty() && self.is_ahead()
-    }
-
-    /// Releases the oldest held acknowledgement, when the model applies that marker.
+    /// Releases the oldest held acknowledgement, when the model applies that marker. The model does not wait for replication.
     pub(super) fn materialise(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        if self.held.is_empty() {
-            return Err(Difference::Missing("acknowledged marker".to_owned()));
+        if !self.held.is_empty() {
+            out.push(self.held.remove(0));
+            return Ok(());
         }
-        out.push(self.held.remove(0));
+        let missing = || Difference::Missing("marker to acknowledge".to_owned());
+        let (request, answer) = self.unreplicated_marker().ok_or_else(missing)?;
+        out.push(self.answer(request, answer)?);
+        self.acknowledged.push(request);
         Ok(())
     }
 
@@ -213,8 +185,19 @@ impl Offsets {
         self.step(Event::CoordinatorAnswered { request, answer }, out)
     }
 
-    /// Expires the committed offsets by advancing past their retention, while the members keep their sessions.
+    /// Expires the committed offsets by advancing past their retention, while the members keep their sessions. Those
+    /// of a rebalancing group never expire, and are deleted instead.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        let committed = self.core.offsets().committed(&key());
+        self.expired = committed.map(|it| it.value.offset);
+        if self.membership()?.state != GroupState::Stable {
+            let delete = Event::DeleteOffsets {
+                request: REQUEST,
+                group: GroupId::new(GROUP),
+                partitions: vec![key().partition],
+            };
+            return self.step(delete, out);
+        }
         self.heartbeats(None, Clock::OFFSETS_RETENTION_MS)?;
         let later = now().plus_millis(Clock::OFFSETS_RETENTION_MS);
         let effects = self.core.handle(Event::Tick, later);
@@ -223,13 +206,22 @@ impl Offsets {
         self.heartbeats(None, 0)
     }
 
+    /// Expires one producer's state.
+    pub(super) fn evict(&mut self, id: ProducerId) {
+        let producer_id_expiration_ms = Clock::PRODUCER_EXPIRATION_MS;
+        self.core.set_partition_config(PartitionConfig {
+            producer_id_expiration_ms,
+            ..self.config
+        });
+        let later = now().plus_millis(producer_id_expiration_ms);
+        self.core.expire_producer(map::producer_id(id), later);
+        self.core.set_partition_config(self.config);
+    }
+
     fn step(&mut self, input: Event, out: &mut Outbox) -> Result<(), Difference> {
         let effects = self.core.handle(input, now());
         self.effects(effects, out)?;
-        match self.lags {
-            true => Ok(()),
-            false => self.replicate(out),
-        }
+        self.replicate(out)
     }
 
     /// Steps the state machine and returns its effects.
@@ -241,9 +233,17 @@ impl Offsets {
         self.core.handle(input, now)
     }
 
-    /// Marks the whole log as replicated.
+    /// Replicates the log, up to the first record that the model replicates in a step of its own.
     pub(super) fn replicate_core(&mut self) -> Vec<Output> {
-        let up_to = self.core.partition().log().end_offset();
+        let log = self.partition().log();
+        let mut unreplicated = log.batches_from(self.partition().high_watermark());
+        let first = unreplicated.find(|it| self.lags && it.producer().is_some());
+        let up_to = first.map_or(log.end_offset(), RecordBatch::base_offset);
+        drop(unreplicated);
+        self.replicate_up_to(up_to)
+    }
+
+    fn replicate_up_to(&mut self, up_to: Offset) -> Vec<Output> {
         self.step_core(Event::Replicated { up_to }, now())
     }
 
@@ -288,6 +288,9 @@ impl Offsets {
                 }
                 // A response to a member. The harness makes it rejoin separately.
                 Output::Reply { request, .. } if request == REQUEST => {}
+                Output::Reply { request, .. } if self.acknowledged.contains(&request) => {
+                    self.acknowledged.retain(|it| *it != request);
+                }
                 Output::Reply {
                     request,
                     response: Response::Classic(answer),
@@ -317,7 +320,7 @@ impl Offsets {
     }
 
     fn free_copy(&self, token: PartitionToken) -> Result<u8, Difference> {
-        for copy in 0..2 {
+        for copy in 0..MAX_COPIES {
             let request = token.copied(copy).pack()?;
             let parked = self.core.parked().any(|(known, _)| known == request);
             let waiting = self
@@ -333,7 +336,16 @@ impl Offsets {
 
     /// Whether production has applied a marker that the model has not applied yet.
     pub(super) fn is_ahead(&self) -> bool {
-        !self.held.is_empty() || self.core.waiting().any(|(_, it, _)| is_marker(it))
+        !self.held.is_empty() || self.unreplicated_marker().is_some()
+    }
+
+    /// The oldest marker that awaits replication and that the model has not applied, with its response.
+    fn unreplicated_marker(&self) -> Option<(RequestId, &Answer)> {
+        let mut waiting = self
+            .core
+            .waiting()
+            .map(|(_, request, answer)| (request, answer));
+        waiting.find(|(it, _)| is_marker(*it) && !self.acknowledged.contains(it))
     }
 }
 
@@ -368,21 +380,6 @@ fn is_marker(request: RequestId) -> bool {
         PartitionToken::unpack(request),
         PartitionToken::Marker { .. }
     )
-}
-
-fn missing_stop(index: PartitionIndex) -> Difference {
-    Difference::Missing(format!("stopped p{}", index.0))
-}
-
-/// The error that the sender receives in place of an acknowledgement that the broker never sent.
-fn lost(answer: Message) -> Message {
-    match answer {
-        Message::WriteTxnMarkersAnswer(m) => Message::WriteTxnMarkersAnswer(MarkerAnswer {
-            error: ErrorCode::NotLeaderOrFollower,
-            ..m
-        }),
-        other => other,
-    }
 }
 
 fn is_acknowledgement(answer: &Message) -> bool {

@@ -1,7 +1,7 @@
 //! Delivers a message to the state machine that it is addressed to.
 
 use super::pre_state::{awaiting, is_current, stored};
-use super::{Excluded, Frame, Production, StepOutput};
+use super::{Frame, Production, StepOutput};
 use crate::actors::{ClientInput, Difference, Outbox};
 use crate::map::{Clock, impl_error};
 use fencepost::coordinator::MarkerOutcome;
@@ -19,14 +19,6 @@ impl Production {
         mut out: Outbox,
     ) -> Result<StepOutput, Difference> {
         match message {
-            Message::InitProducerId(m)
-                if m.keep_prepared_txn && frame.before.version == TransactionVersion::Tv1 =>
-            {
-                return Ok(StepOutput::Excluded(Excluded {
-                    what: "keep_prepared_txn under TV1",
-                    reason: "production returns UNSUPPORTED_VERSION; the model accepts it",
-                }));
-            }
             Message::InitProducerId(m) => {
                 let stored = stored(frame.before, broker, m.transactional_id);
                 let keeps = m.keep_prepared_txn;

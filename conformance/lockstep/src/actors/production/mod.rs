@@ -94,12 +94,13 @@ impl Production {
                 .map(seed_batch)
                 .collect::<Result<Vec<_>, _>>()?;
             let replica = Replica::seeded(partition.index, scenario.verification, batches)?;
-            Ok(Arc::new(replica))
+            Ok(Arc::new(replica.with_follower(scenario.follower)))
         });
         let offsets = if scenario.offsets {
             let index = PartitionIndex(scenario.partitions);
-            let offsets =
-                Offsets::new(index, scenario.verification).lagging(scenario.pace.replica_behind);
+            let offsets = Offsets::new(index, scenario.verification)
+                .lagging(scenario.pace.replica_behind)
+                .with_follower(scenario.follower);
             Some(Arc::new(if names_generations(scenario) {
                 let are_static = scenario.budgets.left(Fault::StaticReplacement) > 0;
                 offsets.with_members(are_static)?
@@ -236,11 +237,17 @@ impl Production {
     }
 }
 
-/// Whether any request may carry a generation, in which case the group needs members.
+/// Whether a request may carry a generation or the membership may change, in which case the group needs members.
 fn names_generations(scenario: &Scenario) -> bool {
     let fetches = scenario
         .workloads
         .iter()
         .any(|workload| workload.items.contains(&Item::FetchOffset));
-    fetches || scenario.budgets.left(Fault::Stranger) > 0
+    let faults = [
+        Fault::Stranger,
+        Fault::Rebalance,
+        Fault::MemberExpiry,
+        Fault::StaticReplacement,
+    ];
+    fetches || faults.iter().any(|it| scenario.budgets.left(*it) > 0)
 }

@@ -3,6 +3,7 @@
 use super::Frame;
 use fencepost_spec::coordinator::{Stage, TransactionMetadata};
 use fencepost_spec::message::*;
+use fencepost_spec::partition::Partition;
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
 
@@ -10,16 +11,9 @@ pub(super) fn is_offsets(frame: &Frame<'_>, partition: PartitionIndex) -> bool {
     frame.scenario.offsets && partition.0 == frame.scenario.partitions
 }
 
-/// Whether another member has taken over this one's instance id.
-pub(super) fn is_fenced(before: &State, member: ProducerIndex) -> bool {
-    let group = before.group.as_ref();
-    group.is_some_and(|group| group.replaced.contains(member))
-}
-
-/// Whether a transactional offset is pending. No Kafka rule set expires offsets in that case.
-pub(super) fn has_staged(before: &State) -> bool {
-    let group = before.group.as_ref();
-    group.is_some_and(|group| !group.staged.is_empty())
+/// A partition before the step.
+pub(super) fn partition(before: &State, index: PartitionIndex) -> &Partition {
+    &before.partitions[usize::from(index.0)]
 }
 
 /// A broker's metadata for a transactional ID before the step.

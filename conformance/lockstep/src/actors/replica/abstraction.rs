@@ -1,11 +1,10 @@
 //! Abstracts a data partition to the model's partition.
 
 use super::batch::abstract_batch;
-use super::{Replica, State};
+use super::{Replica, State, Stopped};
 use crate::actors::Difference;
 use crate::map::{self, PartitionToken, Unmapped, partition_response};
-use fencepost::batch::RecordBatch;
-use fencepost::partition::{Parked as ImplParked, Partition, Snapshot, Stored, TransactionSupport};
+use fencepost::partition::{Parked as ImplParked, Partition, Snapshot, TransactionSupport};
 use fencepost::types::{Offset as ImplOffset, RequestId};
 use fencepost_spec::message::*;
 use fencepost_spec::partition as s;
@@ -19,12 +18,19 @@ impl Replica {
     pub fn abstract_state(&self, applied: Option<Offset>) -> Result<s::Partition, Difference> {
         let empty = s::Partition::new(self.index, Default::default());
         let mut partition = match &self.state {
-            State::Deleted => s::Partition {
+            State::Deleted { is_restarting } => s::Partition {
                 deleted: true,
+                recovering: *is_restarting,
                 ..empty
             },
-            State::Stopped(stopped) => abstract_stopped(empty, &stopped.stored)?,
-            State::Leading(core) => abstract_leading(empty, core)?,
+            State::Stopped(stopped) => abstract_stopped(empty, stopped)?,
+            State::Leading(core) => s::Partition {
+                log: self
+                    .batches()?
+                    .map(abstract_batch)
+                    .collect::<Result<_, _>>()?,
+                ..abstract_leading_without_log(empty, core, &self.disconnected)?
+            },
         };
         partition.applied = applied.unwrap_or(partition.log_end);
         partition.snapshot = match &self.snapshot {
@@ -35,11 +41,8 @@ impl Replica {
     }
 }
 
-fn abstract_stopped(empty: s::Partition, stored: &Stored) -> Result<s::Partition, Difference> {
-    let log_end = stored
-        .batches
-        .last()
-        .map_or(ImplOffset::ZERO, RecordBatch::next_offset);
+fn abstract_stopped(empty: s::Partition, stopped: &Stopped) -> Result<s::Partition, Difference> {
+    let (stored, log_end) = (&stopped.stored, stopped.log_end);
     Ok(s::Partition {
         log: stored
             .batches
@@ -59,7 +62,7 @@ pub(in crate::actors) fn abstract_leading(
     core: &Partition,
 ) -> Result<s::Partition, Difference> {
     let log = core.log();
-    let mut partition = abstract_leading_without_log(empty, core)?;
+    let mut partition = abstract_leading_without_log(empty, core, &[])?;
     partition.log = log
         .batches_from(log.start_offset())
         .map(abstract_batch)
@@ -67,10 +70,11 @@ pub(in crate::actors) fn abstract_leading(
     Ok(partition)
 }
 
-/// The same, without the records.
+/// The same, without the records or the responses to `disconnected` requests.
 pub(in crate::actors) fn abstract_leading_without_log(
     empty: s::Partition,
     core: &Partition,
+    disconnected: &[RequestId],
 ) -> Result<s::Partition, Difference> {
     let log = core.log();
     let aborted = core.aborted().iter().map(|it| {
@@ -96,7 +100,7 @@ pub(in crate::actors) fn abstract_leading_without_log(
     });
     let waiting = core
         .waiting()
-        .filter(|it| !super::operator::is_operator(it.1));
+        .filter(|it| !super::operator::is_operator(it.1) && !disconnected.contains(&it.1));
     let waiting = waiting.map(|(reached, request, answer)| {
         let token = PartitionToken::unpack(request);
         Ok(s::Waiting {

@@ -25,15 +25,17 @@ pub(in crate::actors) fn abstract_batch(batch: &RecordBatch) -> Result<s::Record
         Some(ControlRecord::Other(_)) => return Err(unmapped()),
         None => None,
     };
-    let payload = match marker {
-        Some(_) => Payload(0),
-        None => payload(batch).ok_or_else(unmapped)?,
+    let (kind, payload) = match marker {
+        Some(it) => (
+            s::RecordKind::Marker(map::spec_result(it.result)),
+            Payload(0),
+        ),
+        None if batch.header().record_count == 0 => (s::RecordKind::Emptied, Payload(0)),
+        None => (s::RecordKind::Data, payload(batch).ok_or_else(unmapped)?),
     };
     Ok(s::Record {
         offset: map::spec_offset(batch.base_offset())?,
-        kind: marker.map_or(s::RecordKind::Data, |it| {
-            s::RecordKind::Marker(map::spec_result(it.result))
-        }),
+        kind,
         identity,
         sequence: producer
             .base_sequence

@@ -2,19 +2,22 @@
 
 mod abstraction;
 mod batch;
+mod cleaner;
+mod consumer;
+mod leadership;
 mod operator;
 mod probes;
 
 pub(super) use abstraction::{abstract_leading, abstract_leading_without_log};
 pub(super) use batch::{abstract_batch, seed_batch};
 
-use super::recovery::Disk;
+use super::limits::MAX_COPIES;
 use super::{Difference, Frame, Outbox, Write};
 use crate::map::{self, Clock, PartitionToken, partition_response};
 use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Snapshot, Stored};
-use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
+use fencepost::types::{LeaderEpoch, Offset as ImplOffset, RequestId};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
@@ -23,6 +26,9 @@ use fencepost_spec::types::*;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Stopped {
     stored: Stored,
+    log_end: ImplOffset,
+    /// The running follower that becomes the leader, in which case the disk is its own.
+    successor: Option<Box<Partition>>,
 }
 
 /// A data partition.
@@ -32,13 +38,22 @@ pub struct Replica {
     config: PartitionConfig,
     state: State,
     snapshot: Option<Snapshot>,
+    /// The leader's batches that only its segments hold, since compaction.
+    evicted: Vec<RecordBatch>,
+    /// A replica that fetches at its own pace.
+    follower: Option<Box<Partition>>,
+    /// The markers that await replication and whose connection has closed.
+    disconnected: Vec<RequestId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum State {
     Leading(Box<Partition>),
     Stopped(Box<Stopped>),
-    Deleted,
+    /// The model can also restart the broker of a deleted partition.
+    Deleted {
+        is_restarting: bool,
+    },
 }
 
 const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
@@ -55,6 +70,9 @@ impl Replica {
             config,
             state: State::Leading(Box::new(leading(Partition::new(config)))),
             snapshot: None,
+            evicted: Vec::new(),
+            follower: None,
+            disconnected: Vec::new(),
         }
     }
 
@@ -74,7 +92,11 @@ impl Replica {
             aborted: Default::default(),
             high_watermark,
         };
-        replica.state = State::Stopped(Box::new(Stopped { stored }));
+        replica.state = State::Stopped(Box::new(Stopped {
+            stored,
+            log_end: high_watermark,
+            successor: None,
+        }));
         replica.recover()?;
         Ok(replica)
     }
@@ -89,7 +111,7 @@ impl Replica {
     pub(super) fn core(&self) -> Result<&Partition, Difference> {
         match &self.state {
             State::Leading(core) => Ok(core),
-            State::Stopped(_) | State::Deleted => {
+            State::Stopped(_) | State::Deleted { .. } => {
                 Err(Difference::Missing(format!("leader of p{}", self.index.0)))
             }
         }
@@ -97,7 +119,21 @@ impl Replica {
 
     /// Whether the topic has been deleted.
     pub(super) fn is_deleted(&self) -> bool {
-        self.state == State::Deleted
+        matches!(self.state, State::Deleted { .. })
+    }
+
+    /// The batches that the leader reads from its segments.
+    pub(super) fn evicted(&self) -> &[RecordBatch] {
+        &self.evicted
+    }
+
+    /// The leader's whole log.
+    fn batches(&self) -> Result<impl Iterator<Item = &RecordBatch>, Difference> {
+        let log = self.core()?.log();
+        Ok(self
+            .evicted
+            .iter()
+            .chain(log.batches_from(log.start_offset())))
     }
 
     /// Handles Produce.
@@ -153,6 +189,19 @@ impl Replica {
         self.step(frame, Event::WriteTxnMarker(marker), out)
     }
 
+    /// Closes the connection of a marker, so that responses still held for its copies are never sent.
+    pub(super) fn disconnect(&mut self, marker: &WriteTxnMarkers) -> Result<(), Difference> {
+        let token = PartitionToken::unpack(map::write_txn_marker(marker, 0)?.request);
+        if let State::Leading(core) = &self.state {
+            let held = core.waiting().map(|(_, request, _)| request);
+            self.disconnected
+                .extend(held.filter(|it| PartitionToken::unpack(*it).copied(0) == token));
+            self.disconnected.sort_unstable();
+            self.disconnected.dedup();
+        }
+        Ok(())
+    }
+
     /// Delivers the verification result for a batch. Ignored if the batch is no longer awaiting verification.
     pub(super) fn verified(
         &mut self,
@@ -193,10 +242,18 @@ impl Replica {
         self.effects(|core| core.handle(Event::Replicated { up_to }, now()), out)
     }
 
-    /// Expires the producers that have no open transaction.
-    pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+    /// Expires a producer. The harness's clock makes all state due together, so the periodic check is used only if there is no
+    /// other.
+    pub(super) fn expire(&mut self, id: ProducerId, out: &mut Outbox) -> Result<(), Difference> {
         let later = now().plus_millis(Clock::PRODUCER_EXPIRATION_MS);
-        self.effects(|core| core.handle(Event::Tick, later), out)
+        let expire = |core: &mut Partition| {
+            if core.producers().iter().count() + core.verifications().iter().count() == 1 {
+                return core.handle(Event::Tick, later);
+            }
+            core.expire_producer(map::producer_id(id), later);
+            Vec::new()
+        };
+        self.effects(expire, out)
     }
 
     /// Writes a producer state snapshot.
@@ -211,65 +268,6 @@ impl Replica {
     /// The last snapshot.
     pub(super) fn snapshot(&self) -> Option<&Snapshot> {
         self.snapshot.as_ref()
-    }
-
-    /// Recovers the replica from this disk, as leader.
-    pub(super) fn recovered(&self, disk: &Disk) -> Result<Self, Difference> {
-        let (core, snapshot) = disk.recover(self.config)?;
-        Ok(Self {
-            state: State::Leading(Box::new(leading(core))),
-            snapshot,
-            ..self.clone()
-        })
-    }
-
-    /// Stops the leader and fails its pending requests. The next leader starts from its log up to `end`.
-    pub(super) fn stop(&mut self, end: ImplOffset, out: &mut Outbox) -> Result<(), Difference> {
-        self.resign(out)?;
-        if self.snapshot.as_ref().is_some_and(|it| it.offset > end) {
-            self.snapshot = None;
-        }
-        let core = self.core()?;
-        let log = core.log();
-        let stored = Stored {
-            batches: log
-                .batches_from(log.start_offset())
-                .take_while(|batch| batch.next_offset() <= end)
-                .cloned()
-                .collect(),
-            snapshot: self.snapshot.clone(),
-            aborted: core.aborted().clone(),
-            high_watermark: core.high_watermark(),
-        };
-        self.state = State::Stopped(Box::new(Stopped { stored }));
-        Ok(())
-    }
-
-    /// Recovers the stopped replica from its disk and makes it leader.
-    pub(super) fn recover(&mut self) -> Result<(), Difference> {
-        let State::Stopped(stopped) = &self.state else {
-            return Err(Difference::Missing(format!("stopped p{}", self.index.0)));
-        };
-        let core = Partition::recover(self.config, stopped.stored.clone())
-            .map_err(|error| Difference::effect("partition", error))?;
-        self.state = State::Leading(Box::new(leading(core)));
-        Ok(())
-    }
-
-    /// Deletes the topic. Pending requests fail as they do when the leader stops.
-    pub(super) fn delete(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        if let State::Leading(_) = self.state {
-            self.resign(out)?;
-        }
-        self.state = State::Deleted;
-        self.snapshot = None;
-        Ok(())
-    }
-
-    fn resign(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        let next = LeaderEpoch::new(LEADERSHIP.get() + 1);
-        let resigned = Event::BecomeFollower { leader_epoch: next };
-        self.effects(|core| core.handle(resigned, now()), out)
     }
 
     fn step(
@@ -327,6 +325,9 @@ impl Replica {
                     }));
                 }
                 Effect::Reply { request, .. } if operator::is_operator(request) => {}
+                Effect::Reply { request, .. } if self.disconnected.contains(&request) => {
+                    self.disconnected.retain(|it| *it != request);
+                }
                 Effect::Reply { request, answer } => {
                     let token = PartitionToken::unpack(request);
                     out.push(partition_response(self.index, token, &answer)?);
@@ -340,7 +341,7 @@ impl Replica {
     pub(super) fn last_stable_offset(&self) -> Result<Option<Offset>, Difference> {
         match &self.state {
             State::Leading(core) => Ok(Some(map::spec_offset(core.last_stable_offset())?)),
-            State::Stopped(_) | State::Deleted => Ok(None),
+            State::Stopped(_) | State::Deleted { .. } => Ok(None),
         }
     }
 }
@@ -359,7 +360,7 @@ fn leading(mut core: Partition) -> Partition {
 
 /// The lowest copy number of a request that is not outstanding.
 fn free_copy(core: &Partition, token: PartitionToken) -> Result<u8, Difference> {
-    for copy in 0..2 {
+    for copy in 0..MAX_COPIES {
         let request = token.copied(copy).pack()?;
         let parked = core.parked().any(|(known, _)| known == request);
         let waiting = core.waiting().any(|(_, known, _)| known == request);

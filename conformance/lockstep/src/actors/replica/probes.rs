@@ -17,7 +17,7 @@ impl Replica {
         })?;
         match &before.state {
             State::Leading(before) => ignores_stale_verifications(core, before),
-            State::Stopped(_) | State::Deleted => Ok(()),
+            State::Stopped(_) | State::Deleted { .. } => Ok(()),
         }
     }
 
@@ -45,7 +45,7 @@ impl Replica {
             Ok(Self {
                 state: State::Leading(Box::new(core)),
                 snapshot: None,
-                ..*self
+                ..self.clone()
             })
         };
         [leader.clone(), follower].into_iter().map(elect).collect()

@@ -1,0 +1,52 @@
+//! The application of a two-phase producer, which follows the external transaction manager (KIP-939).
+
+use super::{ClientOutput, Running, StepContext};
+use crate::actors::Difference;
+use crate::map;
+use fencepost::client::{State, TwoPhaseInput};
+use fencepost_spec::client::Outcome;
+use fencepost_spec::types::*;
+
+impl Running {
+    /// Prepares the transaction, or applies the decision if it is prepared.
+    pub(super) fn prepare_or_end(
+        &mut self,
+        context: StepContext<'_>,
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        match context.manager.decision.filter(|_| self.core.is_prepared()) {
+            Some(result) => self.end(context, result, output),
+            None => self.drive_any(context, TwoPhaseInput::PrepareTransaction, output),
+        }
+    }
+
+    /// Handles an InitProducerId response with an open transaction, and completes that. As in the KIP, the manager stores a
+    /// producer ID and epoch only for a transaction that it commits.
+    pub(super) fn take_over(
+        &mut self,
+        context: StepContext<'_>,
+        (producer, ongoing): (Identity, Identity),
+        output: &mut ClientOutput,
+    ) -> Result<(), Difference> {
+        let resumed = TwoPhaseInput::Resumed {
+            producer: map::identity(producer)?,
+            ongoing: map::identity(ongoing)?,
+        };
+        self.drive_any(context, resumed, output)?;
+        let commits = context.manager.decision == Some(TransactionResult::Commit);
+        let stored = context.manager.prepared.filter(|_| commits);
+        let complete = TwoPhaseInput::CompleteTransaction(stored.map(map::identity).transpose()?);
+        self.drive_any(context, complete, output)?;
+        self.ending = true;
+        self.takeover = match self.core.state() {
+            State::CommittingTransaction => Outcome::CommitAsked,
+            _ => Outcome::AbortAsked,
+        };
+        Ok(())
+    }
+
+    /// Whether it is ending an earlier instance's transaction.
+    pub(super) fn is_taking_over(&self) -> bool {
+        matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked)
+    }
+}

@@ -1,0 +1,68 @@
+//! Compaction of a data partition, by the storage crate's filter.
+
+use super::{Replica, State, now};
+use crate::actors::Difference;
+use crate::map::{self, Clock};
+use fencepost::batch::RecordBatch;
+use fencepost_spec::partition as s;
+use fencepost_storage::compact_in_memory;
+
+impl Replica {
+    /// Runs a pass that ends after the aborted transaction that the model cleans: at once if it still has records, and otherwise
+    /// after `delete.retention.ms`.
+    ///
+    /// The model cleans one transaction per step, so what the pass removes of other transactions without visible records is put
+    /// back. Any other removal stays, and shows as a divergence.
+    pub(in crate::actors) fn compact(&mut self, model: &s::Partition) -> Result<(), Difference> {
+        let core = self.core()?;
+        let txn = model.aborted.first();
+        let txn = txn.filter(|it| map::offset(it.last) < core.last_stable_offset());
+        let txn = txn.ok_or_else(|| Difference::Missing("stable abort marker".to_owned()))?;
+        let (first, last) = (map::offset(txn.first), map::offset(txn.last));
+        let is_in = |batch: &RecordBatch, id, first, last| {
+            batch.producer().is_some_and(|it| it.producer_id == id)
+                && (first..=last).contains(&batch.base_offset())
+        };
+        let is_own =
+            |batch: &RecordBatch| is_in(batch, map::producer_id(txn.producer_id), first, last);
+        let (pass, rest): (Vec<_>, Vec<_>) = self
+            .batches()?
+            .cloned()
+            .partition(|it| it.base_offset() <= last);
+        let has_records = pass
+            .iter()
+            .any(|it| is_own(it) && !it.header().is_control && it.header().record_count > 0);
+        let delay_ms = if has_records {
+            0
+        } else {
+            Clock::DELETE_RETENTION_MS
+        };
+        let cleaned = compact_in_memory(core, &pass, now().plus_millis(delay_ms))
+            .map_err(|error| Difference::effect("cleaner", error))?;
+        let is_emptied = cleaned.last().is_some_and(|it| !it.follows_retained_batch);
+        let mut log = Vec::new();
+        for (batch, cleaned) in pass.into_iter().zip(cleaned) {
+            let is_invisible = match batch.header().is_control {
+                true => !cleaned.follows_retained_batch,
+                false => core
+                    .aborted()
+                    .iter()
+                    .any(|it| is_in(&batch, it.producer_id, it.first_offset, it.last_offset)),
+            };
+            log.extend(match is_invisible && !is_own(&batch) {
+                true => Some(batch),
+                false => cleaned.batch,
+            });
+        }
+        log.extend(rest);
+        if let State::Leading(core) = &mut self.state {
+            core.forget(last.plus(1).unwrap_or(last));
+            if is_emptied {
+                core.forget_aborted(&[last]);
+            }
+            log.retain(|it| it.next_offset() <= core.log().held_from());
+            self.evicted = log;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,179 @@
+//! Leader changes of a data partition: restart, fail-over, deletion, and a lagging follower that catches up and is elected.
+
+use super::{LEADERSHIP, Replica, State, Stopped, abstract_batch, leading, now};
+use crate::actors::recovery::{Disk, Recovered, recover};
+use crate::actors::{Difference, Outbox};
+use crate::map;
+use fencepost::batch::RecordBatch;
+use fencepost::partition::{Event, Partition, Stored};
+use fencepost::types::{LeaderEpoch, Offset as ImplOffset};
+use fencepost_spec::partition as s;
+use fencepost_spec::types::List;
+
+impl Replica {
+    pub(in crate::actors) fn with_follower(self, has_follower: bool) -> Self {
+        Self {
+            follower: has_follower.then(|| Box::new(Partition::new(self.config))),
+            ..self
+        }
+    }
+
+    /// The follower's records.
+    pub(crate) fn follower_log(&self) -> Result<Option<List<s::Record, 6>>, Difference> {
+        let records = |it: &Partition| batches(it).map(abstract_batch).collect();
+        Ok(self.follower.as_deref().map(records).transpose()?)
+    }
+
+    /// The follower fetches as far as the model's does: through the next record that the model's leader still has.
+    pub(in crate::actors) fn follow(&mut self, model: &s::Partition) -> Result<(), Difference> {
+        let last = model.follower.as_ref().and_then(|log| log.last());
+        let mut records = model.log.iter();
+        let next = records.find(|it| last.is_none_or(|last| it.offset > last.offset));
+        let next = map::offset(next.ok_or_else(no_follower)?.offset);
+        let from = self
+            .follower
+            .as_ref()
+            .ok_or_else(no_follower)?
+            .log()
+            .end_offset();
+        let fetched = self
+            .batches()?
+            .filter(|it| (from..=next).contains(&it.base_offset()));
+        let event = Event::Replicate {
+            batches: fetched.cloned().collect(),
+            high_watermark: self.core()?.high_watermark(),
+        };
+        self.follower
+            .as_mut()
+            .ok_or_else(no_follower)?
+            .handle(event, now());
+        Ok(())
+    }
+
+    /// Stops the leader in favour of the follower, which has caught up.
+    pub(in crate::actors) fn promote(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        let mut follower = self.follower.take().ok_or_else(no_follower)?;
+        let event = Event::Replicate {
+            batches: Vec::new(),
+            high_watermark: self.core()?.high_watermark(),
+        };
+        follower.handle(event, now());
+        self.restart(out)?;
+        if let State::Stopped(stopped) = &mut self.state {
+            stopped.stored.batches = batches(&follower).cloned().collect();
+            stopped.stored.aborted = follower.aborted().clone();
+            // The model's new leader starts from the old one's snapshot and log end, which a running follower does not have.
+            let is_same = self.snapshot.is_none() && follower.log().end_offset() == stopped.log_end;
+            stopped.successor = is_same.then_some(follower);
+        }
+        Ok(())
+    }
+
+    /// Stops the leader. The next one starts from the replicated records.
+    pub(in crate::actors) fn fail_over(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        self.stop(Partition::high_watermark, out)?;
+        if let (Some(follower), State::Stopped(stopped)) = (&mut self.follower, &self.state) {
+            let to = stopped.log_end;
+            follower.handle(Event::Truncate { to }, now());
+        }
+        Ok(())
+    }
+
+    /// Stops the leader, which keeps its whole log.
+    pub(in crate::actors) fn restart(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        self.stop(|core| core.log().end_offset(), out)
+    }
+
+    /// Fails the leader's pending requests, and keeps its log up to `end`.
+    fn stop(
+        &mut self,
+        end: fn(&Partition) -> ImplOffset,
+        out: &mut Outbox,
+    ) -> Result<(), Difference> {
+        if let State::Deleted { is_restarting } = &mut self.state {
+            *is_restarting = true;
+            return Ok(());
+        }
+        self.resign(out)?;
+        let log_end = end(self.core()?);
+        self.snapshot.take_if(|it| it.offset > log_end);
+        let batches = self.batches()?.take_while(|it| it.next_offset() <= log_end);
+        let stored = Stored {
+            batches: batches.cloned().collect(),
+            snapshot: self.snapshot.clone(),
+            aborted: self.core()?.aborted().clone(),
+            high_watermark: self.core()?.high_watermark(),
+        };
+        self.evicted.clear();
+        self.state = State::Stopped(Box::new(Stopped {
+            stored,
+            log_end,
+            successor: None,
+        }));
+        Ok(())
+    }
+
+    /// Elects the successor, or the stopped replica once it has recovered from its disk.
+    pub(in crate::actors) fn recover(&mut self) -> Result<(), Difference> {
+        match &mut self.state {
+            State::Deleted { is_restarting } => *is_restarting = false,
+            State::Leading(_) => {
+                return Err(Difference::Missing(format!("stopped p{}", self.index.0)));
+            }
+            State::Stopped(stopped) => {
+                let recovered = match stopped.successor.take() {
+                    Some(core) => Recovered {
+                        core: *core,
+                        evicted: Vec::new(),
+                    },
+                    None => recover(self.config, stopped.stored.clone(), stopped.log_end)?,
+                };
+                self.lead(recovered);
+            }
+        }
+        Ok(())
+    }
+
+    /// Recovers the replica from this disk, as leader.
+    pub(in crate::actors) fn recovered(&self, disk: &Disk) -> Result<Self, Difference> {
+        let (recovered, snapshot) = disk.recover(self.config)?;
+        let mut replica = Self {
+            snapshot,
+            ..self.clone()
+        };
+        replica.lead(recovered);
+        Ok(replica)
+    }
+
+    fn lead(&mut self, Recovered { core, evicted }: Recovered) {
+        self.state = State::Leading(Box::new(leading(core)));
+        self.evicted = evicted;
+    }
+
+    /// Deletes the topic. Pending requests fail as they do when the leader stops.
+    pub(in crate::actors) fn delete(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        if let State::Leading(_) = self.state {
+            self.resign(out)?;
+        }
+        self.state = State::Deleted {
+            is_restarting: false,
+        };
+        (self.snapshot, self.follower) = (None, None);
+        self.evicted.clear();
+        Ok(())
+    }
+
+    fn resign(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        let next = LeaderEpoch::new(LEADERSHIP.get() + 1);
+        let resigned = Event::BecomeFollower { leader_epoch: next };
+        self.effects(|core| core.handle(resigned, now()), out)
+    }
+}
+
+fn batches(follower: &Partition) -> impl Iterator<Item = &RecordBatch> {
+    follower.log().batches_from(ImplOffset::ZERO)
+}
+
+fn no_follower() -> Difference {
+    Difference::Missing("follower with records to fetch".to_owned())
+}
