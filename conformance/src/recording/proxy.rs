@@ -36,6 +36,8 @@ impl std::panic::RefUnwindSafe for Proxy {}
 
 /// Sees frames before a [`Proxy`] forwards them. A method may block to delay its frame, and returns `false` to close the connection.
 pub trait Interceptor: Send + Sync {
+    /// Called first for every request, with its header and body.
+    fn inspect(&self, _api_key: i16, _version: i16, _frame: &Bytes) {}
     /// Called for every request. `recorded` has the exchange number and the content of those that the model covers.
     fn request(&self, api_key: i16, recorded: Option<(u64, &RecordedRequest)>) -> bool;
     /// Called for the response to a recorded request.
@@ -281,6 +283,9 @@ impl Shared {
                 link.broker.write_frame(request)?;
                 sasl_responses.recv().map_err(io::Error::other)
             })?;
+            if let Some(interceptor) = &self.interceptor {
+                interceptor.inspect(key, version, &frame);
+            }
             let request = decode::request(key, version, frame.clone());
             let recorded = request
                 .is_some()
